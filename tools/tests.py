@@ -1,9 +1,8 @@
-"""All tests, in two runs side by side: `python -m tools.tests`, or those of the system with `python -m tools.tests system`. One
-alone would take twice as long on two cores.
+"""All tests, in two runs side by side: `python -m tools.tests`, or those of the system with `python -m tools.tests system`.
 
-Tests whose nodes talk to each other stay in one run, one after the other, since nodes hear whoever else is on their network;
-where this is root on Linux, they have a network of their own, so that a mesh in the same office is none of theirs. Those that
-only compute are in the other run, and are shown when both are over.
+Tests with real nodes mostly wait, so more of them run at once than there are cores. Where this is root on Linux, they have a
+network of their own, so that a mesh in the same office is none of theirs. Those that only compute are in the other run, which
+takes the time that is left over, and are shown when both are over.
 """
 
 from __future__ import annotations
@@ -76,6 +75,11 @@ def side_by_side(first: Sequence[str], second: Sequence[str]) -> int:
     return one or two
 
 
+def _workers(count: int) -> tuple[str, ...]:
+    """A file stays with one of them, since its tests may share nodes."""
+    return ("--numprocesses", str(count), "--dist", "loadfile", "--no-loadscope-reorder")
+
+
 def main(arguments: Sequence[str]) -> int:
     run = (sys.executable, "-m", "pytest")
     if list(arguments) == ["system"]:
@@ -85,7 +89,7 @@ def main(arguments: Sequence[str]) -> int:
             return subprocess.run([*run, str(SYSTEM)], check=False).returncode
         return side_by_side([*apart(), *run, *blender], [*apart(), *run, *others])
     talking, computing = groups()
-    return side_by_side([*apart(), *run, *talking], [*run, *computing])
+    return side_by_side([*apart(), *run, *_workers(3), *talking], ["nice", *run, *_workers(2), *computing])
 
 
 if __name__ == "__main__":
