@@ -4,12 +4,15 @@ fails for being slow on a busy machine."""
 from __future__ import annotations
 
 import os
+from collections.abc import Generator
 
+import pytest
 from hypothesis import HealthCheck, settings
 
 from mesh.config.paths import Paths
 from mesh.node.mistakes import STRICT
 from mesh.render.cachekey import kernel_environment
+from tools.sim.host import dealt_out
 
 # Without this numba would go on running kernels compiled before an edit of a file they inline.
 os.environ.update(kernel_environment(Paths.locate({}).kernels))
@@ -18,3 +21,13 @@ os.environ[STRICT] = "1"  # a mistake that a node would survive fails the test t
 
 settings.register_profile("patient", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("patient")
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--sites", type=int, default=1, help="simulated nodes are dealt out to so many sites")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, object]:
+    with dealt_out(session.config.getoption("sites")):
+        return (yield)

@@ -169,6 +169,7 @@ def test_an_older_key_is_never_taken_up_again() -> None:
     mesh.told.clear()
     mesh.tell(1, MessageReceived(node(2), key(2)))
     mesh.tell(1, MessageReceived(node(2), key(3)))
+    mesh.tell(1, RotateKey(key(2)))
     assert mesh.told == []
 
 

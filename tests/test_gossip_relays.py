@@ -155,6 +155,16 @@ def test_relays_ask_the_accused_of_another_site_before_it_is_dead_to_them() -> N
     assert bench.state(1) is NodeState.DEAD
 
 
+def test_an_objection_has_time_to_cross_a_slow_link() -> None:
+    bench = relay()
+    for accuser in (2, 3, 4):
+        bench.hear(accusation(accuser, 1), source=7)
+    for _ in range(5):
+        bench.until(bench.now + 2.0)
+        bench.tell(MessageReceived(node(2), Ack(1, handle(2), Boot(1))))
+    assert bench.state(1) is NodeState.SUSPECT
+
+
 def test_who_is_asked_from_elsewhere_whether_it_is_dead_says_no() -> None:
     bench = relay()
     before = bench.machine.record

@@ -279,7 +279,7 @@ MUTANTS = (
         "gossip/config",
         "return self.lan if mine == theirs else self.wan",
         "return self.lan",
-        f"{_STORIES} -k wan",
+        "tests/test_gossip_relays.py -k slow_link",
     ),
     Mutant(
         "neighbours-look-away",

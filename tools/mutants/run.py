@@ -1,12 +1,13 @@
 """Plants each bug in a copy of the project and runs the tests that should notice.
 
-`python -m tools.mutants.run [NAME ...] [--jobs N]` prints a line for each mutant and ends with status 1
+`python -m tools.mutants.run [NAME ...] [--jobs N] [--sites N]` prints a line for each mutant and ends with status 1
 where one survives.
 """
 
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import shutil
 import subprocess
@@ -14,8 +15,11 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from enum import Enum
+from functools import cache, partial
 from pathlib import Path
 from shlex import split
+
+import pytest
 
 from tools.mutants import (
     blocks,
@@ -50,51 +54,73 @@ MUTANTS = (
     *blocks.MUTANTS,
 )
 ROOT = Path(__file__).parent.parent.parent
-_TESTS_FAILED = 1
-"""pytest's exit status; others mean that it could not run them."""
+_PATIENCE = 300
 
 
 class Fate(Enum):
     CAUGHT = "caught"
     SURVIVED = "SURVIVED"
     BROKEN = "BROKEN"
-    """The tests could not be run at all."""
+    """The tests could not be run at all, or did not end."""
+    UNTRIED = "UNTRIED"
+    """Its tests are about one site, and fail among several without any bug."""
 
 
-def run(mutant: Mutant) -> Fate:
-    """Plants one bug in a temporary copy, and runs its tests there."""
+def run(mutant: Mutant, sites: int = 1) -> Fate:
+    """Plants one bug in a temporary copy, and runs its tests there, with simulated nodes at so many sites."""
     with tempfile.TemporaryDirectory(prefix="mutant-") as folder:
         copy = Path(folder)
         for part in ("mesh", "tools", "tests"):
-            shutil.copytree(ROOT / part, copy / part, ignore=shutil.ignore_patterns("__pycache__"))
+            shutil.copytree(ROOT / part, copy / part)
         shutil.copy(ROOT / "pyproject.toml", copy)
         mutant.apply(copy)
-        command = [sys.executable, "-m", "pytest", "-x", "-q", "-p", "no:cacheprovider", *split(mutant.tests)]
+        unfit: list[str] = []
+        while True:
+            status, failed = _test(copy, sites, *split(mutant.tests), *unfit)
+            if status != pytest.ExitCode.TESTS_FAILED:
+                return (
+                    Fate.UNTRIED if unfit else Fate.SURVIVED if status == pytest.ExitCode.OK else Fate.BROKEN
+                )
+            if sites == 1 or _holds(failed, sites):
+                return Fate.CAUGHT
+            unfit.append(f"--deselect={failed}")
+
+
+@cache
+def _holds(test: str, sites: int) -> bool:
+    """Whether it passes where no bug is planted."""
+    return _test(ROOT, sites, test)[0] == pytest.ExitCode.OK
+
+
+def _test(root: Path, sites: int, *tests: str) -> tuple[int, str]:
+    """pytest's status, and the first test that failed."""
+    with tempfile.TemporaryDirectory() as notes:
+        command = [sys.executable, "-m", "pytest", "-x", "--tb=no", "-o", f"cache_dir={notes}", *tests]
         try:
             status = subprocess.run(
-                command,
-                cwd=copy,
-                env={**os.environ, "PYTHONPATH": folder},
+                [*command, f"--sites={sites}"],
+                cwd=root,
+                env={**os.environ, "PYTHONPATH": str(root)},
                 capture_output=True,
                 check=False,
-                timeout=300,
+                timeout=_PATIENCE,
             ).returncode
         except subprocess.TimeoutExpired:
-            return Fate.CAUGHT
-    if status == 0:
-        return Fate.SURVIVED
-    return Fate.CAUGHT if status == _TESTS_FAILED else Fate.BROKEN
+            return pytest.ExitCode.INTERRUPTED, ""
+        failed = Path(notes, "v/cache/lastfailed")
+        return status, next(iter(json.loads(failed.read_text())), "") if failed.exists() else ""
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.mutants.run", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="all by default")
     parser.add_argument("--jobs", type=int, default=2)
+    parser.add_argument("--sites", type=int, default=1, help="simulated nodes are dealt out to so many")
     arguments = parser.parse_args()
     chosen = [mutant for mutant in MUTANTS if not arguments.names or mutant.name in arguments.names]
     with ThreadPoolExecutor(arguments.jobs) as pool:
         fates = []
-        for mutant, fate in zip(chosen, pool.map(run, chosen), strict=True):
+        for mutant, fate in zip(chosen, pool.map(partial(run, sites=arguments.sites), chosen), strict=True):
             print(f"{fate.value:9} {mutant.name}", flush=True)
             fates.append(fate)
     caught = sum(fate is Fate.CAUGHT for fate in fates)

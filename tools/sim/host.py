@@ -6,7 +6,7 @@ import hashlib
 import random
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any, Protocol
@@ -49,6 +49,11 @@ def spread_over(sites: Callable[[int], str]) -> Iterator[None]:
         yield
     finally:
         _SITES.reset(before)
+
+
+def dealt_out(sites: int) -> AbstractContextManager[None]:
+    """Places that are made within take turns at so many sites; with one, they are where they would be anyway."""
+    return spread_over(lambda index: f"site{index % sites}") if sites > 1 else nullcontext()
 
 
 def place(index: int, site: str | None = None) -> Place:

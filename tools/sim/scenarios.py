@@ -23,7 +23,7 @@ from tools.sim import (
     steering_scenarios,
     whole_scenarios,
 )
-from tools.sim.host import spread_over
+from tools.sim.host import dealt_out
 from tools.sim.log import Log
 
 Figures = dict[str, float]
@@ -76,7 +76,7 @@ def play(
     scenario = SCENARIOS[name]
     count = scenario.nodes if nodes is None else nodes
     try:
-        with spread_over(lambda index: f"site{index % sites}" if sites > 1 else ""):
+        with dealt_out(sites):
             return scenario.story(seed, count, log, check_every)
     except Exception as error:
         error.add_note(f"replay: {replay_command(scenario, seed, count, sites)}")
