@@ -118,7 +118,7 @@ def test_a_block_that_arrives_twice_at_once_in_two_forms_is_stored_in_one(tmp_pa
     nested: list[Path] = []
     plain = data
     with BlockStore(tmp_path, ROOMY, Interrupted()) as store:
-        store.save(part, BlockData(part.digest, form, packed))
+        store.save([(part, BlockData(part.digest, form, packed))])
         assert store.get(part.digest) == data
 
 

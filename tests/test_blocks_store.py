@@ -81,32 +81,34 @@ def test_a_blob_travels_block_by_block(store: BlockStore, tmp_path: Path) -> Non
         rounds = 0
         while missing := other.missing(scene):
             rounds += 1
-            for part in missing:
-                other.save(part, store.get_data(part.digest))
+            other.save([(part, store.get_data(part.digest)) for part in missing])
         assert rounds <= 4
         assert b"".join(other.read_blob(model)) == noise(2_000_000)
         assert other.tree(scene) == store.tree(scene)
 
 
-def test_bytes_that_are_not_what_was_asked_for_are_refused(store: BlockStore) -> None:
+def test_bytes_that_are_not_what_was_asked_for_are_refused_and_spoil_no_others(store: BlockStore) -> None:
     data = noise(1000)
     part = Part(digest_of(data), 0, 1000)
-    with pytest.raises(WrongBytes):
-        store.save(part, BlockData(part.digest, BlockForm.PLAIN, data[:-1] + b"!"))
-    with pytest.raises(WrongBytes):
-        store.save(part, BlockData(part.digest, BlockForm.ZSTD, data))
-    with pytest.raises(BadRecipe):
-        store.save(Part(part.digest, 0, 999), BlockData(part.digest, BlockForm.PLAIN, data))
-    with pytest.raises(BadRecipe):
-        store.save(Part(part.digest), BlockData(part.digest, BlockForm.PLAIN, data))
-    assert store.usage().blocks == 0
+    good = digest_of(b"good")
+    saved = store.save(
+        [
+            (part, BlockData(part.digest, BlockForm.PLAIN, data[:-1] + b"!")),
+            (part, BlockData(part.digest, BlockForm.ZSTD, data)),
+            (Part(good, 0, 4), BlockData(good, BlockForm.PLAIN, b"good")),
+            (Part(part.digest, 0, 999), BlockData(part.digest, BlockForm.PLAIN, data)),
+            (Part(part.digest), BlockData(part.digest, BlockForm.PLAIN, data)),
+        ]
+    )
+    assert list(map(type, saved)) == [WrongBytes, WrongBytes, tuple, BadRecipe, BadRecipe]
+    assert store.absent([good, part.digest]) == {part.digest}
 
 
 def test_what_is_pulled_through_for_others_may_be_any_block(store: BlockStore) -> None:
     """They say which one they want, and not what it is."""
     for data in (noise(1000), inline_recipe(b"notes")):
         digest = digest_of(data)
-        assert store.save(Part(digest, 0), BlockData(digest, BlockForm.PLAIN, data)) == ()
+        assert store.save([(Part(digest, 0), BlockData(digest, BlockForm.PLAIN, data))]) == [()]
         assert store.get(digest) == data
 
 

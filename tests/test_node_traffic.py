@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import math
 import socket
+from operator import call
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -101,7 +102,15 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
                 unused,
                 unused,
                 Gate(),
-                cast(Any, SimpleNamespace(serve=lambda _node, request, _send: serve.send_nowait(request))),
+                cast(
+                    Any,
+                    SimpleNamespace(
+                        start=call,
+                        exchange=SimpleNamespace(
+                            serve=lambda _node, request, _send: serve.send_nowait(request)
+                        ),
+                    ),
+                ),
                 cast(Any, SimpleNamespace(to=net.routes, pace=lambda _node: None)),
                 lambda _node, _digests: (KEPT,),
                 lambda heard: serve.send_nowait(cast(Any, heard).events[0].message),

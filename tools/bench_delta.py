@@ -165,7 +165,9 @@ def _bytes_to_update(folder: Path, before: Path, after: Path) -> int:
                     case AskLocal(asked):
                         waiting.append(LocalAnswer(asked, ours.missing(asked)))
                     case SaveBlock(part, _, block):
-                        waiting.append(BlockStored(part.digest, ours.save(part, block)))
+                        (missing,) = ours.save([(part, block)])
+                        assert isinstance(missing, tuple), missing
+                        waiting.append(BlockStored(part.digest, missing))
                     case Send(_, BlockRequest() as request):
                         answers = list(_serve(theirs, request))
                         total += sum(len(encode(message)) for message in (request, *answers))

@@ -60,6 +60,7 @@ from mesh.wire.effects import (
     SendFailed,
     SetTimer,
     TimerFired,
+    Together,
 )
 
 
@@ -89,7 +90,16 @@ class Fetcher:
         self._asking = Asking(self._swarm, self._trading, self._patience, config, rng)
         self._ticking = False
 
-    def handle(self, event: FetcherEvent, now: float) -> list[FetcherEffect]:
+    def handle(self, event: FetcherEvent | Together, now: float) -> list[FetcherEffect]:
+        effects: list[FetcherEffect] = []
+        for one in event.events if isinstance(event, Together) else (event,):
+            effects += self._take_in(one, now)
+            effects += self._give_up()
+        if not self._swarm.blobs:
+            return effects
+        return [*effects, *self._asking.ask(now), *self._errands.tick(now), *self._tick(now)]
+
+    def _take_in(self, event: FetcherEvent, now: float) -> list[FetcherEffect]:
         effects: list[FetcherEffect] = []
         match event:
             case Fetch():
@@ -115,10 +125,7 @@ class Fetcher:
             case SendFailed(to, message):
                 self._patience.unsent(to, message, now)
             case PeerAt(node, site, dialled):
-                if not self._neighbours.place(node, site, dialled=dialled):
-                    return []
-                if node == self._me or node in self._swarm.peers:
-                    self._swarm.measure_again()
+                self._swarm.locate(node, site, dialled=dialled)
             case BlocksLost(node):
                 self._swarm.take_all_back(node)
             case PeerDown(node):
@@ -133,13 +140,7 @@ class Fetcher:
                 self._ticking = False
             case TimerFired(PeerTimer() as token):
                 self._patience.time_passed(token, now)
-        return [
-            *effects,
-            *self._give_up(),
-            *self._asking.ask(now),
-            *self._errands.tick(now),
-            *self._tick(now),
-        ]
+        return effects
 
     def begin_anew(self, _now: float) -> list[FetcherEffect]:
         """After `handle` has raised: asks for everything again that is wanted."""

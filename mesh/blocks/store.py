@@ -19,7 +19,7 @@ from typing import IO
 from mesh.blocks.blend_file import ZSTD, decompress
 from mesh.blocks.cut import cut
 from mesh.blocks.disk import fault
-from mesh.blocks.errors import BadTree, NoRoomToUnpack
+from mesh.blocks.errors import BadRecipe, BadTree, NoRoomToUnpack, WrongBytes
 from mesh.blocks.index import Row
 from mesh.blocks.recipe import BLOCK_MAX, INLINE_MAX, BlobKind, Entry, Part, build_recipes, inline_recipe
 from mesh.blocks.shelf import BlockShelf
@@ -27,7 +27,10 @@ from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, missing_under, present_blocks, read_blob, read_tree, unpack_block
 from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
-from mesh.wire.blocks import BlockData, BlockForm
+from mesh.wire.blocks import BlockData
+
+Saved = tuple[Part, ...] | WrongBytes | BadRecipe
+"""The parts under a block that are missing here; or that it is the peer's fault; or the blob's."""
 
 
 class BlockStore(BlockShelf):
@@ -95,16 +98,29 @@ class BlockStore(BlockShelf):
             self._add([self._row(digest, data) for digest, data in blocks.items()])
             self.flush()
 
-    def save(self, part: Part, block: BlockData) -> tuple[Part, ...]:
-        """Check and store a block from a peer; answers which parts under it are missing here.
+    def save(self, blocks: Sequence[tuple[Part, BlockData]]) -> list[Saved]:
+        """Check blocks from peers, and store the good ones in the form they came in. Answers for each of them.
 
-        Not durable before `missing` says that its blob is whole, or `flush`.
-        Raises WrongBytes (the peer's fault), BadRecipe (the blob's fault), DiskFull.
+        Not durable before `missing` says that their blob is whole, or `flush`. Raises DiskFault.
         """
-        data, recipe = unpack_block(part, block)
-        row = Row(part.digest, block.form, len(block.data), block.data)
-        self._add([row if block.form is BlockForm.ZSTD else self._row(part.digest, data)])
-        return () if recipe is None else missing_under(self, recipe.parts)
+        checked: list[Saved] = []
+        rows = {}
+        for part, block in blocks:
+            try:
+                _, recipe = unpack_block(part, block)
+            except (WrongBytes, BadRecipe) as error:
+                checked.append(error)
+            else:
+                checked.append(() if recipe is None else recipe.parts)
+                rows[part.digest] = Row(part.digest, block.form, len(block.data), block.data)
+        self._add(list(rows.values()))
+        return [self._missing_under(each) if isinstance(each, tuple) else each for each in checked]
+
+    def _missing_under(self, parts: tuple[Part, ...]) -> Saved:
+        try:
+            return missing_under(self, parts)
+        except BadRecipe as error:
+            return error
 
     def missing(self, root: Digest) -> tuple[Part, ...]:
         """What is not here yet of a blob, as far as the recipes that are here tell; of a tree, of its files

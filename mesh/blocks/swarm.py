@@ -123,8 +123,17 @@ class Swarm:
                 self.lift(want)
                 self.place(want)
 
-    def measure_again(self) -> None:
-        """Somebody is nearer or farther than before: blocks are queued by distance, and would wait for who is not there."""
+    def locate(self, node: NodeId, site: str, *, dialled: bool) -> None:
+        """Where somebody is nearer or farther than before, all is queued anew: else blocks would wait for who is not there."""
+        before = self._whereabouts()
+        if self.neighbours.place(node, site, dialled=dialled) and self._whereabouts() != before:
+            self._measure_again()
+
+    def _whereabouts(self) -> list[tuple[str, int]]:
+        sources = chain(self.peers, *(blob.holders for blob in self.blobs.values()))
+        return [(self.neighbours.site(node), self.neighbours.distance(node)) for node in sources]
+
+    def _measure_again(self) -> None:
         for blob in self.blobs.values():
             regroup(blob)
         self.place_again(self.wants)

@@ -34,10 +34,14 @@ def missing_parts(source: BlockSource, root: Digest) -> tuple[Part, ...]:
     return missing_under(source, [Part(root)])
 
 
-def missing_under(source: BlockSource, parts: Iterable[Part]) -> tuple[Part, ...]:
+def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, ...]:
     missing: dict[Part, None] = {}
     trees: dict[Digest, None] = {}
+    absent = source.absent([part.digest for part in parts if not part.is_recipe]) if parts else set()
     for part in parts:
+        if not part.is_recipe:
+            missing.update(dict.fromkeys([part] if part.digest in absent else []))
+            continue
         below: dict[Part, None] = {}
         kind = _descend(source, part, below)
         if kind is BlobKind.TREE and not below:
@@ -62,17 +66,14 @@ def _each_once(stack: list[Part]) -> Iterator[Part]:
 
 
 def _descend(source: BlockSource, top: Part, missing: dict[Part, None]) -> BlobKind | None:
-    """Adds what is missing at and under `top`; the kind of blob when `top` is a root that is here."""
+    """Adds what is missing at and under the recipe `top`; the kind of blob when `top` is a root that is here."""
     kind = None
     stack = [top]
     for part in _each_once(stack):
         try:
-            recipe = open_recipe(source, part) if part.is_recipe else None
+            recipe = open_recipe(source, part)
         except (BlockAbsent, BlockCorrupt):
             missing[part] = None
-            continue
-        if recipe is None:
-            missing.update(dict.fromkeys([part] if source.absent([part.digest]) else []))
             continue
         if part.level is None:
             kind = recipe.kind

@@ -26,6 +26,10 @@ from mesh.wire.messages import decode_all, decode_apart
 
 logger = logging.getLogger(__name__)
 
+_FRAMES_AT_ONCE = 32
+_BYTES_AT_ONCE = 1 << 20
+"""What is read and written before other tasks have their turn. With one frame a turn, a busy node would get ever slower."""
+
 
 class Kind(StrEnum):
     """What a connection carries. Control messages never queue behind bulk."""
@@ -63,7 +67,8 @@ class Timing:
     """Seconds."""
 
     confirm: float = 0.2
-    """From sending to the ping that confirms it; longer saves pings."""
+    """From sending to the ping that confirms it, on a connection that has yet to show that it stands. Later it is ten times as
+    long: else most of what travels would be pings."""
     keepalive: float = 30.0
     """An idle connection is asked so often whether it still stands; gossip finds out who died long before."""
     pong: float = 20.0
@@ -88,6 +93,8 @@ class Outgoing:
     data: bytes
     block: bytes = b""
     """The last field of the message, where it travels apart (`mesh/wire/codec.py`)."""
+    followed: bool = True
+    """Whether it is remembered until the peer has confirmed it."""
 
     @property
     def size(self) -> int:
@@ -98,7 +105,7 @@ Take = Callable[["Connection"], list[Outgoing]]
 """Gives what to put into the next frame; nothing means wait."""
 
 OnMessages = Callable[[NodeId, Sequence[Message]], Awaitable[None]]
-"""Takes the messages of one frame, in order."""
+"""Takes the messages that came together, in order."""
 
 
 class Connection:
@@ -195,20 +202,17 @@ class Connection:
 
     async def _read(self, on_messages: OnMessages) -> None:
         while True:
-            data, block = await self._frames.receive()
+            frames = [await self._frames.receive()]
+            while self._pace is None and self._frames.has_more and len(frames) < _FRAMES_AT_ONCE:
+                frames.append(await self._frames.receive())
             self._has_heard = True
-            self._passed(len(data) + len(block))
+            came = sum(len(data) + len(block) for data, block in frames)
+            self._passed(came)
             if self._pace is not None:
-                await self._pace.take(len(data) + len(block))
+                await self._pace.take(came)
             self._used = trio.current_time()
-            messages: tuple[Message, ...]
             try:
-                if block:
-                    messages = (decode_apart(data, block, self.kind.limit),)
-                else:
-                    messages = decode_all(data, self.kind.limit)
-            except codec.UnknownMessage:
-                continue
+                messages = [message for frame in frames for message in self._decode(*frame)]
             except codec.BadMessage as error:
                 logger.warning(
                     "Node %s sent what is no message (%s); connection closed.", short(self.peer), error
@@ -217,14 +221,24 @@ class Connection:
                 return
             await on_messages(self.peer, messages)
 
+    def _decode(self, data: bytes, block: bytes) -> tuple[Message, ...]:
+        """Raises BadMessage."""
+        try:
+            return (
+                (decode_apart(data, block, self.kind.limit),) if block else decode_all(data, self.kind.limit)
+            )
+        except codec.UnknownMessage:
+            return ()
+
     async def _write(self, take: Take) -> None:
         while True:
-            outgoing = take(self)
-            if not outgoing:
+            bundles = self._gather(take)
+            if not bundles:
                 self._wake = trio.Event()
                 await self._wake.wait()
                 continue
-            self._held = [each.message for each in outgoing if each.size <= self.kind.bundle]
+            outgoing = [each for bundle in bundles for each in bundle]
+            self._held = [each.message for each in outgoing if each.followed]
             if self._pace is not None:
                 await self._pace.opened()
                 await self._pace.take(sum(each.size for each in outgoing))
@@ -233,10 +247,18 @@ class Connection:
             self._held = []
             self._used = trio.current_time()
             self._sent.set()
-            if outgoing[0].block:
-                await self._frames.send(outgoing[0].data, outgoing[0].block)
-            else:
-                await self._frames.send(codec.bundle([each.data for each in outgoing]), b"")
+            for bundle in bundles[:-1]:
+                self._frames.put(*_frame(bundle))
+            await self._frames.send(*_frame(bundles[-1]))
+
+    def _gather(self, take: Take) -> list[list[Outgoing]]:
+        """The messages of the frames that are to be sent in one go: of a single one, where a rate is set."""
+        bundles = []
+        room = _BYTES_AT_ONCE if self._pace is None else 1
+        while room > 0 and (bundle := take(self)):
+            bundles.append(bundle)
+            room -= sum(each.size for each in bundle)
+        return bundles
 
     def _is_wanted(self) -> bool:
         idle = trio.current_time() >= self._used + self._timing.idle
@@ -249,7 +271,7 @@ class Connection:
                 return
             with trio.move_on_after(self._timing.keepalive):
                 await self._sent.wait()
-                await trio.sleep(self._timing.confirm)
+                await trio.sleep(self._timing.confirm * (10 if self._has_heard and not self.retired else 1))
             self._sent = trio.Event()
             count = len(self._unconfirmed)
             bulk = self.kind is Kind.BULK
@@ -257,3 +279,8 @@ class Connection:
             self._has_heard = True
             for _ in range(count):
                 self._unconfirmed.popleft()
+
+
+def _frame(bundle: Sequence[Outgoing]) -> tuple[bytes, bytes]:
+    first = bundle[0]
+    return (first.data, first.block) if first.block else (codec.bundle([each.data for each in bundle]), b"")

@@ -18,10 +18,8 @@ from mesh.net.tls_stream import TlsStream
 from mesh.net.websocket import CLOSE_SECONDS, MAX_MESSAGE, Broken, Dismissed, HungUp
 
 _HEAD = struct.Struct(">BII")
-_AHEAD = 16 << 10
-"""Bytes that are read in any case: most messages come whole with their head."""
-_TOGETHER = 64 << 10
-"""Bytes of a block that are copied so that they go with their head; the rest of a longer one is sent from where it lies."""
+_AHEAD = 1 << 20
+"""Bytes that are read where they are there, whatever was asked for: what has come together is dealt with together."""
 
 
 class Kind(IntEnum):
@@ -39,15 +37,29 @@ class Frames:
         self._ahead = b""
         self._taken = 0
         """Bytes that were read, and how many of them were asked for."""
+        self._unsent: list[bytes] = []
         self._sending = trio.Lock()
         self._awaited: deque[trio.Event] = deque()
         """For each ping that is not answered yet."""
         self._pongs = 0
         self._pinged = trio.Event()
 
+    def put(self, data: bytes, block: bytes) -> None:
+        """Goes before whatever is sent next, in one go with it."""
+        self._unsent += (_HEAD.pack(Kind.DATA, len(data), len(block)), data, block)
+
     async def send(self, data: bytes, block: bytes) -> None:
         """Raises Broken."""
         await self._send(Kind.DATA, data, block)
+
+    @property
+    def has_more(self) -> bool:
+        """Whether `receive` would return at once."""
+        left = len(self._ahead) - self._taken - _HEAD.size
+        if left < 0:
+            return False
+        kind, length, of_block = _HEAD.unpack_from(self._ahead, self._taken)
+        return bool(kind == Kind.DATA and length + of_block <= left)
 
     async def receive(self) -> tuple[bytes, bytes]:
         """The next data and their block. Raises HungUp, Broken."""
@@ -110,10 +122,10 @@ class Frames:
         try:
             if awaited is not None:
                 self._awaited.append(awaited)
-            head = _HEAD.pack(kind, len(data), len(block))
-            await self._stream.send_all(b"".join((head, data, block[:_TOGETHER])))
-            if len(block) > _TOGETHER:
-                await self._stream.send_all(memoryview(block)[_TOGETHER:])
+            before, self._unsent = self._unsent, []
+            await self._stream.send_all(
+                b"".join((*before, _HEAD.pack(kind, len(data), len(block)), data, block))
+            )
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             raise HungUp("it hung up") from None
         finally:
@@ -121,24 +133,21 @@ class Frames:
 
     async def _read(self, size: int) -> bytes:
         """Just so many bytes. Raises HungUp."""
-        taken, self._taken = self._taken, self._taken + size
-        data = self._ahead[taken : self._taken]
-        if len(data) == size:
-            return data
-        pieces = [data]
-        missing = size - len(data)
-        while missing > 0:
-            more = await self._receive(max(missing, _AHEAD))
-            pieces += more
-            missing -= sum(map(len, more))
-        self._ahead = pieces[-1]
-        self._taken = len(self._ahead) + missing
-        pieces[-1] = self._ahead[: self._taken]
-        return b"".join(pieces)
+        missing = self._taken + size - len(self._ahead)
+        if missing > 0:
+            pieces = [self._ahead[self._taken :]]
+            self._ahead, self._taken = b"", 0  # an idle connection holds no memory
+            while missing > 0:
+                more = await self._receive()
+                pieces += more
+                missing -= sum(map(len, more))
+            self._ahead = b"".join(pieces)
+        self._taken += size
+        return self._ahead[self._taken - size : self._taken]
 
-    async def _receive(self, most: int) -> list[bytes]:
+    async def _receive(self) -> list[bytes]:
         try:
-            pieces = await self._stream.receive_pieces(most)
+            pieces = await self._stream.receive_pieces(_AHEAD)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             pieces = []
         if not any(pieces):

@@ -2,7 +2,7 @@
 
 Every pair of nodes has at most one control and one bulk connection in steady use. `send` never waits and
 never raises for what the network does: what could not be sent, or possibly never arrived, comes back
-through `on_send_failed`. Messages of more than 64 KiB (block data) are not followed that far: who asked
+through `on_send_failed`. Blocks are not followed that far: who asked
 for them asks again.
 """
 
@@ -165,7 +165,7 @@ class Links:
         opens = type(message) in self._asking and not self.connected(node, Kind.BULK)
         kind = Kind.BULK if opens or type(message) in self._bulk else Kind.CONTROL
         data, block = encode_apart(message) if kind is Kind.BULK else (encode(message), b"")
-        outgoing = Outgoing(message, data, block)
+        outgoing = Outgoing(message, data, block, followed=type(message) not in self._bulk)
         if outgoing.size > kind.limit - codec.BUNDLE_HEAD:
             raise TooLong(f"{type(message).__name__} of {outgoing.size} bytes on a {kind} connection")
         return self._lane(node, kind), outgoing

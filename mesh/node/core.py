@@ -199,8 +199,8 @@ class NodeCore:
                 self._inbox.extend((Room.KEYS, OldSeal(node)) for node in self._senders(one))
         while self._inbox:
             room, inner = self._inbox.popleft()
-            if room is Room.SCHED and self._inbox:
-                inner = self._all_for_scheduler(inner)
+            if room in (Room.SCHED, Room.BLOCKS) and self._inbox:
+                inner = self._all_for(room, inner)
             for effect in self._ask(room, inner, now):
                 if isinstance(effect, SetTimer):
                     effects.append(SetTimer(RoomTimer(room, effect.token), effect.at))
@@ -238,10 +238,10 @@ class NodeCore:
         for node in set(self.scheduler.views.peers()).difference(alive):
             self._forget(node)
 
-    def _all_for_scheduler(self, first: object) -> object:
-        """`first`, and what comes right after it for the scheduler too."""
+    def _all_for(self, room: Room, first: object) -> object:
+        """`first`, and what comes right after it for the same machine."""
         events = [first]
-        while self._inbox and self._inbox[0][0] is Room.SCHED:
+        while self._inbox and self._inbox[0][0] is room:
             events.append(self._inbox.popleft()[1])
         return Together(tuple(events)) if len(events) > 1 else first
 

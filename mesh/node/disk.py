@@ -9,24 +9,22 @@ from __future__ import annotations
 import logging
 import os
 import shutil
-from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
-from dataclasses import replace
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from errno import EFBIG
 from pathlib import Path
 
 import trio
 
 from mesh.blocks import events as blocks
-from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
+from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.errors import MeshError
-from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.ids import Digest, JobId
+from mesh.node.exchange import Exchange
 from mesh.node.gathering import AGAIN_SECONDS, Gathering, NotStored, Outcome
 from mesh.node.mistakes import STRICT
-from mesh.wire.blocks import BlockData, BlockMissing, BlockRequest
 from mesh.wire.codec import Unencodable, encode_record
 from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob
 
@@ -35,15 +33,10 @@ logger = logging.getLogger(__name__)
 THREADS = 4
 """Disk operations under way at once."""
 
-SERVING = 32
-"""Block requests of one peer that wait at once; more are answered as missing, and asked of others."""
-
 GATHER_SECONDS = 0.02
 """Records are gathered for so long before they are written: a commit costs the same for many."""
 
 READ_CHUNK = 1 << 20
-
-Answer = Callable[[BlockData | BlockMissing], Awaitable[None]]
 
 
 class NodeDisk:
@@ -64,6 +57,7 @@ class NodeDisk:
         self._limiter = trio.CapacityLimiter(THREADS)
         self._nursery: trio.Nursery | None = None
         self.gathering = Gathering(store, self._limiter, answer, refused)
+        self.exchange = Exchange(store, self._limiter, answer, refused)
         self._to_write: dict[tuple[JobId, tuple[str, ...]], object | None] = {}
         """Records by their keys, in the order in which they came: of one key, the last is all that counts."""
         self._news = trio.Event()
@@ -72,13 +66,13 @@ class NodeDisk:
         self._under_way = trio.Event()
         """The same of the batch before that one."""
         self._under_way.set()
-        self._serving: Counter[NodeId] = Counter()
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled; what was asked for before is written all the same."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             nursery.start_soon(self.gathering.run)
+            nursery.start_soon(self.exchange.run)
             task_status.started()
             try:
                 await self._write_records()
@@ -133,9 +127,6 @@ class NodeDisk:
     def ask_local(self, effect: blocks.AskLocal) -> None:
         self.start(self._ask_local, effect)
 
-    def save_block(self, effect: blocks.SaveBlock) -> None:
-        self.start(self._save_block, effect)
-
     def store_blob(self, effect: StoreBlob) -> None:
         def event(outcome: Outcome) -> object:
             if isinstance(outcome, NotStored):
@@ -143,14 +134,6 @@ class NodeDisk:
             return BlobReady(effect.root)
 
         self.gathering.keep(effect.job, effect.root, effect.block, event)
-
-    def serve(self, peer: NodeId, request: BlockRequest, send: Answer) -> None:
-        """Answer a peer's request, block by block, as fast as the peer takes them."""
-        self.start(self._serve, peer, request, send)
-
-    def pull(self, effect: blocks.Serve, send: Answer) -> None:
-        """Send a peer what is here of what it wants pulled through, and name the rest."""
-        self.start(self._pull, effect, send)
 
     def _hear(self, error: MeshError) -> None:
         if isinstance(error, DiskFault):
@@ -169,51 +152,6 @@ class NodeDisk:
             self._answer(blocks.LocalFailed(effect.root, str(error)))
         else:
             self._answer(blocks.LocalAnswer(effect.root, missing))
-
-    async def _save_block(self, effect: blocks.SaveBlock) -> None:
-        part, sender = effect.part, effect.sender
-        try:
-            missing = await trio.to_thread.run_sync(
-                self.store.save, part, effect.block, limiter=self._limiter
-            )
-        except WrongBytes:
-            self._answer(blocks.BlockRejected(part.digest, sender))
-        except (BadRecipe, DiskFault) as error:
-            self._hear(error)
-            self._answer(blocks.BlockUnusable(part.digest, str(error)))
-        else:
-            self._answer(blocks.BlockStored(part.digest, missing))
-
-    async def _serve(self, peer: NodeId, request: BlockRequest, send: Answer) -> None:
-        missing = await self._send_blocks(peer, request.digests, send)
-        if missing:
-            await send(BlockMissing(missing))
-
-    async def _pull(self, effect: blocks.Serve, send: Answer) -> None:
-        missing = await self._send_blocks(effect.asker, effect.wanted.digests, send)
-        if missing:
-            self._answer(blocks.NotHere(effect.asker, replace(effect.wanted, digests=missing)))
-
-    async def _send_blocks(
-        self, peer: NodeId, digests: tuple[Digest, ...], send: Answer
-    ) -> tuple[Digest, ...]:
-        """Those that cannot be sent."""
-        if self._serving[peer] >= SERVING:
-            return digests
-        missing: list[Digest] = []
-        self._serving[peer] += 1
-        try:
-            for digest in digests:
-                try:
-                    data = await trio.to_thread.run_sync(self.store.get_data, digest, limiter=self._limiter)
-                except (BlockAbsent, BlockCorrupt, DiskFault):
-                    missing.append(digest)
-                else:
-                    await send(data)
-        finally:
-            self._serving[peer] -= 1
-            self._serving += Counter()
-        return tuple(missing)
 
     # --- audits ---------------------------------------------------------------------------------------
 

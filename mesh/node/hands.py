@@ -75,7 +75,7 @@ class Hands:
             case blocks.AskLocal():
                 self._disk.ask_local(effect)
             case blocks.SaveBlock():
-                self._disk.save_block(effect)
+                self._disk.exchange.save(effect)
             case blocks.Serve():
                 self._traffic.serve(effect)
             case sites.AskToDial():

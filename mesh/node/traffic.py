@@ -116,7 +116,7 @@ class Traffic:
 
     def serve(self, effect: Serve) -> None:
         """Sends what is here of the blocks that a node is to be given."""
-        self._disk.pull(effect, partial(self._links.send_when_room, effect.asker))
+        self._disk.start(self._disk.exchange.pull, effect, partial(self._links.send_when_room, effect.asker))
 
     def send_datagram(self, effect: SendDatagram) -> None:
         # A full queue is a lost datagram, which gossip is made for.
@@ -167,7 +167,8 @@ class Traffic:
         received: list[MessageReceived] = []
         for message in (self._permitted(sender, each) for each in messages):
             if isinstance(message, BlockRequest):
-                self._disk.serve(sender, message, partial(self._links.send_when_room, sender))
+                send = partial(self._links.send_when_room, sender)
+                self._disk.start(self._disk.exchange.serve, sender, message, send)
             else:
                 received.append(MessageReceived(sender, message))
         if received:

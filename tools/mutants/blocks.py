@@ -147,8 +147,8 @@ MUTANTS = (
     ),
     Mutant(
         "queued-for-a-distance-that-was",
-        "blocks/fetcher",
-        "self._swarm.measure_again()",
+        "blocks/swarm",
+        "self._measure_again()",
         "pass",
         "tests/test_blocks_fetcher.py -k elsewhere",
     ),

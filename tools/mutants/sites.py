@@ -200,7 +200,7 @@ MUTANTS = (
     Mutant(
         "downloads-at-any-rate",
         "net/connection",
-        "await self._pace.take(len(data) + len(block))",
+        "await self._pace.take(came)",
         "pass",
         _PACE,
     ),
