@@ -41,9 +41,11 @@ class Disk:
     """What is in the way of what it writes makes room, and folders are made: people may have had their hands in them."""
 
     def write(self, path: Path, data: bytes) -> None:
-        make_folder(path.parent)
-        with path.open("wb") as file:
-            file.write(data)
+        try:
+            path.write_bytes(data)
+        except (FileNotFoundError, NotADirectoryError):
+            make_folder(path.parent)
+            path.write_bytes(data)
 
     def rename(self, source: Path, target: Path) -> None:
         """Replaces `target` in one step."""

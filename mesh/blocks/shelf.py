@@ -283,8 +283,8 @@ class BlockShelf:
                     self._disk.remove(path)
 
     def _place(self, rows: Sequence[Row], partials: dict[Digest, Path]) -> None:
-        """Files to their places and rows into the index. A block that another thread placed meanwhile is left
-        as it is: its row and file agree on a form, which need not be ours."""
+        """Files out of `partials` to their places, and rows into the index. A block that another thread placed meanwhile
+        is left as it is: its row and file agree on a form, which need not be ours."""
         moved: list[tuple[Path, Path]] = []
         placed: list[Row] = []
         with self._lock:
@@ -307,6 +307,8 @@ class BlockShelf:
                         self._disk.rename(target, source)
                 raise
             self._syncs.placed(target for _, target in moved)
+        for row in placed:
+            partials.pop(row.digest, None)
 
     def _read(self, digest: Digest) -> tuple[BlockData, bytes]:
         with self._lock:
@@ -355,7 +357,7 @@ class BlockShelf:
 
     def _path(self, digest: Digest, form: BlockForm) -> Path:
         name = digest.hex()
-        return self._files / name[0] / f"{name}{_ENDINGS[form]}"
+        return self._files.joinpath(name[0], name + _ENDINGS[form])
 
     def _in_files(self) -> Iterator[Row]:
         """The blocks that have files, by the names of these."""

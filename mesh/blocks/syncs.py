@@ -58,9 +58,11 @@ class Syncs:
     def _sync(self, paths: Sequence[Path]) -> None:
         """Many at once, so that the file system can commit them together."""
         if len(paths) <= _THREADS:
-            for path in paths:
-                self._disk.sync(path)
+            self._sync_in_turn(paths)
             return
         with ThreadPoolExecutor(_THREADS) as pool:
-            for _ in pool.map(self._disk.sync, paths):
-                pass
+            list(pool.map(self._sync_in_turn, (paths[first::_THREADS] for first in range(_THREADS))))
+
+    def _sync_in_turn(self, paths: Sequence[Path]) -> None:
+        for path in paths:
+            self._disk.sync(path)
