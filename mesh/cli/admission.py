@@ -12,6 +12,7 @@ import trio
 from mesh.config.aside import set_aside
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
+from mesh.control.daemon import listening
 from mesh.errors import ExitCode, MeshError
 from mesh.identity.errors import (
     AlreadyInMesh,
@@ -101,6 +102,7 @@ def _admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
         nobody = "" if wanted.found else f" No other was heard ({describe_search(config.discovery)})."
         news = f"Founded the mesh {identity.mesh_name}; to let another machine in, run `mesh invite` here."
         return Admitted(identity, news + nobody)
+    trio.run(_try_port, config)
     joined = trio.run(
         join_mesh,
         paths.identity,
@@ -115,6 +117,11 @@ def _admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
         (peer.host, peer.port) for peer in joined.peers
     )
     return Admitted(joined.identity, f"Joined the mesh {joined.identity.mesh_name}.", peers)
+
+
+async def _try_port(config: NodeConfig) -> None:
+    """No invite is to be spent on a node that cannot start. Raises what `listening` raises."""
+    await (await listening(config)).aclose()
 
 
 def _makes_way(identity: Identity, code: InviteCode | None) -> bool:
