@@ -187,7 +187,8 @@ class Audits:
     # --- rendering again ----------------------------------------------------------------------------
 
     def start(self, room: Callable[[], bool]) -> None:
-        """Begins the next check where there is room for it: before other work, for audits are few."""
+        """Begins the next check where there is room for it: before other work, for audits are few. Also of a
+        paused job, or all that a liar publishes meanwhile would count unseen."""
         core = self._core
         while self._waiting and room():
             check = self._waiting.popleft()
@@ -195,7 +196,6 @@ class Audits:
             if (
                 job is None
                 or job.cancelled
-                or job.paused
                 or not core.i_can_render(job)
                 or not job.facts.verdicts.counts(*check.key)
             ):
