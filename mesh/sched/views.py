@@ -126,9 +126,9 @@ class Views:
         return max(after, until), tuple(map(job.facts.result, counted))
 
     def edits(self, job_id: JobId) -> tuple[Edit, ...]:
-        """What people did to the job last, of each kind."""
+        """What people did to the job, as far as this node remembers."""
         job = self._core.jobs.get(job_id)
-        return () if job is None else job.edits.all()
+        return () if job is None else (*job.edits.replaced, *job.edits.all())
 
     def false_results(self, job_id: JobId) -> tuple[Digest, ...]:
         """Pixels that are in the ledger and not to be believed."""

@@ -14,6 +14,8 @@ from mesh.wire.base import Message
 from mesh.wire.fields import Counter, Key, Nodes
 
 MAX_EDITS = 1024
+MOST_REPLACED = 32
+"""Edits of a job that a node remembers for people though newer ones have taken their place."""
 
 
 class EditName(StrEnum):

@@ -11,7 +11,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.wire.fields import Counter, Seconds, Size
-from mesh.wire.jobs import Edits
+from mesh.wire.jobs import MOST_REPLACED, Edit, Edits
 from mesh.wire.ledger import LogRun, PieceNames
 from mesh.wire.trust import MAX_CONVICTIONS, Conviction
 
@@ -30,6 +30,7 @@ class JobRecord:
 @dataclass(frozen=True, slots=True)
 class EditsRecord:
     edits: Edits
+    replaced: Annotated[tuple[Edit, ...], AtMost(MOST_REPLACED)] = ()
 
 
 @dataclass(frozen=True, slots=True)

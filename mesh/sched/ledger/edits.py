@@ -13,7 +13,7 @@ from hashlib import blake2b
 
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
-from mesh.wire.jobs import MAX_EDITS, Edit, EditName
+from mesh.wire.jobs import MAX_EDITS, MOST_REPLACED, Edit, EditName
 
 AHEAD_MS = 24 * 3600 * 1000
 """So far may a node's clock be ahead of another's without its writes being held back there."""
@@ -30,14 +30,16 @@ _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 
 
 class Edits:
-    __slots__ = ("_brief", "_registers")
+    __slots__ = ("_brief", "_registers", "replaced")
 
     def __init__(self) -> None:
         self._registers: dict[tuple[EditName, bytes], Edit] = {}
         self._brief = 0
+        self.replaced: tuple[Edit, ...] = ()
+        """The last of people's writes that counted here and do no more, oldest first."""
 
     def __len__(self) -> int:
-        return len(self._registers)
+        return len(self._registers) + len(self.replaced)
 
     def get(self, name: EditName, subject: bytes = b"") -> Edit | None:
         return self._registers.get((name, subject))
@@ -75,6 +77,8 @@ class Edits:
             if (mine is None or _age(mine) < _age(edit)) and makes_sense(edit) and may(edit):
                 self._registers[key] = edit
                 news.append(edit)
+                if mine is not None and mine.name is not EditName.KEEPERS:
+                    self.replaced = (*self.replaced, mine)[-MOST_REPLACED:]
         if news:
             self._brief = self._digest()
         return news

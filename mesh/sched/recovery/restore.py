@@ -82,7 +82,8 @@ class Recovery:
         elif not self._migration.is_of_this_mesh(job_id, own):
             self._migration.take_along(job_id, own, records)
         else:
-            edits = [edit for record in records if isinstance(record, EditsRecord) for edit in record.edits]
+            written = (record for record in records if isinstance(record, EditsRecord))
+            edits = [edit for record in written for edit in (*record.replaced, *record.edits)]
             self._restore(self._recorder.open(own, job_id, edits), records)
 
     def _restore(self, job: Job, records: list[object]) -> None:

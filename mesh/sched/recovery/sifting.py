@@ -29,7 +29,7 @@ def written(job: Job, copies: Copies) -> Iterator[Record]:
     """What is on disk of a job, or is on its way there."""
     things: list[object] = [
         job.record(),
-        EditsRecord(job.edits.all()),
+        EditsRecord(job.edits.all(), job.edits.replaced),
         *(CopyRecord(pixels, copy.size, copy.others) for pixels, copy in job.stored.copies.items()),
         *job.stored.unpublished,
         *copies.unpublished(job),

@@ -90,7 +90,7 @@ class Recorder:
             self._write_edits(job)
 
     def _write_edits(self, job: Job) -> None:
-        self._core.persist(job.id, ("edits",), EditsRecord(job.edits.all()))
+        self._core.persist(job.id, ("edits",), EditsRecord(job.edits.all(), job.edits.replaced))
 
     # --- edits --------------------------------------------------------------------------------------
 
