@@ -94,7 +94,8 @@ def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: P
     async def test() -> None:
         async with network() as net:
             ann = await net.start(
-                ann_identity, desk=Desk(lambda: ann_identity, Office(ann_identity).admitting.admit)
+                ann_identity,
+                desk=Desk(lambda: ann_identity, Office(ann_identity).admitting.admit, lambda _: True),
             )
             bob = await net.start(bob_identity)
             bob.links.send(ann.id, control(1))
@@ -178,7 +179,9 @@ def test_an_expired_certificate_gets_nothing_from_an_issuer_that_knows_the_time(
     async def test() -> None:
         async with network() as net:
             # TLS still takes it: only the issuer's clock is past its end.
-            issuer = await net.start(ann, desk=Desk(lambda: ann, Office(ann).admitting.admit, lambda: later))
+            issuer = await net.start(
+                ann, desk=Desk(lambda: ann, Office(ann).admitting.admit, lambda _: True, lambda: later)
+            )
             keeper.issuers[issuer.id] = issuer.address
             assert await keeper.renewing().step() > 0.0
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from mesh.control.bodies import InviteEntry, LogEntry, Removed, RotatedKey
 from mesh.errors import ExitCode, MeshError
-from mesh.identity.certificates import raw_public
+from mesh.identity.certificates import node_id_of, raw_public
 from mesh.identity.errors import NotIssuer
 from mesh.identity.identity import Identity
 from mesh.identity.invites import new_code
@@ -135,7 +135,10 @@ class Administration:
         subject, roster = self._find(text), self._node.roster
         if subject.node in roster.standing.issuers.values():
             raise IsAdmin(name=subject.name)
-        key = roster.standing.admitted[subject.node].key
+        # Any admin can write an admission, also one that gives this node's name to another key.
+        key = next((one.key for one in roster.statements if node_id_of(one.key) == subject.node), None)
+        if key is None:
+            raise UnknownNode(text, ())
         ends = [one for one in roster.statements if one.deed is Deed.REVOKED and one.subject == key]
         takes_back = (*map(name_of, ends), *roster.signed_in_vain(key))
         self._node.say(deeds.grant(self._node.identity, key, subject.name, takes_back))

@@ -139,8 +139,9 @@ class Keyring:
             case RotateKey(news=news):
                 return self._learn(news, now)
             case MessageReceived(sender=sender, message=MeshKeyNews() as news):
-                older = precedence(news) < precedence(self._newest)
-                return self._remind(sender, now) if older else self._learn(news, now)
+                if precedence(news) < precedence(self._newest):
+                    return self._remind(sender, now)
+                return self._learn(news, now) if news != self._newest and self._is_genuine(news) else []
             case MembersCompared(node=node):
                 return [Send(node, self._newest)]
             case TimerFired(KeyTimer(deed, number)):
@@ -164,7 +165,7 @@ class Keyring:
         assert len(self._reminded) <= len(self._alive()) + 1, "reminders are remembered for ever"
 
     def _learn(self, news: MeshKeyNews, now: float) -> list[Effect]:
-        if precedence(news) <= precedence(self._newest) or not self._is_genuine(news):
+        if precedence(news) <= precedence(self._newest):
             return []
         before, self._newest = self._newest.number, news
         config = self._config

@@ -44,11 +44,17 @@ class Desk:
     """The admin's end."""
 
     def __init__(
-        self, identity: Callable[[], Identity], admit: Admit, clock: Callable[[], datetime] = utc_now
+        self,
+        identity: Callable[[], Identity],
+        admit: Admit,
+        is_admitted: Callable[[NodeId], bool],
+        clock: Callable[[], datetime] = utc_now,
     ) -> None:
-        """`identity` is asked at each use, for it is renewed itself; `admit` decides on joiners."""
+        """`identity` is asked at each use, for it is renewed itself; `admit` decides on joiners. Only who `is_admitted`
+        by the roster is renewed: whom an admin has certified in secret would else outlast that admin."""
         self._identity = identity
         self._admit = admit
+        self._is_admitted = is_admitted
         self._clock = clock
         self._talking: Counter[NodeId] = Counter()
 
@@ -63,8 +69,10 @@ class Desk:
                 asked: Message = await hear(websocket, RenewRequest, AdmitRequest)
                 if isinstance(asked, AdmitRequest):
                     answer = judge(self._identity(), certificate, asked, self._admit)
-                else:
+                elif self._is_admitted(node):
                     answer = self._renew(certificate)
+                else:
+                    raise Broken(f"nobody is known to have let in node {short(node)}")
                 await say(websocket, answer)
         except trio.TooSlowError:
             raise Broken(f"a member took longer than {TALK_SECONDS:g} s") from None

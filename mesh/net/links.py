@@ -155,6 +155,10 @@ class Links:
             lane.abandon()
             lane.retry_at = 0.0
 
+    def peers(self) -> set[NodeId]:
+        """To whom connections stand, or are wanted."""
+        return {node for node, _ in self._lanes}
+
     def connected(self, node: NodeId, kind: Kind = Kind.CONTROL) -> bool:
         lane = self._lanes.get((node, kind))
         return lane is not None and lane.connected

@@ -86,7 +86,9 @@ class Admitting:
             return JoinRefused(JoinRefusal.REMOVED)
         try:
             role = check_invite(standing, hello.invite, joiner, time.time_ns() // 1_000_000)
-            if role is Role.ADMIN and not has_root_key(identity.folder):
+            inviter = standing.invites[hello.invite].author
+            # Any admin can sign an invite for admins, and is not to have the root key make one by that.
+            if role is Role.ADMIN and not (inviter == identity.public_key and has_root_key(identity.folder)):
                 return _NOBODY
             certificate = identity.issue(hello.joiner, hello.name, role)
         except (NotInvited, InviteExpired, InviteSpent) as error:
@@ -95,7 +97,9 @@ class Admitting:
             return JoinRefused(JoinRefusal.NOT_INVITED)
         before = standing.admitted.get(joiner)
         if before is None or before.invite != hello.invite:
-            self._say(admission(identity, hello.joiner, hello.name, role_in(certificate), hello.invite))
+            self._say(
+                admission(identity, hello.joiner, hello.name, role_in(certificate), hello.invite, inviter)
+            )
         if role is Role.ADMIN and hello.joiner not in standing.issuers:
             self._say(grant(identity, hello.joiner, hello.name))
         if joiner not in self._roster.standing.admitted:

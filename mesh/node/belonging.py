@@ -67,17 +67,18 @@ class Belonging:
         self,
         seals: Seals,
         journal: Journal,
-        cut: Callable[[NodeId], None],
+        cut: Callable[[Callable[[NodeId], bool]], None],
         renew: Callable[[], None],
         out: Callable[[], None],
     ) -> None:
-        """`cut` closes the connections to a node, `renew` has this node's certificate looked at now, and `out` ends this
+        """`cut` closes the connections to all nodes of a kind, `renew` has this node's certificate looked at now, and `out` ends this
         node, which was removed."""
         self._seals = seals
         self._journal = journal
         self._cut = cut
         self._renew = renew
         self._out = out
+        self._ended: frozenset[bytes] = frozenset()
         self.removal: Statement | None = None
         """What put this node out."""
         self.damage = ""
@@ -97,14 +98,16 @@ class Belonging:
             keep_statements(identity, changed.statements)
         except OSError as error:
             logger.warning("what admins did cannot be kept in %s: %s", identity.folder, error.strerror)
-        for node in changed.out:
-            if node != identity.node_id:
-                self._cut(node)
+        self._cut(lambda node: node in changed.out)
+        if changed.standing.ended - self._ended:
+            # That admin may have certified some without a word. Who is only not heard of yet dials again.
+            self._cut(lambda node: node not in changed.standing.admitted)
         self.settle(changed.standing, changed.statements)
 
     def settle(self, standing: Standing, statements: tuple[Statement, ...]) -> None:
         """Takes the place that the roster gives this node."""
         identity = self._seals.identity
+        self._ended = standing.ended
         self.removal = standing.removed.get(identity.node_id)
         if self.removal is not None:
             self._out()
@@ -134,7 +137,7 @@ def check_member(identity: Identity) -> None:
     removal = standing.removed.get(identity.node_id)
     if removal is not None:
         admins = {one.key: one.name for one in statements if one.deed is Deed.GRANTED}
-        by = admins.get(removal.author)
+        by = admins.get(removal.author) or admins.get(removal.behind)
         when = datetime.fromtimestamp(removal.at_ms / 1000, UTC)
         raise RemovedFromMesh(
             who="An admin" if by is None else f"An admin on {by}",

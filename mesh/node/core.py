@@ -44,6 +44,7 @@ from mesh.wire.effects import (
     RenderFailed,
     RenderPreparing,
     RenderProgress,
+    Send,
     SendFailed,
     SetTimer,
     TimerFired,
@@ -209,6 +210,8 @@ class NodeCore:
                 else:
                     if isinstance(effect, Notify):
                         self._pass_on(effect.event)
+                    elif room is Room.KEYS and isinstance(effect, Send):
+                        effects += [Send(effect.to, news) for news in self.roster.newest_removals()]
                     effects.append(effect)
         return effects
 

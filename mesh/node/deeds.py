@@ -33,13 +33,18 @@ def grant(identity: Identity, public_key: bytes, name: str, takes_back: tuple[by
     key = Ed25519PublicKey.from_public_bytes(public_key)
     issuer = der(make_issuer(root_key, identity.root, key, utc_now()))
     plain = _statement(Deed.GRANTED, node_id_of(public_key), key_in(identity.root), name)
-    return _signed(replace(plain, key=public_key, certificate=issuer, standing=takes_back), root_key)
+    return _signed(
+        replace(plain, key=public_key, certificate=issuer, standing=takes_back, behind=identity.public_key),
+        root_key,
+    )
 
 
-def admission(identity: Identity, joiner: bytes, name: str, role: Role, invite: bytes) -> Statement:
-    """Lets in whoever has the public key `joiner`, by the invite of that public key."""
+def admission(
+    identity: Identity, joiner: bytes, name: str, role: Role, invite: bytes, inviter: bytes = b""
+) -> Statement:
+    """Lets in whoever has the public key `joiner`, by the invite of that public key, which `inviter` has signed."""
     plain = _statement(Deed.ADMITTED, node_id_of(joiner), identity.public_key, name)
-    return _by(identity, replace(plain, key=joiner, invite=invite, role=role.value))
+    return _by(identity, replace(plain, key=joiner, invite=invite, role=role.value, behind=inviter))
 
 
 def invitation(identity: Identity, invite: bytes, role: Role, uses: int, until_ms: int) -> Statement:
@@ -87,7 +92,8 @@ def _ending(
     if keys:
         with suppress(RootKeyAway, RootKeyBroken, IdentityExposed):
             root_key = load_root_key(identity.folder)
-            return [_signed(replace(part, author=key_in(identity.root)), root_key) for part in parts]
+            root, here = key_in(identity.root), identity.public_key
+            return [_signed(replace(part, author=root, behind=here), root_key) for part in parts]
     return [_by(identity, part) for part in parts]
 
 

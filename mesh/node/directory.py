@@ -43,7 +43,7 @@ class Directory:
     def author(self, statement: Statement) -> str:
         """Who signed it."""
         if statement.author == self._trust.root:
-            return "the root key"
+            return f"the root key on {self.node_name(node_id_of(statement.behind))}"
         return self.node_name(node_id_of(statement.author))
 
     def renders(self, node: NodeId) -> bool:

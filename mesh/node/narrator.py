@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from mesh.config.values import write_endpoint
 from mesh.gossip import events as gossip
 from mesh.gossip.keyring import KeyInUse
+from mesh.identity.certificates import node_id_of
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.site_status import site_words
 from mesh.model.units import Unit
@@ -223,7 +224,8 @@ class Narrator:
             case Deed.ADMITTED if not one.invite:
                 return f"{one.name} founded the mesh"
             case Deed.ADMITTED:
-                return f"{who} let in {one.name} by the invite {short(NodeId(one.invite))}"
+                inviter = self._node(node_id_of(one.behind))
+                return f"{who} let in {one.name} by {inviter}'s invite {short(NodeId(one.invite))}"
             case Deed.ROTATED:
                 return f"{who} replaced the mesh key; this is number {one.uses}"
 

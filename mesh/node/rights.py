@@ -15,7 +15,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Protocol
 
-from mesh.identity.certificates import is_signed
 from mesh.identity.identity import verify
 from mesh.identity.roles import Right
 from mesh.identity.warrants import SIZE as WARRANT
@@ -88,16 +87,12 @@ class NodeRights:
         )
 
     def may_edit(self, job: JobId, submitter: NodeId, edit: Edit) -> bool:
-        statement = _of_edit(job, edit)
-        if edit.author == submitter or edit.name in _OPEN:
-            return self._is_own(edit.author, statement, edit.proof) or self._is_by_admin(
-                statement, edit.proof
-            )
-        return self._is_by_admin(statement, edit.proof)
+        has_right = edit.author == submitter or edit.name in _OPEN or self._is_admins(edit.proof[:_KEY])
+        return has_right and self._is_own(edit.author, _of_edit(job, edit), edit.proof)
 
     def may_pardon(self, job: JobId, submitter: NodeId, node: NodeId, edit: Edit) -> bool:
-        if node in (edit.author, submitter):
-            return self._is_by_admin(_of_edit(job, edit), edit.proof)
+        if node in (edit.author, submitter) and not self._is_admins(edit.proof[:_KEY]):
+            return False
         return self.may_edit(job, submitter, edit)
 
     def has_written(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
@@ -127,14 +122,9 @@ class NodeRights:
     def _is_own(self, author: NodeId, statement: bytes, proof: bytes) -> bool:
         return len(proof) == _PROOF and verify(proof[:_KEY], author, statement, proof[_KEY:])
 
-    def _is_by_admin(self, statement: bytes, proof: bytes) -> bool:
-        """Also by one that was removed since: its edits have spread already, and it can make no new ones known."""
-        key = proof[:_KEY]
-        return (
-            len(proof) == _PROOF
-            and (key in self._trust.issuers or self._trust.was_admin(key))
-            and is_signed(key, statement, proof[_KEY:])
-        )
+    def _is_admins(self, key: bytes) -> bool:
+        """Also of one that was removed since: its edits have spread already, and by itself it can make no new ones known."""
+        return key in self._trust.issuers or self._trust.was_admin(key)
 
 
 def _of_edit(job: JobId, edit: Edit) -> bytes:

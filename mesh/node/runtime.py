@@ -215,7 +215,7 @@ class Node:
             endpoint,
             self.seals,
             Door(lambda: self.identity, admitting.ask),
-            Desk(lambda: self.identity, admitting.admit),
+            Desk(lambda: self.identity, admitting.admit, lambda node: node in self.roster.standing.admitted),
             Mirror(lambda: self.identity, self.outlook.reached, routing.to),
             Gate(self.trust.belongs, self.trust.dismissal, self._dismissed),
             self.disk,
@@ -237,7 +237,7 @@ class Node:
             rng,
         )
         self.belonging = Belonging(
-            self.seals, self.journal, self._traffic.drop, self._renewing.look_now, self.stopping.set
+            self.seals, self.journal, self._traffic.drop_all, self._renewing.look_now, self.stopping.set
         )
         self._beacons = Beacons(config.discovery, self._beacon(endpoint.port), self._hear)
         self.surroundings = Surroundings(

@@ -155,6 +155,10 @@ class Traffic:
         """Closes every connection to a node that is gone."""
         self._links.drop(node)
 
+    def drop_all(self, unwelcome: Callable[[NodeId], bool]) -> None:
+        for node in filter(unwelcome, self._links.peers()):
+            self._links.drop(node)
+
     def follow(self, node: NodeId) -> None:
         """It is reached at another address now."""
         self._links.follow(node)

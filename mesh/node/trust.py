@@ -7,11 +7,12 @@ So revoking an admin interrupts nobody, and a stolen issuing key lets nobody in.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Mapping
 
 from mesh.identity.certificates import key_in, node_id_of, parse_der, role_in, signed_by
 from mesh.identity.errors import Untrusted
-from mesh.identity.identity import MeshKey, is_mesh_key
+from mesh.identity.identity import KEY_SIZE, MeshKey, is_mesh_key
 from mesh.identity.roles import RIGHTS, Right, Role, from_byte
 from mesh.identity.warrants import Warrants
 from mesh.model.ids import NodeId
@@ -103,4 +104,7 @@ class Trust:
         return admitted is not None and admitted.role == role
 
     def is_mesh_key(self, key: MeshKey) -> bool:
-        return is_mesh_key(key, self.standing.issuers)
+        """No number counts beyond the seconds since 1970. Else a thief could make the last key that there can be, and hear on
+        for good."""
+        sound = key.number <= time.time() and len(key.secret) == KEY_SIZE
+        return sound and is_mesh_key(key, self.standing.issuers)

@@ -29,6 +29,7 @@ _MOST_VOID = 256
 """Statements of one author that are kept though they do not count: the first by their dates, so that all keep the same."""
 _EXPIRED_MS = 7 * 24 * 3_600_000
 """For so long after its end an invite is remembered: clocks differ."""
+_NEWEST_REMOVALS = 4
 _WEIGHTY = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
 
 
@@ -164,6 +165,13 @@ class Roster:
             name for name, one in self._known.items() if one.author == author and name not in counting
         )
 
+    def newest_removals(self) -> Iterator[RosterNews]:
+        """Of the few nodes that this one heard last to be out. They go before a mesh key: who had the key first would give it to
+        these very nodes."""
+        removals = {name: one.subject for name, one in self._known.items() if one.deed is Deed.REMOVED}
+        newest = list(removals.values())[-_NEWEST_REMOVALS:]
+        return self._messages(name for name, node in removals.items() if node in newest)
+
     def check(self) -> None:
         """Raises AssertionError where an invariant is broken."""
         assert self._known.keys() >= self.standing.counting, "something counts that is not known"
@@ -229,7 +237,7 @@ class Roster:
 
     def _is_over(self, one: Statement) -> bool:
         """Whether it is about an invite that expired long ago."""
-        return 0 < one.until_ms < self._now_ms - _EXPIRED_MS
+        return one.deed in (Deed.INVITED, Deed.WITHDRAWN) and 0 < one.until_ms < self._now_ms - _EXPIRED_MS
 
     def _is_genuine(self, one: Statement) -> bool:
         return self._is_signed(one.author, unsigned(one), one.signature)

@@ -8,7 +8,8 @@
    first to say so cannot be proven, for a stolen key can sign any date; but only the root key dates grants. What
    the others signed against that one is as if it had never been said.
 4. All else that an issuing key signed counts until it has ended; from then on only what those who ended it knew of, and
-   named. So a thief lets nobody in and throws nobody out with it, and what the admin did before stays.
+   named. So a thief lets nobody in and throws nobody out with it, and what the admin did before stays. Only the
+   invites of a removed admin end with it: a thief may have made them.
 5. A grant takes back the revocations that it names, and what the key had signed in vain meanwhile, which it names too.
    Nothing takes back a removal.
 """
@@ -39,7 +40,7 @@ class Standing:
     removed: Mapping[NodeId, Statement]
     """Who is out, and who said so first."""
     invites: Mapping[bytes, Statement]
-    """By their public keys: all that were not withdrawn, also those that are used up or late."""
+    """By their public keys: all that were not withdrawn and whose author is not out, also those that are used up or late."""
     admitted: Mapping[NodeId, Statement]
     """How nodes came in, the newest time each."""
 
@@ -102,12 +103,18 @@ def judge(root: bytes, statements: Mapping[bytes, Statement]) -> Standing:
         return [one for one in counting.values() if one.deed is deed]
 
     withdrawn = {one.subject for one in of(Deed.WITHDRAWN)}
+    removed = {NodeId(one.subject): one for one in reversed(of(Deed.REMOVED))}
+    out = {one.key for one in grants if one.subject in removed}
     return Standing(
         frozenset(counting),
         {one.key: NodeId(one.subject) for one in grants if one.key not in ended},
         frozenset(ended),
-        {NodeId(one.subject): one for one in reversed(of(Deed.REMOVED))},
-        {one.subject: one for one in of(Deed.INVITED) if one.subject not in withdrawn},
+        removed,
+        {
+            one.subject: one
+            for one in of(Deed.INVITED)
+            if one.subject not in withdrawn and one.author not in out
+        },
         {NodeId(one.subject): one for one in of(Deed.ADMITTED)},
     )
 

@@ -60,6 +60,8 @@ class Statement:
     """Where an issuing key ends: what it had signed until then, as far as known, that goes on counting. Where one is
     granted: the revocations that this takes back."""
     signature: Annotated[bytes, AtMost(64)] = b""
+    behind: Id = b""
+    """For people, the public key of a machine: where the root key was when it signed this, or whose invite let the subject in."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -245,7 +245,7 @@ MUTANTS = (
         "if half < NEAR and way <= ",
         _NEIGHBOURS,
     ),
-    Mutant("keys-of-anybody", "gossip/keyring", " or not self._is_genuine(news)", "", _KEYRING),
+    Mutant("keys-of-anybody", "gossip/keyring", " and self._is_genuine(news)", "", _KEYRING),
     Mutant(
         "older-keys-come-back",
         "gossip/keyring",

@@ -34,7 +34,7 @@ MUTANTS = (
     Mutant(
         "expired-invites-stay",
         "roster/roster",
-        "return 0 < one.until_ms < self._now_ms - _EXPIRED_MS",
+        "return one.deed in (Deed.INVITED, Deed.WITHDRAWN) and 0 < one.until_ms < self._now_ms - _EXPIRED_MS",
         "return False",
         _ROSTER,
     ),

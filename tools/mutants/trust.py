@@ -197,7 +197,7 @@ MUTANTS = (
     Mutant(
         "liar-pardons-itself",
         "node/rights",
-        "if node in (edit.author, submitter):",
+        "if node in (edit.author, submitter) and not self._is_admins(edit.proof[:_KEY]):",
         "if False:",
         _CONVICTIONS,
     ),
