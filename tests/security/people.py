@@ -6,18 +6,23 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Callable, Mapping
 from pathlib import Path
+from typing import Any
 
 import trio
 
+from mesh.control.bodies import SceneFile, SubmitRequest
+from mesh.control.terms import JobTerms
 from mesh.identity.folder import load
 from mesh.identity.identity import Identity, key_file
+from mesh.model.status import ENDED, JobStatus
 from mesh.net.connection import Kind
 from mesh.net.frames import Frames
 from mesh.net.tls import connected
 from mesh.net.websocket import dialled
 from mesh.wire.effects import Address
-from tests.real_nodes import PATIENCE, wait_for
+from tests.real_nodes import PATIENCE, job_in, wait_for
 from tools.processes import NodeProcess
 
 
@@ -90,3 +95,47 @@ def ended(node: NodeProcess) -> str:
         time.sleep(0.05)
     node.end()
     return node.log()
+
+
+def submit(
+    node: NodeProcess,
+    scene: bytes,
+    parts: Mapping[str, Any],
+    frames: int = 1,
+    **terms: Any,
+) -> str:
+    """A job whose one file is called `scene`; its id. `parts` are the engine's (`tools/jobs.py`)."""
+    file = node.home.parent / "scene"
+    file.write_bytes(scene)
+    with node.connect() as client:
+        stored = client.put_blob(file, "scene")
+        files, numbers = (SceneFile("scene", stored.blob, stored.size),), tuple(range(1, frames + 1))
+        request = SubmitRequest(
+            "shot", "tester@here", files, "scene", numbers, **parts, terms=JobTerms(**terms)
+        )
+        return client.submit(request).job.hex()
+
+
+def job_once(
+    node: NodeProcess, job: str, wanted: Callable[[JobStatus], object] = lambda _: True
+) -> JobStatus:
+    """The job as `node` knows it, as soon as that is as wanted."""
+    with node.connect() as client:
+        status = wait_for(client, lambda status: bool((one := job_in(status, job)) and wanted(one)))
+    return next(one for one in status.jobs if one.job == job)
+
+
+def is_over(job: JobStatus) -> bool:
+    return job.state in ENDED
+
+
+def told(node: NodeProcess, words: str) -> None:
+    """Returns once the node has told its people something with these words."""
+    with node.connect() as client:
+        wait_for(client, lambda status: any(words in event.text for event in status.events))
+
+
+def log_of(node: NodeProcess) -> str:
+    """What `mesh log` tells."""
+    with node.connect() as client:
+        return "\n".join(entry.what for entry in client.log())

@@ -1,4 +1,4 @@
-"""SECURITY.md says what is true: its rights are those of the code, and each line has tests that exist."""
+"""SECURITY.md says what is true: its rights are those of the code, and each line has tests in this folder."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import pytest
 
 from mesh.identity.roles import RIGHTS, Right, Role
 
-TESTS = Path(__file__).parent.parent
-DOCUMENT = (TESTS.parent / "SECURITY.md").read_text()
+HERE = Path(__file__).parent
+DOCUMENT = (HERE.parents[1] / "SECURITY.md").read_text()
 
 
 def rows(heading: str) -> list[list[str]]:
@@ -32,8 +32,11 @@ def test_its_rights_are_those_of_the_code() -> None:
 
 
 @pytest.mark.parametrize("row", rows("Who can do what to you")[1:], ids=lambda row: row[1])
-def test_each_line_names_tests_that_exist(row: list[str]) -> None:
-    named = re.findall(r"`([\w/]+\.py)::(\w+)`", row[-1])
+def test_each_line_names_tests_of_real_processes(row: list[str]) -> None:
+    named = re.findall(r"`([^`]+)::([^`]+)`", row[-1])
     assert named
     for file, test in named:
-        assert f"def {test}(" in (TESTS / file).read_text(), f"{file} has no {test}"
+        assert HERE / file in HERE.iterdir(), f"{file} is not in tests/security"
+        text = (HERE / file).read_text()
+        assert f"def {test}(" in text, f"{file} has no {test}"
+        assert "running_mesh(" in text or "subprocess.run(" in text, f"{file} starts no process"

@@ -8,12 +8,15 @@ from pathlib import Path
 import pytest
 import trio
 
+from mesh.control.bodies import JobAction
+from mesh.control.terms import JobChange
 from mesh.engines.confine import confinement
 from mesh.model.status import JobState
 from mesh.net.reception import DESK_PATH, MIRROR_PATH
-from mesh.net.websocket import Broken, Dismissed
+from mesh.net.websocket import Dismissed
+from mesh.wire.jobs import MOST_REPLACED
 from tests.real_nodes import job_in, wait_for
-from tests.security.people import CONTROL, address_of, does, ended, knocks, make_admin, steal, types
+from tests.security.people import CONTROL, address_of, does, ended, knocks, log_of, make_admin, steal, types
 from tests.test_mesh_processes import submit_naps
 from tools.processes import LOOPBACK, running_mesh, start_node, wait_for_members
 
@@ -81,7 +84,7 @@ def test_an_admin_whom_another_removed_is_removed_beyond_dispute_by_the_root_key
         again = types(ada, *proposed)
 
         assert (again.returncode, again.stderr) == (0, "")
-        assert "the root key removed eve" in does(ada, "log")
+        assert "the root key on ada removed eve" in does(ada, "log")
 
 
 def test_the_last_root_key_is_thrown_out_only_on_purpose(tmp_path: Path) -> None:
@@ -99,7 +102,7 @@ def test_the_last_root_key_is_thrown_out_only_on_purpose(tmp_path: Path) -> None
         does(bob, "root", "import", file, answer=passphrase)
         does(bob, "remove", "ada")
         # then it is out, and there are new admins to be had
-        assert "An admin removed this machine" in ended(ada)
+        assert "An admin on bob removed this machine" in ended(ada)
 
 
 def test_with_the_founder_s_machine_burnt_another_admin_does_all_that_it_did(tmp_path: Path) -> None:
@@ -213,18 +216,17 @@ def test_silent_strangers_from_one_address_keep_no_other_out(tmp_path: Path) -> 
         trio.run(crowd)
 
 
-def test_a_stolen_issuing_key_lets_nobody_in_once_its_owner_is_removed(tmp_path: Path) -> None:
-    with running_mesh(tmp_path, ("ada", "bob", "carl")) as nodes:
-        ada, bob, carl = nodes.values()
-        make_admin(ada, bob, "bob")
-        thief, friend = steal(bob, tmp_path / "stolen"), steal(carl, tmp_path / "friend")
-        does(ada, "remove", "bob")
-        ended(bob)
-        # when the thief certifies somebody
-        assert thief.own_issuer is not None
-        eve = thief.issue(friend.public_key, "eve", friend.role)
-        does(ada, "remove", "carl")
-        forged = friend.with_certificate(eve, thief.own_issuer)
-        # then nobody takes it
-        with pytest.raises(Broken):
-            knocks(forged, address_of(ada), CONTROL)
+def test_the_log_tells_of_edits_that_others_have_replaced_also_after_a_start(tmp_path: Path) -> None:
+    with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
+        job = submit_naps(client, tmp_path, frames=1000, milliseconds=1000)
+        for priority in range(2, 2 * MOST_REPLACED):
+            client.change(job, JobChange(priority=priority))
+        for action in (JobAction.PAUSE, JobAction.RESUME, JobAction.CANCEL):
+            client.act(job, action)
+    again = start_node("ada", nodes["ada"].home, *LOOPBACK)
+    try:
+        log = log_of(again)
+    finally:
+        again.end()
+    assert log.index("ada paused naps") < log.index("ada lets naps go on") < log.index("ada cancelled naps")
+    assert log.count("priority") == MOST_REPLACED

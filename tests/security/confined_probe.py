@@ -1,6 +1,6 @@
 """A renderer that has turned bad: runs confined, tries everything that it should not reach, and prints what it got.
 
-`python -m tests.confined_probe READABLE WRITABLE OUTSIDE PID PORT SOCKET USER SHARED`: the test that starts it has put
+`python -m tests.security.confined_probe READABLE WRITABLE OUTSIDE PID PORT SOCKET USER SHARED`: the test that starts it has put
 something worth having behind each.
 """
 

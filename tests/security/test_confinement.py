@@ -50,10 +50,10 @@ class Machine:
         control = self.root / "home" / "control"
         ran = subprocess.run(
             [
-                *(sys.executable, "-m", "tests.confined_probe"),
+                *(sys.executable, "-m", "tests.security.confined_probe"),
                 *map(str, (*folders, self.process.pid, self.port, control, self.user, self.shared)),
             ],
-            cwd=Path(__file__).parent.parent,
+            cwd=Path(__file__).parents[2],
             capture_output=True,
             check=False,
             timeout=60,
