@@ -2,7 +2,8 @@
 
 The test puts it where a build's program is. A scene is JSON: what is to happen in a frame, by its number. It is a 4.5.1 with two
 cards and without a denoiser; while a file `wait` lies beside it, it does not say so. A picture tells the process, the frame, and the
-cards that it was rendered on.
+cards that it was rendered on; and which it could open of the files that its scene `reads`. A scene that is `only first` cannot be
+loaded after another.
 """
 
 from __future__ import annotations
@@ -21,6 +22,13 @@ print("stand-in", os.getpid(), flush=True)
 def say(**message):
     print(json.dumps(message), file=answers, flush=True)
 
+def opens(file):
+    try:
+        return bool(Path(file).read_text())
+    except PermissionError:
+        return False
+
+loads = 0
 for line in requests:
     request = json.loads(line)
     given = request["with"]
@@ -42,8 +50,11 @@ for line in requests:
         continue
     if request["do"] == "load":
         scene, folder = json.loads(Path(given["file"]).read_text()), Path(given["folder"])
-        cards = " ".join(given["allowed"])
-        if "load" in scene:
+        cards = " ".join([*given["allowed"], *filter(opens, scene.get("reads", ()))])
+        loads += 1
+        if "only first" in scene and loads > 1:
+            say(failed="Error: something is left of the file before")
+        elif "load" in scene:
             say(**scene["load"])
         else:
             say(done={{"device": "cpu", "files": ["*.png"], "layers": 1, "movie": 0}})

@@ -213,13 +213,14 @@ def looked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Pla
     return looked
 
 
+PIECES = {"planes": ["R", "G", "B", "A"], "adaptive": False, "moves": False}
 FACTS = {
     "saved_by": [4, 5, 0],
     "frames": [1, 9, 4],
     "size": [640, 360],
     "pictures": ["*.exr"],
     "files": ["HOME/wood.png"],
-    **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "whole"), ()),
+    **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "missing_bakes", "whole"), ()),
     **dict.fromkeys(("draws", "denoises", "flows", "gpu", "absolute", "movie"), False),
     "renderers": {"Scene": "CYCLES"},
     "pieces": None,
@@ -238,11 +239,14 @@ def test_what_nobody_asks_for_is_as_the_file_has_it(looked: Callable[..., Plan[O
 def test_large_frames_are_cut_where_processors_render_them_and_pieces_add_up(
     looked: Callable[..., Plan[Options]],
 ) -> None:
-    pieces = {"planes": ["R", "G", "B", "A"]}
+    pieces = PIECES
 
     assert looked(pieces=pieces).picture == Picture(
-        640, 360, 256, ("R", "G", "B", "A"), ("*.exr",), has_last_step=True
+        640, 360, 64, ("R", "G", "B", "A"), ("*.exr",), has_last_step=True
     )
+    assert looked(pieces=pieces | {"adaptive": True}).picture.bucket == 128
+    assert looked(pieces=pieces | {"moves": True}).picture.bucket == 256
+    assert looked(pieces=pieces, size=[16000, 9000]).picture.bucket == 256
     assert not looked(pieces=pieces, gpu=True).picture.has_last_step
     assert not looked(pieces=pieces, size=[256, 200]).picture.has_last_step
     by_older = looked(pieces=pieces, saved_by=[4, 2, 0])  # a 4.2 may render it, elsewhere
@@ -331,7 +335,7 @@ def test_a_file_is_looked_through_by_the_version_that_renders_it(
     monkeypatch.setattr(plans, "find", lambda _: here)
     monkeypatch.setattr(plans, "saved_by", lambda _: (4, 5))
 
-    assert looked(pieces={"planes": ["R"]}).picture.has_last_step
+    assert looked(pieces=PIECES).picture.has_last_step
 
 
 # --- what a machine has --------------------------------------------------------------------------------------
@@ -403,7 +407,9 @@ def test_a_file_is_rendered_by_the_version_that_saved_it_or_the_next(
         (Options(saved_by=(5, 0)), BUILDS[1:], "mesh engines install blender 5.0`"),
         (Options(saved_by=(2, 80)), (), "mesh engines install blender 4.2`"),
         (Options(blender="4.4"), BUILDS, "mesh engines install blender 4.4`"),
-        (Options(saved_by=(5, 1)), BUILDS, "Install Blender 5.1 from blender.org"),
+        (Options(blender="4.5.4"), BUILDS, "mesh engines install blender 4.5.4`"),
+        (Options(blender="3.6"), BUILDS, "Install Blender 3.6 from blender.org"),
+        (Options(saved_by=(5, 1)), BUILDS, "The mesh has 3.4.1.*5.0.1. Install Blender 5.1 from blender.org"),
     ],
 )
 def test_where_no_node_has_it_what_helps_is_named(

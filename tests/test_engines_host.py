@@ -40,7 +40,7 @@ def test_what_a_renderer_has_computed_is_counted(tmp_path: Path) -> None:
     async def body(host: EngineHost, listener: Listener) -> None:
         host.render(Attempt(1), sleeping_job(), Unit(1, 0, 8), tmp_path)
         await listener.next()
-        assert host._jobs[-1].renderer.worked() > 0.0, "it has at least loaded its modules"
+        assert host._open.jobs[-1].renderer.worked() > 0.0, "it has at least loaded its modules"
 
     with_host(tmp_path, body)
 
@@ -181,13 +181,13 @@ def test_the_next_job_begins_while_the_renderer_of_a_cancelled_one_still_ends(tm
         host.render(Attempt(1), cancelled, Unit(1, 0, 8), tmp_path)
         host.render(Attempt(2), cancelled, Unit(2, 0, 8), tmp_path)
         host.render(Attempt(3), sleeping_job(seed=1), Unit(1, 0, 8), tmp_path)
-        old = host._jobs[-1]
+        old = host._open.jobs[-1]
         # when nobody wants anything of the first job any more, in whatever order that is said
         host.stop(Attempt(2), 0.0)
         host.stop(Attempt(1), 0.0)
         # then the other has a process before anything is heard of the first one's end
-        assert host._jobs[-1] is not old
-        assert host._jobs[-1].has(host._tasks[Attempt(3)])
+        assert host._open.jobs[-1] is not old
+        assert host._tasks[Attempt(3)].job is host._open.jobs[-1]
         assert (await listener.next()).attempt == 3
 
     with_host(tmp_path, body)

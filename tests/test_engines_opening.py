@@ -9,7 +9,7 @@ import pytest
 import trio
 from trio.testing import MockClock
 
-from mesh.engines import host as host_module
+from mesh.engines import open_jobs
 from mesh.engines.diligence import LOOK_SECONDS, Diligence
 from mesh.engines.host import EngineHost
 from mesh.engines.memory import machine_memory
@@ -84,14 +84,14 @@ Body = Callable[[EngineHost, FakeRenderer, list[EngineNews]], Awaitable[None]]
 
 
 def at_work(host: EngineHost) -> FakeRenderer:
-    renderer = host._jobs[-1].renderer
+    renderer = host._open.jobs[-1].renderer
     assert isinstance(renderer, FakeRenderer)
     return renderer
 
 
 def play(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, body: Body) -> None:
     """`body` with a host that has asked a renderer which computes for two units of a scene."""
-    monkeypatch.setattr(host_module, "Renderer", FakeRenderer)
+    monkeypatch.setattr(open_jobs, "Renderer", FakeRenderer)
 
     async def main() -> None:
         news: list[EngineNews] = []

@@ -13,7 +13,7 @@ from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
 from mesh.engines.news import EngineFailed, EngineNews, EnginePreparing
 from mesh.engines.protocol import Failed, Refused
 from mesh.errors import MeshError
-from mesh.model.ids import JobId
+from mesh.model.ids import JobId, NodeId
 from mesh.model.units import Unit
 from mesh.node.disk import NodeDisk
 from mesh.node.rendering import Rendering
@@ -72,7 +72,7 @@ def heard(
         made = rendering(tmp_path, events, wrong)
         async with trio.open_nursery() as nursery:
             made._nursery = nursery  # without a host that would start a process
-            made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1)))
+            made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1), NodeId(bytes(32))))
             await trio.testing.wait_all_tasks_blocked()
             for one in said:
                 if isinstance(one, Refused | Failed):

@@ -12,6 +12,7 @@ import struct
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
+from mmap import mmap
 from typing import NamedTuple
 
 import zstandard
@@ -78,7 +79,7 @@ def decompress(file: memoryview) -> Iterator[bytes]:
             raise ValueError("damaged") from error
 
 
-def read_blocks(file: memoryview, layout: Layout) -> Iterator[FileBlock]:
+def read_blocks(file: memoryview | mmap, layout: Layout) -> Iterator[FileBlock]:
     """Raises ValueError where they do not end with the file."""
     start = layout.header
     while start < len(file):
@@ -103,9 +104,9 @@ class SessionFields(NamedTuple):
     """Offset of the name, which ends with a zero."""
 
 
-_COUNTS = {b"changed_timestamp"}
+COUNTS = {b"changed_timestamp"}
 """Fields that are others in each session, in any struct, and in what all data-blocks begin with."""
-_COUNTS_OF_DATA_BLOCKS = {
+COUNTS_OF_DATA_BLOCKS = {
     b"tag",
     b"us",
     b"icon_id",
@@ -117,7 +118,24 @@ _COUNTS_OF_DATA_BLOCKS = {
 }
 
 
-def read_dna(dna: bytes) -> SessionFields:
+class Field(NamedTuple):
+    kind: bytes
+    offset: int
+    size: int
+    is_pointer: bool
+
+    @property
+    def span(self) -> slice:
+        return slice(self.offset, self.offset + self.size)
+
+
+class Struct(NamedTuple):
+    name: bytes
+    size: int
+    fields: Mapping[bytes, Field]
+
+
+def read_structs(dna: bytes) -> list[Struct]:
     """By the data of `DNA1`. Raises ValueError, IndexError and struct.error where they are something else."""
     names, at = _words(dna, 4, b"NAME")
     types, at = _words(dna, at, b"TYPE")
@@ -127,32 +145,36 @@ def read_dna(dna: bytes) -> SessionFields:
     _expect(dna, at, b"STRC")
     (count,) = struct.unpack_from("<I", dna, at + 4)
     at += 8
-    structs: list[dict[bytes, int]] = []
-    named = set()
-    common: dict[bytes, int] = {}
-    for number in range(count):
-        kind, size = struct.unpack_from("<HH", dna, at)
+    structs = []
+    for _ in range(count):
+        kind, members = struct.unpack_from("<HH", dna, at)
         offset = 0
-        fields: dict[bytes, int] = {}
-        for member, index in struct.iter_unpack("<HH", dna[at + 4 : at + 4 + 4 * size]):
-            if types[member] == b"ID" and names[index] == b"id" and not fields:
-                named.add(number)
-            fields[names[index].partition(b"[")[0]] = offset
-            offset += _size(names[index], lengths[member])
-        structs.append(fields)
-        if types[kind] == b"ID":
-            common = fields
-        at += 4 + 4 * size
-    offsets = {}
-    for number, fields in enumerate(structs):
-        found = [fields[field] for field in _COUNTS & fields.keys()]
-        if number in named:
-            found += [common[field] for field in _COUNTS_OF_DATA_BLOCKS & common.keys()]
+        fields: dict[bytes, Field] = {}
+        for member, index in struct.iter_unpack("<HH", dna[at + 4 : at + 4 + 4 * members]):
+            name, size = names[index], _size(names[index], lengths[member])
+            fields[name.partition(b"[")[0].lstrip(b"*")] = Field(types[member], offset, size, b"*" in name)
+            offset += size
+        structs.append(Struct(types[kind], offset, fields))
+        at += 4 + 4 * members
+    return structs
+
+
+def read_dna(dna: bytes) -> SessionFields:
+    """Raises as `read_structs` does."""
+    structs = read_structs(dna)
+    common = {one.name: one.fields for one in structs}.get(b"ID", {})
+    named, offsets = set(), {}
+    for number, (_, _, fields) in enumerate(structs):
+        found = [fields[field].offset for field in COUNTS & fields.keys()]
+        first = fields.get(b"id")
+        if first is not None and (first.kind, first.offset, first.is_pointer) == (b"ID", 0, False):
+            named.add(number)
+            found += [common[field].offset for field in COUNTS_OF_DATA_BLOCKS & common.keys()]
         if found:
             offsets[number] = tuple(sorted(found))
     if b"name" not in common:
         raise ValueError("data-blocks without names")
-    return SessionFields(offsets, frozenset(named), common[b"name"])
+    return SessionFields(offsets, frozenset(named), common[b"name"].offset)
 
 
 def _words(dna: bytes, at: int, tag: bytes) -> tuple[list[bytes], int]:

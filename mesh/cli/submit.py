@@ -221,6 +221,7 @@ def submit(
         chosen = None if frames is None else parse_frames(frames)
     terms = read_terms(options)
     order: Order | None = None
+    job: JobWish | None = None
     with mistakes:
         renderer = chosen_engine(click.get_current_context()) if engine else engine_of(scene)
         config = load_config(Paths.locate().config_file)
@@ -261,7 +262,7 @@ def submit(
     with mistakes:
         # What a job that waits for its files comes after may wait for its own.
         terms = replace(terms, after=()) if wait_for_files else terms
-        _ask_node(CheckRequest(terms), order, detach)
+        _ask_node(CheckRequest(terms), job, order, detach)
     mistakes.tell()
     assert order is not None, "there would be a mistake"
     for warning in order.warnings:
@@ -275,16 +276,18 @@ def submit(
     sys.exit(_watched(order, wanted, pattern, output, formats, look, replaces, as_json))
 
 
-def _ask_node(request: CheckRequest, order: Order | None, detach: bool) -> None:
+def _ask_node(request: CheckRequest, job: JobWish | None, order: Order | None, detach: bool) -> None:
     """What a node knows better: which nodes and jobs there are. Where none runs yet, one is asked once it has started.
     Raises all that is wrong, and NoNodeToDetach."""
     try:
         with connect() if detach else Client.connect(Paths.locate()) as client:
             client.check(request)
-            if isinstance(order, ReadyOrder):
-                with telling("Waiting for nodes that look for their renderers."):
+            with telling("Waiting for nodes that look for their renderers."):
+                if isinstance(order, ReadyOrder):
                     plan = order.prepared.plan
                     find_build(order.prepared.engine, plan.options, plan.needs, client)
+                elif order is None and job and (options := job.engine.glance(job.wish)) is not None:
+                    find_build(job.engine, options, (), client)
     except NoNode as error:
         if detach:
             raise NoNodeToDetach() from error

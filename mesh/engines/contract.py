@@ -18,7 +18,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
 from mesh.errors import MeshError
 from mesh.model.lanes import Lanes
@@ -202,6 +202,11 @@ class Session(ABC):
         `has_last_step`."""
         raise NotImplementedError
 
+    def turn_to(self, scene: Scene[Any]) -> None:
+        """Go on with a later job of the same `Traits.series`, as if opened for it, and keep what is sure to be the same. The folders
+        of earlier ones stay. Where it raises a MeshError, the job is opened in a new process."""
+        raise NotImplementedError
+
 
 # --- all of it --------------------------------------------------------------------------------------------
 
@@ -271,6 +276,11 @@ class Engine(ABC, Generic[Options]):
     def check(self, wish: Wish[Options]) -> tuple[MeshError, ...]:  # noqa: ARG002 - most have nothing to say
         """What is wrong with a wish by itself, whatever the scene, which may not even be there."""
         return ()
+
+    def glance(self, wish: Wish[Options]) -> Options | None:  # noqa: ARG002 - most scenes ask for no version
+        """Enough to `choose` by, of a scene that has no plan: that the mesh has no build for it is then told with all else that is
+        wrong. None where that is not known."""
+        return None
 
     def choose(self, options: Options, builds: Sequence[str]) -> str:  # noqa: ARG002 - for those that have several
         """Which of the mesh's builds renders the job: those of the submitting machine come first, then those that most

@@ -1,7 +1,6 @@
 """The node's end of the session protocol: a renderer process for each job, started when work comes, outlived by none.
 
-Jobs take turns: one process renders, another may stand by with its scene open, for jobs that change places often. All are forks
-of a process that has loaded their engine.
+Which process has which job is for `open_jobs.py` to say.
 
 A crash, hang or memory overrun of the renderer costs the unit it was rendering, never the node: that is
 answered with EngineFailed carrying the last lines of its log. What waited behind it goes to a fresh process.
@@ -9,10 +8,8 @@ answered with EngineFailed carrying the last lines of its log. What waited behin
 
 from __future__ import annotations
 
-import math
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from types import MappingProxyType
 
@@ -20,7 +17,6 @@ import trio
 
 from mesh.engines.contract import Build
 from mesh.engines.diligence import LOOK_SECONDS, Diligence
-from mesh.engines.memory import machine_memory
 from mesh.engines.news import (
     EngineDone,
     EngineFailed,
@@ -29,11 +25,11 @@ from mesh.engines.news import (
     EngineProgress,
     EngineWarned,
 )
+from mesh.engines.open_jobs import OpenJob, OpenJobs
 from mesh.engines.protocol import (
     Compiling,
     Done,
     Failed,
-    Open,
     Opened,
     Progress,
     Refused,
@@ -45,16 +41,13 @@ from mesh.engines.protocol import (
 )
 from mesh.engines.renderer import Renderer
 from mesh.engines.starter_client import Starter
-from mesh.model.lanes import places_for
+from mesh.engines.task import Task
 from mesh.model.manifest import Manifest
 from mesh.model.status import Stage
 from mesh.model.units import Unit
 from mesh.wire.base import Message
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import Attempt
-
-OPEN_JOBS = 2
-"""Processes that have a scene open at once; the one not used for longest ends for another."""
 
 IDLE_SECONDS = 300.0
 """After this long without work all of them end, and give their memory back."""
@@ -64,53 +57,6 @@ STOP_SECONDS = 5.0
 
 _LOOK_SECONDS = 0.1
 """Between two looks at a renderer that is to give a unit up."""
-
-
-@dataclass(eq=False, slots=True)
-class _Job:
-    """A job, and the process that has its scene open or is opening it."""
-
-    manifest: Manifest
-    scene_dir: Path
-    renderer: Renderer
-    opened: bool = False
-    compiling: bool = False
-
-    def has(self, task: _Task) -> bool:
-        return self.manifest == task.manifest and self.scene_dir == task.scene_dir
-
-
-@dataclass(eq=False, slots=True)
-class _Task:
-    """A unit asked for and not yet answered."""
-
-    attempt: Attempt
-    unit: Unit
-    manifest: Manifest
-    scene_dir: Path
-    limit: int
-    """The unit's stop, lowered by Shorten."""
-    pieces: Sequence[Path]
-    """Of a frame's last step alone: the files that it is made of. They go with the task."""
-    job: _Job | None = None
-    """Whose process has it; None while it waits for one."""
-    fraction: float | None = None
-    """So far it is; None where it has not told."""
-    patience: float | None = None
-    """Given up: the seconds that the renderer has for letting go of it."""
-
-    @property
-    def silent(self) -> bool:
-        """It is at what renderers may never tell of how far it is: a frame that is not cut, or a last step."""
-        picture = self.manifest.picture
-        done = self.unit.start + round((self.fraction or 0.0) * self.unit.size)
-        if picture.has_last_step and done >= picture.grid.count:
-            return True
-        return not picture.bucket and self.fraction is None
-
-    @property
-    def stopping(self) -> bool:
-        return self.patience is not None
 
 
 class EngineHost:
@@ -130,21 +76,13 @@ class EngineHost:
         `builds` are those of this machine, by their engine's name and their own. `hosts` are all that share it, each with a
         lane."""
         self._spool = spool
-        self._threads = threads
         self._tell = tell
-        self._environment = environment
-        self._builds = builds
-        self._lane, self._hosts = lane, hosts
-        self._tasks: dict[Attempt, _Task] = {}
+        self._hosts = hosts
+        self._open = OpenJobs(spool, threads, environment, builds, lane, self._held_beside)
+        self._tasks: dict[Attempt, Task] = {}
         """In the order in which they are rendered: first those that a process has, all of one job."""
-        self._waiting: deque[_Task] = deque()
+        self._waiting: deque[Task] = deque()
         """Those that none has; some of them may have been given up."""
-        self._jobs: list[_Job] = []
-        """That used last comes last."""
-        self._starters: dict[str, Starter] = {}
-        """By their engines."""
-        self._to_run, self._run = trio.open_memory_channel[Renderer | Starter](math.inf)
-        self._started = 0
         self._news: list[EngineNews] = []
         self._stopped = trio.Event()
 
@@ -168,12 +106,18 @@ class EngineHost:
     @property
     def pid(self) -> int | None:
         """Of the process used last."""
-        return self._jobs[-1].renderer.pid if self._jobs else None
+        return self._open.jobs[-1].renderer.pid if self._open.jobs else None
 
     @property
     def log(self) -> str:
         """The end of what it has written, of whatever units."""
-        return self._jobs[-1].renderer.log if self._jobs else ""
+        return self._open.jobs[-1].renderer.log if self._open.jobs else ""
+
+    @property
+    def folders(self) -> set[Path]:
+        """Of scenes that a process may read for a later job than their own."""
+        jobs = (job for job in self._open.jobs if job.manifest.traits.series)
+        return {folder for job in jobs for folder in (job.scene_dir, *job.earlier)}
 
     # --- what the node asks ---------------------------------------------------------------------------
 
@@ -187,7 +131,7 @@ class EngineHost:
     ) -> None:
         """Ask for a unit; for a frame's last step alone with the files of its pieces, which this owns from now on. Answered by
         EngineDone or EngineFailed, unless `stop` comes first."""
-        task = self._tasks[attempt] = _Task(attempt, unit, manifest, scene_dir, unit.stop, pieces)
+        task = self._tasks[attempt] = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces)
         self._waiting.append(task)
         self._hand_out()
 
@@ -202,7 +146,7 @@ class EngineHost:
             return
         task.patience = patience
         if patience <= 0 and task is self._first:
-            self._end(task.job)
+            self._open.end(task.job)
             for given in self._given(task.job.renderer):
                 if given.stopping:
                     self._close(given)
@@ -221,7 +165,7 @@ class EngineHost:
     # --- who renders what -----------------------------------------------------------------------------
 
     @property
-    def _first(self) -> _Task | None:
+    def _first(self) -> Task | None:
         """The unit that is being rendered, or about to be."""
         return next(iter(self._tasks.values()), None)
 
@@ -231,87 +175,24 @@ class EngineHost:
             task, first = self._waiting[0], self._first
             if self._tasks.get(task.attempt) is task:
                 job = None if first is None else first.job
-                if job is not None and not job.has(task):
+                if job is not None and not job.has(task.manifest, task.scene_dir):
                     return
-                self._give(task, job or self._turn_to(task))
+                self._give(task, job or self._open.turn_to(task.manifest, task.scene_dir))
             self._waiting.popleft()
 
-    def _give(self, task: _Task, job: _Job) -> None:
+    def _give(self, task: Task, job: OpenJob) -> None:
         task.job, renderer = job, job.renderer
         pieces = tuple(name for name in map(renderer.give, task.pieces) if name is not None)
-        renderer.say(RenderUnit(task.attempt, task.unit, _target(task), pieces))
+        renderer.say(RenderUnit(task.attempt, task.unit, task.target, pieces))
         if task.limit < task.unit.stop:
             renderer.say(Shorten(task.attempt, task.limit))
 
-    def _turn_to(self, task: _Task) -> _Job:
-        """The process that has the scene open, or else a new one. It may have the memory that others leave, and these have half
-        at most."""
-        if self._jobs and self._jobs[-1].has(task):
-            return self._jobs[-1]  # as after most units: to look at memory, all processes are gone through
-        job = next((one for one in self._jobs if one.has(task)), None)
-        if job is not None:
-            self._jobs.remove(job)
-        for old in self._jobs[: len(self._jobs) + 1 - OPEN_JOBS]:
-            self._end(old)
-        if self._hold_much():
-            self._end_all()
-        if job is None:
-            job = _Job(task.manifest, task.scene_dir, self._renderer_for(task.manifest.engine))
-            job.renderer.say(self._opening(task))
-        self._jobs.append(job)
-        self._share_memory()
-        return job
-
-    def _opening(self, task: _Task) -> Open:
-        manifest = task.manifest
-        build = self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
-        places = places_for(manifest, build.lanes) or (build.place,)
-        threads = max(1, self._threads // len(places))
-        return Open(
-            manifest, str(task.scene_dir), places[min(self._lane, len(places) - 1)], build.reads, threads
-        )
-
     def held(self) -> int:
         """Bytes of memory that its renderers have."""
-        return sum(one.renderer.held() for one in self._jobs)
+        return self._open.held()
 
     def _held_beside(self) -> int:
         return sum(host.held() for host in self._hosts if host is not self)
-
-    def _hold_much(self) -> bool:
-        return self.held() + self._held_beside() > machine_memory() / 2
-
-    def _share_memory(self) -> None:
-        if self._jobs:
-            *others, job = self._jobs
-            held = self._held_beside() + sum(one.renderer.held() for one in others)
-            job.renderer.may_have(machine_memory() - held)
-
-    def _renderer_for(self, engine: str) -> Renderer:
-        """A process that has read nothing of anybody's job."""
-        starter = self._starters.get(engine)
-        if starter is None or not starter.usable:
-            if starter is not None:
-                starter.end()
-            starter = self._starters[engine] = Starter(engine, self._folder("starter"), self._environment)
-            self._to_run.send_nowait(starter)
-        renderer = Renderer(self._folder("renderer"), starter)
-        self._to_run.send_nowait(renderer)
-        return renderer
-
-    def _folder(self, of: str) -> Path:
-        self._started += 1
-        return self._spool / f"{of}-{self._started}"
-
-    def _end(self, job: _Job) -> None:
-        """`_bury` follows, where it has units."""
-        if job in self._jobs:
-            self._jobs.remove(job)
-        job.renderer.end()
-
-    def _end_all(self) -> None:
-        for job in tuple(self._jobs):
-            self._end(job)
 
     # --- life -----------------------------------------------------------------------------------------
 
@@ -324,13 +205,13 @@ class EngineHost:
                     nursery.start_soon(self._rest)
                     nursery.start_soon(self._end_deaf)
                     nursery.start_soon(self._look_at_it)
-                    async for each in self._run:
+                    async for each in self._open.new:
                         if isinstance(each, Starter):
                             starting.start_soon(each.run)
                         else:
                             nursery.start_soon(self._tend, each)
             finally:
-                self._end_starters()
+                self._open.end_starters()
 
     async def _tend(self, renderer: Renderer) -> None:
         """One process, from its start to its end."""
@@ -344,13 +225,8 @@ class EngineHost:
             await trio.sleep(1)
             idle = 0.0 if self._tasks else idle + 1
             if idle == IDLE_SECONDS:
-                self._end_all()
-                self._end_starters()
-
-    def _end_starters(self) -> None:
-        for starter in self._starters.values():
-            starter.end()
-        self._starters.clear()
+                self._open.end_all()
+                self._open.end_starters()
 
     async def _end_deaf(self) -> None:
         """Ends a renderer that will not let go of a unit which was given up: a kernel, a scene that is being opened and
@@ -363,7 +239,7 @@ class EngineHost:
             elif held is None or held[0] != at.attempt:
                 held = at.attempt, trio.current_time()
             elif trio.current_time() - held[1] >= at.patience:
-                self._end(at.job)
+                self._open.end(at.job)
             if any(task.stopping for task in self._tasks.values()):
                 await trio.sleep(_LOOK_SECONDS)
             else:
@@ -388,14 +264,14 @@ class EngineHost:
     # --- what renderers say ---------------------------------------------------------------------------
 
     def _hear(self, renderer: Renderer, messages: Sequence[Message]) -> None:
-        job = next((one for one in self._jobs if one.renderer is renderer), None)
+        job = next((one for one in self._open.jobs if one.renderer is renderer), None)
         for message in messages:
-            if job is not None and job in self._jobs:
+            if job is not None and job in self._open.jobs:
                 self._answer(job, message)
         self._hand_out()
         self._tell_news()
 
-    def _answer(self, job: _Job, message: Message) -> None:
+    def _answer(self, job: OpenJob, message: Message) -> None:
         if isinstance(message, Progress | Done | Refused):
             job.compiling = False
         match message:
@@ -423,12 +299,15 @@ class EngineHost:
                     self._news.append(EngineWarned(Attempt(number), sentence))
             case Compiling():
                 job.compiling = True
+            case Refused() if job.earlier:  # which may be to blame: a new process has the last word
+                self._open.end(job)
+                self._take_back(job.renderer)
             case Refused(reason=reason, needs=needs, retryable=retryable):
                 if needs and self._again_alone(job):
                     return
                 for task in self._given(job.renderer):
                     self._fail(task, reason, retryable or needs > 0, scene_needs=needs)
-                self._end(job)
+                self._open.end(job)
             case Opened(warnings=warnings):
                 job.opened = True
                 for task in self._given(job.renderer)[:1]:
@@ -436,13 +315,13 @@ class EngineHost:
             case _:
                 raise BadMessage(f"a renderer does not say {type(message).__name__}")
 
-    def _done(self, task: _Task, job: _Job, unit: Unit, seconds: float, payload: bytes | None) -> None:
+    def _done(self, task: Task, job: OpenJob, unit: Unit, seconds: float, payload: bytes | None) -> None:
         asked = task.unit
         if (unit.frame, unit.start) != (asked.frame, asked.start) or not unit.start < unit.stop <= asked.stop:
             raise BadMessage(f"a renderer was asked for {asked}, and says that it has {unit}")
         result: Path | bytes | None = payload
         if payload is None:
-            result = job.renderer.take(_target(task), self._spool / _target(task))
+            result = job.renderer.take(task.target, self._spool / task.target)
         if result is None:
             self._fail(task, "the renderer has written no pixels", retryable=True)
             return
@@ -452,15 +331,15 @@ class EngineHost:
         elif isinstance(result, Path):
             result.unlink()
 
-    def _again_alone(self, job: _Job) -> bool:
+    def _again_alone(self, job: OpenJob) -> bool:
         """Whether others had some of the memory that was too little for `job`: they end, and it begins anew."""
-        if len(self._jobs) == 1:
+        if len(self._open.jobs) == 1:
             return False
-        self._end_all()
+        self._open.end_all()
         self._take_back(job.renderer)
         return True
 
-    def _given(self, renderer: Renderer) -> list[_Task]:
+    def _given(self, renderer: Renderer) -> list[Task]:
         """The units that a process has."""
         return [task for task in self._tasks.values() if task.job and task.job.renderer is renderer]
 
@@ -474,18 +353,18 @@ class EngineHost:
         self._waiting.extendleft(reversed(given))
 
     def _fail(
-        self, task: _Task, reason: str, retryable: bool, *, scene_needs: int = 0, unit_needs: int = 0
+        self, task: Task, reason: str, retryable: bool, *, scene_needs: int = 0, unit_needs: int = 0
     ) -> None:
         self._close(task)
         if not task.stopping:
             log = task.job.renderer.log if task.job is not None else ""
             self._news.append(EngineFailed(task.attempt, reason, log, retryable, scene_needs, unit_needs))
 
-    def _close(self, task: _Task) -> None:
+    def _close(self, task: Task) -> None:
         """Nobody is to hear of it any more."""
         del self._tasks[task.attempt]
         if task.job is not None:
-            task.job.renderer.clear_up([_target(task), *(piece.name for piece in task.pieces)])
+            task.job.renderer.clear_up([task.target, *(piece.name for piece in task.pieces)])
         for piece in task.pieces:
             piece.unlink(missing_ok=True)
 
@@ -496,15 +375,9 @@ class EngineHost:
 
     def _bury(self, renderer: Renderer) -> None:
         """The process is gone. The unit it rendered has failed, and the next process gets the others."""
-        self._jobs = [job for job in self._jobs if job.renderer is not renderer]
+        self._open.gone(renderer)
         for task in self._given(renderer)[:1]:
             self._fail(task, f"the renderer {renderer.fate}", retryable=True)
         self._take_back(renderer)
-        self._share_memory()
         self._hand_out()
         self._tell_news()
-
-
-def _target(task: _Task) -> str:
-    """The name of the file with what was rendered."""
-    return f"{task.attempt}.pixels"

@@ -71,6 +71,10 @@ class EngineHosts:
         """What renderers have written, those of all lanes."""
         return "\n".join(filter(None, (host.log for host in self._hosts)))
 
+    @property
+    def folders(self) -> set[Path]:
+        return {folder for host in self._hosts for folder in host.folders}
+
     async def run(self) -> None:
         async with trio.open_nursery() as nursery:
             async for host in self._run:

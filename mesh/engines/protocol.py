@@ -1,10 +1,10 @@
 """The session protocol: what a node and a renderer process say to each other over a pair of pipes.
 
 Each message is framed as a 4-byte big-endian length, one byte naming its type, and the record's encoding.
-A child is told first to `Open` the scene of its one job. It answers with `Opened`, maybe after `Compiling`, or with `Refused`, and
+A child is told first to `Open` the scene of its job. It answers with `Opened`, maybe after `Compiling`, or with `Refused`, and
 ends. It answers every `RenderUnit` with any number of `Progress` and then exactly one of `Done`, `Failed` or `Stopped`. Units are
 rendered one after the other in the order they were asked for. When the pipe closes, the other side is gone and the child
-ends itself.
+ends itself. While it has no units it may be told to `Open` a later job of the same series, and answers as before.
 
 A scene's own programs may have taken a renderer over, so the node believes none of its words further than they are bounded here.
 """
@@ -45,7 +45,7 @@ Bytes = Annotated[int, Range(0, 2**62)]
 
 @dataclass(frozen=True, slots=True)
 class Open(Message):
-    """Open the scene of a job. From then on the process reaches nothing but what this names."""
+    """Open the scene of a job. From then on the process reaches nothing but what the first of these names."""
 
     manifest: Manifest
     scene_dir: Text

@@ -65,3 +65,6 @@ class Traits:
     """Per pixel, at most; 0 where the renderer counts none."""
     in_order: bool = False
     """Each frame begins with what the one before has left, as in a simulation: one node renders them all, one after the other."""
+    series: str = ""
+    """Jobs of one submitter that say the same here are versions of one scene: a renderer process may read the files of all of them,
+    and go on from one to the next (`Session.turn_to`). Empty where a job has a process to itself."""

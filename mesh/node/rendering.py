@@ -26,6 +26,7 @@ from mesh.engines.news import (
     EngineProgress,
     EngineWarned,
 )
+from mesh.engines.series import scene_folder
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import Stage
@@ -92,8 +93,8 @@ class Rendering:
         self._cancelled = cancelled
         self._room = room
         self._running: dict[Attempt, _Running] = {}
-        self._unpacking: dict[Digest, trio.Lock] = {}
-        self._unpacked: dict[Digest, Path] = {}
+        self._unpacking: dict[Path, trio.Lock] = {}
+        self._unpacked: set[Path] = set()
         self._nursery: trio.Nursery | None = None
         self._builds: dict[tuple[str, str], Build] = {}
         self.offer(engines)
@@ -118,9 +119,10 @@ class Rendering:
         manifest, unit = effect.manifest, effect.unit
         running = _Running(effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions)
         self._running[effect.attempt] = running
-        folder = self._unpacked.get(running.scene)
-        if effect.pieces or folder is None or not folder.exists():  # people tidy up, and so do their machines
-            self._start(self._render_when_unpacked, effect, running)
+        folder = scene_folder(self._scenes, manifest, effect.submitter)
+        is_there = folder in self._unpacked and folder.exists()  # people tidy up, and so do their machines
+        if effect.pieces or not is_there:
+            self._start(self._render_when_unpacked, effect, running, folder)
         else:
             self._render(effect, running, folder)
 
@@ -145,24 +147,21 @@ class Rendering:
                 self.host.shorten(effect.attempt, effect.stop)
 
     def keep_scenes(self, needed: set[Digest]) -> None:
-        """Remove the unpacked files of all other scenes."""
-        for root in [root for root in self._unpacking if root not in needed]:
-            del self._unpacking[root]
-            self._unpacked.pop(root, None)
-            folder = self._folder(root)
-            self._start(trio.to_thread.run_sync, shutil.rmtree, folder, True)
-
-    def _folder(self, root: Digest) -> Path:
-        return self._scenes / root.hex()
+        """Remove the unpacked files of all other scenes, but for those that renderers go on with."""
+        names = {root.hex() for root in needed}
+        for folder in self._unpacking.keys() - self.host.folders:
+            if folder.name not in names:
+                del self._unpacking[folder]
+                self._unpacked.discard(folder)
+                self._start(trio.to_thread.run_sync, shutil.rmtree, folder, True)
 
     def _start(self, task: Callable[..., object], *args: object) -> None:
         assert self._nursery is not None
         self._nursery.start_soon(task, *args)  # type: ignore[arg-type]
 
-    async def _render_when_unpacked(self, effect: Render, running: _Running) -> None:
-        folder = self._folder(running.scene)
+    async def _render_when_unpacked(self, effect: Render, running: _Running, folder: Path) -> None:
         try:
-            async with self._unpacking.setdefault(running.scene, trio.Lock()):
+            async with self._unpacking.setdefault(folder, trio.Lock()):
                 await self._disk.materialise(running.scene, folder)
         except MeshError as error:
             gone = isinstance(error, BlockAbsent | BlockCorrupt)
@@ -182,8 +181,8 @@ class Rendering:
             if gone:
                 self._answer(DiskDamaged())
             return
-        if running.scene in self._unpacking:
-            self._unpacked[running.scene] = folder
+        if folder in self._unpacking:
+            self._unpacked.add(folder)
         self._answer(RenderPreparing(running.job, running.unit, effect.attempt))
         pieces = await self._pieces(effect, running) if effect.pieces else ()
         self._render(effect, running, folder, pieces)

@@ -265,6 +265,8 @@ class Render:
     manifest: Manifest
     unit: Unit
     attempt: Attempt
+    submitter: NodeId
+    """Who has signed the job."""
     pieces: tuple[Digest, ...] = ()
     """Where the unit is a frame's last step alone: the pixels that it is made of, in order. They were fetched here."""
 

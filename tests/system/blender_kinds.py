@@ -9,6 +9,7 @@ import struct
 import sys
 from collections.abc import Callable
 from glob import glob
+from itertools import pairwise
 from shutil import rmtree
 from typing import Any
 
@@ -352,6 +353,31 @@ def cloth_unbaked(folder: str) -> None:
 
 
 @kind
+def zone_unbaked(folder: str) -> None:
+    """A cube that a simulation zone pushes on."""
+    group = bpy.data.node_groups.new("push", "GeometryNodeTree")
+    for side in ("INPUT", "OUTPUT"):
+        group.interface.new_socket("Geometry", in_out=side, socket_type="NodeSocketGeometry")
+    zone = ("GeometryNodeSimulationInput", "GeometryNodeTransform", "GeometryNodeSimulationOutput")
+    nodes = [group.nodes.new(name) for name in ("NodeGroupInput", *zone, "NodeGroupOutput")]
+    nodes[1].pair_with_output(nodes[3])
+    nodes[2].inputs["Translation"].default_value = (0.5, 0, 0)
+    for one, other in pairwise(nodes):
+        group.links.new(one.outputs["Geometry"], other.inputs["Geometry"])
+    add(bpy.ops.mesh.primitive_cube_add).modifiers.new("push", "NODES").node_group = group
+    shine_all()
+
+
+@kind
+def zone_packed(folder: str) -> None:
+    zone_unbaked(folder)
+    thing = bpy.context.object
+    bpy.ops.object.geometry_node_bake_single(
+        session_uid=thing.session_uid, modifier_name="push", bake_id=thing.modifiers[0].bakes[0].bake_id
+    )
+
+
+@kind
 def rigid_unbaked(folder: str) -> None:
     bpy.ops.rigidbody.world_add()
     for place in range(3):
@@ -459,7 +485,7 @@ def save() -> None:
     bpy.ops.wm.save_as_mainfile(filepath=_blend, relative_remap=False)
 
 
-SEEN = ("cloth_unbaked", "rigid_unbaked")
+SEEN = ("cloth_unbaked", "rigid_unbaked", "zone_unbaked")
 """They move only where somebody looks, which `blender -b` does not."""
 
 

@@ -75,7 +75,7 @@ def scatter(folder: str) -> None:
     bpy.ops.object.camera_add(location=(4.5, 0, 20))
     scene.camera = bpy.context.object
     scene.render.engine = "CYCLES"
-    scene.cycles.samples = 1
+    scene.cycles.samples, scene.cycles.use_denoising = 1, False
     _save(folder, "shot", "shot.blend")
 
 

@@ -1,6 +1,6 @@
 """Run by a Blender: a still that needs all of its pixels at once: denoiser, glare, a File Output node, a stamp.
 
-`python -I blender_still.py make FILE VARIANT...`, `python -I blender_still.py render FILE FOLDER`.
+`python -I blender_still.py FILE FOLDER VARIANT...` makes it, and renders it into the folder.
 """
 
 import os
@@ -38,8 +38,8 @@ def make(path: str, *variants: str) -> None:
         cycles.samples, cycles.adaptive_threshold, cycles.adaptive_min_samples = 80, 0.02, 1
     if "interior" in variants:
         _room()
-        render.resolution_percentage = 600
-        cycles.samples, cycles.max_bounces = 2, 4
+        render.resolution_percentage = 400
+        cycles.samples, cycles.max_bounces = 4, 4
         cycles.denoising_prefilter = "FAST"  # a third of the time
     if "tiles" in variants:
         cycles.tile_size = 40
@@ -118,6 +118,7 @@ def render_alone(path: str, folder: str) -> None:
     bpy.ops.render.render(animation=True)
 
 
-{"make": make, "render": render_alone}[sys.argv[1]](*sys.argv[2:])
+make(sys.argv[1], *sys.argv[3:])
+render_alone(*sys.argv[1:3])
 sys.stdout.flush()
 os._exit(0)

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -176,25 +177,21 @@ def test_without_a_display_there_are_pictures_too(
     session.close()
 
 
-@pytest.mark.parametrize(
-    ("file_format", "ending"),
-    [
-        (FileFormat.LAYERS, ".exr"),
-        (FileFormat.EXR, ".exr"),
-        (FileFormat.TIFF, ".tif"),
-        (FileFormat.JPEG, ".jpg"),
-    ],
-)
-def test_files_are_of_the_format_asked_for(
-    blender: Path, scene: Path, tmp_path: Path, file_format: FileFormat, ending: str
-) -> None:
-    session = opened(blender, scene, tmp_path / "work", Options(file_format=file_format, samples=1))
+def test_files_are_of_the_format_that_each_job_asks_for(blender: Path, scene: Path, tmp_path: Path) -> None:
+    endings = {
+        FileFormat.LAYERS: ".exr",
+        FileFormat.EXR: ".exr",
+        FileFormat.TIFF: ".tif",
+        FileFormat.JPEG: ".jpg",
+    }
+    session = opened(blender, scene, tmp_path / "work")
+    for file_format, ending in endings.items():
+        session.turn_to(replace(session._scene, options=Options(file_format=file_format, samples=1)))
 
-    picture = render(session, 1)[f"*{ending}"]
+        (part,) = pixels(render(session, 1)[f"*{ending}"])
 
-    (part,) = pixels(picture)
-    assert part.shape[:2] == (90, 160)
-    assert (part.shape[2] > 4) == (file_format is FileFormat.LAYERS)
+        assert part.shape[:2] == (90, 160)
+        assert (part.shape[2] > 4) == (file_format is FileFormat.LAYERS)
     session.close()
 
 

@@ -9,6 +9,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+import psutil
 import pytest
 
 from mesh.engines.blender.program import is_module
@@ -21,7 +22,7 @@ FRAMES = (1, 2, 3)
 KINDS = (
     *("sequence", "movie", "clip_of_pictures", "clip", "composited_sequence", "strip", "font"),
     *("alembic", "usd", "mesh_cache", "imported_by_nodes", "ies", "osl", "baked_nodes", "volume"),
-    *("particles_on_disk", "particles_unbaked", "cloth_unbaked", "rigid_unbaked"),
+    *("particles_on_disk", "particles_unbaked", "cloth_unbaked", "rigid_unbaked", "zone_unbaked"),
     *("external_cache", "markers"),
 )
 
@@ -42,7 +43,7 @@ def make(blender: Path, folder: Path, *kinds: str, **environment: str) -> None:
 def scenes(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder for each kind, with a scene and its frames."""
     folder = tmp_path_factory.mktemp("kinds")
-    make(blender, folder, *KINDS)
+    make(blender, folder, *KINDS, "zone_packed")
     return folder
 
 
@@ -73,12 +74,47 @@ def test_all_that_a_file_uses_goes_along(node: Path, scenes: Path, tmp_path: Pat
     assert not without.exists() or not same(without, home / "alone.0002.png"), "its files make no difference"
 
 
+def test_a_file_that_is_sent_again_is_rendered_by_the_blender_that_has_it_open(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    def blenders() -> set[int]:
+        family = psutil.Process().children(recursive=True)
+        return {one.pid for one in family if (one.as_dict(["cmdline"])["cmdline"] or [])[-1:] == ["render"]}
+
+    scene, alone = scenes / "markers" / "shot" / "shot.blend", scenes / "markers" / "alone.0002.png"
+    mesh_command(
+        node, "submit", str(scene), "--blender", "4.5", "--camera", "Camera", "-o", str(tmp_path / "far")
+    )
+    before = blenders()
+
+    submit(node, scene, tmp_path / "marked")
+
+    assert before
+    assert blenders() <= before
+    assert same(tmp_path / "far" / "shot.0002.png", alone.with_name("alone.0001.png"))
+    assert same(tmp_path / "marked" / "shot.0002.png", alone)
+
+
 def test_a_baked_cache_that_is_gone_is_named(blender: Path, scenes: Path, tmp_path: Path) -> None:
     shutil.copy(scenes / "particles_on_disk" / "shot" / "shot.blend", tmp_path)
 
     (problem,) = planned(blender, tmp_path / "shot.blend").problems
 
     assert f"missing: {tmp_path}/blendcache_shot." in str(problem)
+
+
+def test_a_bake_of_geometry_nodes_is_named_where_it_is_gone_and_only_there(
+    blender: Path, scenes: Path, tmp_path: Path
+) -> None:
+    scene, bake = scenes / "baked_nodes" / "shot" / "shot.blend", scenes / "baked_nodes" / "files" / "cloud"
+    assert not planned(blender, scenes / "zone_packed" / "shot" / "shot.blend").notes
+    assert not planned(blender, scene).notes
+
+    gone = bake.rename(tmp_path / "gone")
+    notes = planned(blender, scene).notes
+    gone.rename(bake)
+
+    assert f"missing for Cube ({bake})" in notes[0]
 
 
 @pytest.mark.needs("blender")

@@ -102,8 +102,7 @@ def test_pieces_add_up_to_what_blender_makes_alone(
     blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
 ) -> None:
     scene, alone = tmp_path / "still.blend", tmp_path / "alone"
-    run(blender, "make", str(scene), *variants)
-    run(blender, "render", str(scene), str(alone))
+    run(blender, str(scene), str(alone), *variants)
     picture = picture_of(blender, scene, tmp_path)
     sessions = [opened(blender, scene, picture, tmp_path / name) for name in ("ada", "grace")]
 
@@ -124,8 +123,7 @@ def interior(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> tuple[P
     """The scene, and what Blender makes of it alone."""
     folder = tmp_path_factory.mktemp("interior")
     scene, alone = folder / "still.blend", folder / "alone"
-    run(blender, "make", str(scene), "interior")
-    run(blender, "render", str(scene), str(alone))
+    run(blender, str(scene), str(alone), "interior")
     return scene, alone
 
 

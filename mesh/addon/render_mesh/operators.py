@@ -2,7 +2,6 @@
 """What the buttons do. None of them waits for the mesh."""
 
 import os
-import tempfile
 
 import bpy
 
@@ -20,7 +19,9 @@ def save():
     if any(image.is_dirty and image.type == "IMAGE" for image in bpy.data.images):
         bpy.ops.image.save_all_modified()
     if not bpy.data.filepath:
-        copy = os.path.join(tempfile.mkdtemp(dir=bpy.app.tempdir), f"{file_name()}.blend")
+        # Always in one place, by which nodes know it for the scene that they have open.
+        copy = os.path.join(bpy.app.tempdir, "render_mesh", f"{file_name()}.blend")
+        os.makedirs(os.path.dirname(copy), exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
         return copy
     if bpy.data.is_dirty:

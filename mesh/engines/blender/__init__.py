@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build, Engine, Plan, Scene, Session, Wish
@@ -44,6 +45,12 @@ class Blender(Engine[Options]):
 
         return plan(wish)
 
+    def glance(self, wish: Wish[Options]) -> Options | None:
+        from mesh.engines.blender.header import saved_by
+
+        version = saved_by(wish.scene)
+        return replace(wish.options, saved_by=version) if version else None
+
     def choose(self, options: Options, builds: Sequence[str]) -> str:
         from mesh.engines.blender.versions import choose
 
@@ -51,17 +58,18 @@ class Blender(Engine[Options]):
 
     def without(self, options: Options, needs: Sequence[str]) -> str:
         from mesh.engines.blender.builds import FLOWS
-        from mesh.engines.blender.versions import command_for
+        from mesh.engines.blender.versions import how_to_get
 
         if FLOWS in needs:
             return "`mesh engines` lists what each has. Smoke and liquids take a Blender from blender.org, in PATH or /opt."
         if options.device not in (None, Device.CPU):
             return "`mesh engines` lists what each has. To render it on processors, add --device cpu."
-        command = command_for(options.saved_by)
-        return f"`mesh engines` lists what each has; `{command}` sets one up that has {' and '.join(needs)}."
+        return f"`mesh engines` lists what each has. {how_to_get(options)}"
 
     def traits(self, options: Options) -> Traits:
-        return Traits(in_order=options.simulates)
+        # What a script has done to its Blender, nobody can know or undo.
+        series = "" if options.allow_scripts else options.origin
+        return Traits(in_order=options.simulates, series=series)
 
     def open(self, scene: Scene[Options]) -> Session:
         from mesh.engines.blender.session import BlenderSession

@@ -12,6 +12,7 @@ import shlex
 import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
+from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from typing import Any
 
@@ -27,8 +28,12 @@ from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import counted, listed
 
-_BUCKET = 256
-"""Pixels. What is rendered around a piece and thrown away costs it 6 % then."""
+_SMALL = 256
+"""Pixels of a frame's longer side up to which it is not cut."""
+_SIDES = (64, 128, 256)
+"""Of buckets."""
+_MANY = 600
+"""Buckets of a frame, beyond which smaller ones gain nothing."""
 _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
 """Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
 
@@ -51,6 +56,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     build = _build_for(scene, wish)
     facts = _look(Place.read(build.place).program, scene, wish)
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
+    options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     there = {Path(file): Path(file).is_file() for file in facts["files"]}
     missing = [str(file) for file, is_there in there.items() if not is_there]
     colors = config_files()
@@ -65,7 +71,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
     notes = list(_notes(facts, scene, missing))
-    is_small, whole = max(facts["size"]) <= _BUCKET, list(_kept_whole_by(facts, options, build.name))
+    is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options, build.name))
     if whole and len(frames) == 1 and not is_small:
         notes.append(f"one node renders all of this frame, because of {listed(whole)}")
     problems = [*_problems(facts, options), *(() if wish.allow_missing else _lacking(missing))]
@@ -93,7 +99,7 @@ def _build_for(scene: Path, wish: Wish[Options]) -> Build:
     """The Blender of this machine that looks through it: if possible of the version that is to render it, so that its frames can
     be cut. Raises NoBlenderHere, OlderBlenderHere."""
     builds, version = find(wish.settings), saved_by(scene)
-    hint = how_to_get(version, "on this machine")
+    hint = how_to_get(Options(saved_by=version), "on this machine")
     if not builds:
         raise NoBlenderHere(file=scene.name, hint=hint)
     able = [build for build in builds if numbers(build.name)[:2] >= version]
@@ -118,7 +124,15 @@ def _picture(facts: Any, *, whole: bool) -> Picture:
     (width, height), files = facts["size"], tuple(facts["pictures"])
     if whole or facts["pieces"] is None:
         return Picture(width, height, files=files)
-    return Picture(width, height, _BUCKET, tuple(facts["pieces"]["planes"]), files, has_last_step=True)
+    side = _bucket_side(facts["pieces"], width * height)
+    return Picture(width, height, side, tuple(facts["pieces"]["planes"]), files, has_last_step=True)
+
+
+def _bucket_side(about: Any, pixels: int) -> int:
+    """People wait for one bucket before they see anything, and nodes for one at the end: so it is small where that costs little.
+    Adaptive sampling renders a margin around each row of them, and with a moving camera each costs a look at the whole scene."""
+    sides = _SIDES[2 if about["moves"] else 1 if about["adaptive"] else 0 :]
+    return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
 
 def movie_note(scene: str, rate: float) -> str:
@@ -171,6 +185,11 @@ def _lacking(missing: list[str]) -> Iterator[str]:
 def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
     if missing:  # and allowed to be, or nobody reads this
         yield f"rendered without what is missing: {listed(missing)}"
+    if facts["missing_bakes"]:
+        yield (
+            f"the bake of geometry nodes is missing for {listed(facts['missing_bakes'])}: they are computed anew, "
+            "and may look different. Put it there, or bake again"
+        )
     if facts["simulated"]:
         yield (
             f"the simulation of {listed(facts['simulated'])} is not baked: one node renders all frames, one after the other. "

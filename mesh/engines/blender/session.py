@@ -1,5 +1,5 @@
 """One .blend, open in a Blender that renders its frames one after the other, whole or in pieces; in a new one where that died or has
-grown."""
+grown. It stays open for the next job where only a camera or a setting has changed."""
 
 from __future__ import annotations
 
@@ -7,10 +7,12 @@ import shutil
 import sys
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from mesh.engines.blender.builds import Place
+from mesh.engines.blender.changes import MoreHasChanged, changes
 from mesh.engines.blender.pace import Pace
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.settings import Options
@@ -62,6 +64,8 @@ class BlenderSession(Session):
         self._scene = scene
         self._place = Place.read(scene.build.place)
         self._blender: Program | None = None
+        self._loaded = scene.folder
+        """Of the file that it has open, which may be that of an earlier job."""
         self._pace = Pace(1)
         self._files: list[str] = []
         """Those that every frame has."""
@@ -72,14 +76,43 @@ class BlenderSession(Session):
         self._open_pieces: Pieces | None = None
         self._open()
 
-    def _open(self) -> Program:
+    def turn_to(self, scene: Scene[Options]) -> None:
+        before, self._scene, self._open_pieces = self._scene, scene, None
+        if not _one_blender_does(before, scene):
+            self.close()
+        if self._blender is not None:
+            try:
+                self._adjust(self._blender, before)
+            except (MoreHasChanged, BlenderFailed) as reason:
+                _log(f"The scene is opened anew: {reason}")
+            else:
+                _log("The scene is still open from the job before")
+                return
+        self._open()
+
+    def _adjust(self, blender: Program, before: Scene[Options]) -> None:
+        """Raises MoreHasChanged and BlenderFailed where the file has to be opened."""
+        scene, options = self._scene, self._scene.options
+        adjusted = replace(before.options, camera=options.camera, samples=options.samples)
+        if (adjusted, before.entry) != (options, scene.entry):
+            raise MoreHasChanged("it has other options")
+        changed = changes(self._loaded, scene.folder, scene.entry)
+        wishes = options.wishes((scene.picture.width, scene.picture.height))
+        self._note(blender.ask("adjust", look=_Watch(blender).look, changes=changed, wishes=wishes))
+
+    def _start(self) -> Program:
         scene, options = self._scene, self._scene.options
         work = scene.work / "blender"
         work.mkdir(exist_ok=True)
         colors = str(scene_file(scene.folder, options.colors)) if options.colors else ""
-        blender = Program(
+        self._first = 0
+        return Program(
             self._place.program, "render", work, colors=colors, threads=scene.threads, hear_log=_log
         )
+
+    def _open(self) -> Program:
+        scene, options = self._scene, self._scene.options
+        blender, self._blender = self._blender or self._start(), None
         picture = scene.picture
         try:
             opened = blender.ask(
@@ -103,10 +136,13 @@ class BlenderSession(Session):
         if "lacks" in opened:
             blender.close()
             raise NoDevice(device=opened["lacks"], version=f"Blender {scene.build.name}")
+        self._note(opened)
+        self._blender, self._loaded = blender, scene.folder
+        return blender
+
+    def _note(self, opened: Any) -> None:
         self._files, self._about = opened["files"], opened.get("pieces")
         self._pace = Pace(opened["layers"])
-        self._blender, self._first = blender, 0
-        return blender
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         if unit.size < self._scene.picture.positions:
@@ -199,6 +235,13 @@ class BlenderSession(Session):
         if self._blender is not None:
             self._blender.close()
             self._blender = None
+
+
+def _one_blender_does(before: Scene[Options], now: Scene[Options]) -> bool:
+    """Colours are read as Blender starts, and simulations leave in it what no file replaces."""
+    if before.options.simulates or before.options.colors != now.options.colors:
+        return False
+    return not now.options.colors or before.folder == now.folder
 
 
 def outgrown(first: int, held: int, total: int) -> bool:

@@ -66,6 +66,8 @@ class Options:
     """The OpenColorIO configuration among the job's files; none for Blender's own."""
     home: str = ""
     """Where the job's folder lies on the machine that submitted it; none where the file has no absolute paths."""
+    origin: str = ""
+    """The same for all versions of one file: a digest of its path on that machine."""
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

@@ -27,8 +27,8 @@ def choose(options: Options, builds: Sequence[str]) -> str:
     may not know what is in the file. Of equals the first. Raises NoBuild."""
     if options.blender:
         wanted = numbers(options.blender)
-        fitting = [build for build in builds if numbers(build)[: len(wanted)] == wanted]
-        fitting = fitting or [build for build in builds if build == options.blender]
+        fitting = [build for build in builds if build == options.blender]
+        fitting = fitting or [build for build in builds if numbers(build)[: len(wanted)] == wanted]
     else:
         wanted = options.saved_by[:2]
         if builds and not wanted:
@@ -37,7 +37,8 @@ def choose(options: Options, builds: Sequence[str]) -> str:
         nearest = min((numbers(build)[:2] for build in newer), default=())
         fitting = [build for build in newer if numbers(build)[:2] == nearest]
     if not fitting:
-        raise NoBuild(engine="blender", which=_which(options, wanted), hint=how_to_get(wanted))
+        has = f"The mesh has {', '.join(sorted(builds, key=numbers))}. " if builds else ""
+        raise NoBuild(engine="blender", which=_which(options, wanted), hint=has + how_to_get(options))
     return fitting[0]
 
 
@@ -48,15 +49,9 @@ def _which(options: Options, wanted: tuple[int, ...]) -> str:
     return f" {version}" if options.blender else f" {version}, which saved the file, or a newer one"
 
 
-def command_for(version: tuple[int, ...]) -> str:
-    """What sets up a Blender that opens the files of this one; the newest where none is named."""
-    chosen = max(version[:2], _OLDEST_TO_INSTALL) if version else NEWEST_TO_INSTALL
-    return f"mesh engines install blender {dotted(chosen)}"
-
-
-def how_to_get(version: tuple[int, ...], where: str = "on each machine that is to render") -> str:
-    """A Blender that opens the files of this one."""
-    if version[:2] > NEWEST_TO_INSTALL:
-        name = dotted(version[:2])
-        return f"Install Blender {name} from blender.org {where}: it is found in PATH and in /opt."
-    return f"Set it up with `{command_for(version)}`, {where}."
+def how_to_get(options: Options, where: str = "on each machine that is to render") -> str:
+    """A Blender that `choose` takes: the very one that is asked for, else one that opens the file; the newest where nothing is known."""
+    version = numbers(options.blender) or max(options.saved_by[:2] or NEWEST_TO_INSTALL, _OLDEST_TO_INSTALL)
+    if _OLDEST_TO_INSTALL <= version[:2] <= NEWEST_TO_INSTALL and len(version) > 1:
+        return f"Set it up with `mesh engines install blender {dotted(version)}`, {where}."
+    return f"Install Blender {dotted(version)} from blender.org {where}: it is found in PATH and in /opt."

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable
 
 from mesh.model.ids import Digest
@@ -34,6 +35,8 @@ _SAY_PROGRESS = 1.0
 _PIECE_SECONDS = 4.0
 _PIECES = 256
 """Of one still, at most: its last step names them all."""
+_PARTS, _FEW = 24, 8
+"""A piece is one of so many parts of its still at most, or so few buckets."""
 _SLACK = 0.001
 """Seconds by which a look ahead may come early, as it does where times are rounded."""
 
@@ -151,11 +154,14 @@ class Runner:
         return None
 
     def _piece_of(self, job: Job, start: int, stop: int) -> Interval:
-        """Of a still that is cut, a few seconds at a time: somebody watches it, and sees a piece only when its unit ends."""
+        """Of a still that is cut, a few seconds at a time: somebody watches it, and sees a piece only when its unit ends. And
+        never much of what is left: buckets that were quick say little of the next, and others can take only what is not begun."""
         layout = job.layout
         if not layout.has_last_step or layout.total > layout.buckets or stop - start == layout.buckets:
             return start, stop
         fit = int(_PIECE_SECONDS * inverse(usual_pace(job, self._core.me)))
+        if layout.buckets > _FEW:
+            fit = min(fit, max(_FEW, layout.buckets // _PARTS), math.ceil((stop - start) / 3))
         return start, min(stop, start + max(fit, 1 + layout.buckets // _PIECES))
 
     def _most_at_once(self, job: Job) -> int:
@@ -179,7 +185,9 @@ class Runner:
         self._slots.take(run)
         job.replica.worked(core.now)
         unit = job.layout.unit(*span)
-        core.out.append(Render(job.id, job.manifest, unit, run.attempt, self._pieces(job, run)))
+        core.out.append(
+            Render(job.id, job.manifest, unit, run.attempt, job.submitter, self._pieces(job, run))
+        )
         core.notify(UnitStarted(job.id, unit))
         core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)
         core.claims_changed(job)

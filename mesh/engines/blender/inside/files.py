@@ -216,13 +216,17 @@ def strips(scene: Any) -> list[Any]:
     return [strip for strip in found if not strip.mute]
 
 
-def point_caches() -> Iterator[tuple[Any, Any]]:
-    """Those of cloth, soft bodies, particles, dynamic paint and rigid bodies that may be seen, each with its data-block."""
+def seen_modifiers() -> Iterator[tuple[Any, Any]]:
+    """Those that may show in a picture, each with its object."""
     for thing in bpy.data.objects:
         if thing.users and not (thing.hide_render and thing.animation_data is None):
-            for modifier in thing.modifiers:
-                if modifier.show_render:
-                    yield from ((thing, cache) for cache in _caches_of(modifier))
+            yield from ((thing, modifier) for modifier in thing.modifiers if modifier.show_render)
+
+
+def point_caches() -> Iterator[tuple[Any, Any]]:
+    """Those of cloth, soft bodies, particles, dynamic paint and rigid bodies that may be seen, each with its data-block."""
+    for thing, modifier in seen_modifiers():
+        yield from ((thing, cache) for cache in _caches_of(modifier))
     for scene in bpy.data.scenes:
         world = scene.rigidbody_world
         if world and world.enabled and world.point_cache:

@@ -7,6 +7,7 @@ from typing import Any
 
 import bpy
 
+from .bakes import missing_bakes
 from .files import files, has_absolute, node_trees
 from .outputs import compositing_nodes, main_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
@@ -44,6 +45,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "gpu": scene.render.engine == "CYCLES" and scene.cycles.device == "GPU",
         "scripts": sorted(set(_blocked())),
         "simulated": sorted(set(unbaked())),
+        "missing_bakes": sorted(set(missing_bakes())),
         "files": files(),
         "absolute": has_absolute(),
     }
@@ -65,10 +67,16 @@ def _undefined() -> Iterator[str]:
 
 def _blocked() -> Iterator[str]:
     """Texts that run as the file is opened, and drivers that are Python, without which things stand still."""
+    yield from (f"the text {text.name}" for text in bpy.data.texts if text.use_module)
+    for owner, driver in drivers():
+        if driver.type == "SCRIPTED" and not driver.is_simple_expression:
+            yield f"{driver.expression} ({owner.name})"
+
+
+def drivers() -> Iterator[tuple[Any, Any]]:
+    """All of the file, each with the data-block that it belongs to."""
     data = bpy.data
-    yield from (f"the text {text.name}" for text in data.texts if text.use_module)
     kinds = (getattr(data, one.identifier) for one in data.bl_rna.properties if one.type == "COLLECTION")
     for owner in (*(owner for kind in kinds for owner in kind), *(tree for _, tree in node_trees())):
         for curve in owner.animation_data.drivers if getattr(owner, "animation_data", None) else ():
-            if curve.driver.type == "SCRIPTED" and not curve.driver.is_simple_expression:
-                yield f"{curve.driver.expression} ({owner.name})"
+            yield owner, curve.driver

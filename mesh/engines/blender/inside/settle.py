@@ -38,11 +38,11 @@ def settle(
     size: tuple[int, int] | None = None,
 ) -> Any:
     """The scene to be rendered, with these choices made in it. Raises RuntimeError for one that the file does not offer."""
-    chosen = _named(bpy.data.scenes, scene, "scene") if scene else bpy.context.scene
+    chosen = scene_called(scene)
     if camera:
-        chosen.camera = _named([one for one in chosen.objects if one.type == "CAMERA"], camera, "camera")
         for marker in chosen.timeline_markers:
-            marker.camera = None
+            marker.camera = None  # first, for Blender switches to that of another marker then
+        chosen.camera = _named([one for one in chosen.objects if one.type == "CAMERA"], camera, "camera")
     for name in view_layers:
         _named(chosen.view_layers, name, "view layer")
     for layer in chosen.view_layers if view_layers else ():
@@ -60,6 +60,11 @@ def settle(
     if file_format == "exr-layers":  # for whoever goes on with them: nothing of the passes may be lost
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     return chosen
+
+
+def scene_called(name: str) -> Any:
+    """Without a name, the one that was open. Raises RuntimeError."""
+    return _named(bpy.data.scenes, name, "scene") if name else bpy.context.scene
 
 
 def check_camera(scene: Any) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 
 import bpy
 
+from .bakes import unbaked_zones
 from .files import point_caches
 from .talk import tell
 
@@ -30,6 +31,7 @@ def _unbaked() -> Iterator[tuple[str, bool]]:
             particles = getattr(owner, "particle_systems", ())
             yield owner.name, any(system.point_cache == cache for system in particles)
     yield from ((name, False) for name, domain in fluids() if not domain.has_cache_baked_data)
+    yield from ((name, False) for name in unbaked_zones())
 
 
 def fluids() -> Iterator[tuple[str, Any]]:

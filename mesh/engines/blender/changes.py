@@ -1,0 +1,134 @@
+"""What has changed between two versions of a .blend, where that is only a camera or a setting: told by their bytes, without a Blender.
+
+Everything has to be equal but what the tables below name. So whatever a new Blender adds to its files, and whatever was overlooked
+here, has the file opened anew and spoils no picture.
+"""
+
+from __future__ import annotations
+
+import filecmp
+import mmap
+import struct
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from mesh.blocks.blend_file import COUNTS, COUNTS_OF_DATA_BLOCKS, FileBlock
+from mesh.engines.blender.saved import DataBlock, Saved
+
+_KINDS = {b"OB": "objects", b"CA": "cameras", b"SC": "scenes"}
+_PROPERTIES = {
+    (b"Object", b"loc"): "location",
+    (b"Object", b"rot"): "rotation_euler",
+    (b"Object", b"quat"): "rotation_quaternion",
+    (b"Object", b"size"): "scale",
+    (b"Camera", b"lens"): "lens",
+    (b"Camera", b"ortho_scale"): "ortho_scale",
+    (b"Camera", b"shiftx"): "shift_x",
+    (b"Camera", b"shifty"): "shift_y",
+    (b"Camera", b"clipsta"): "clip_start",
+    (b"Camera", b"clipend"): "clip_end",
+    (b"Camera", b"dof.focus_distance"): "dof.focus_distance",
+    (b"Camera", b"dof.aperture_fstop"): "dof.aperture_fstop",
+    (b"Scene", b"r.xsch"): "render.resolution_x",
+    (b"Scene", b"r.ysch"): "render.resolution_y",
+    (b"Scene", b"r.size"): "render.resolution_percentage",
+    (b"Scene", b"view_settings.exposure"): "view_settings.exposure",
+    (b"Scene", b"view_settings.gamma"): "view_settings.gamma",
+}
+"""Fields that may differ, and what Python calls them. That an object is a camera is for `inside/again.py` to see."""
+_OF_CYCLES = {
+    **dict.fromkeys((b"samples", b"seed", b"adaptive_min_samples", b"max_bounces"), "<i"),
+    **dict.fromkeys((b"diffuse_bounces", b"glossy_bounces", b"transmission_bounces"), "<i"),
+    **dict.fromkeys((b"adaptive_threshold", b"sample_clamp_direct", b"sample_clamp_indirect"), "<f"),
+}
+"""Its settings that may differ, and how they are written."""
+_NUMBERS = {b"float": "<f", b"int": "<i", b"short": "<h"}
+_OF_THE_SESSION = {*COUNTS, *(b"id." + name for name in COUNTS_OF_DATA_BLOCKS)}
+_COMPUTED = {(b"OB", b"Object", b"obmat"), (b"OB", b"Object", b"imat"), (b"SC", b"bNode", b"identifier")}
+"""What Blender saves, and finds out anew before it renders; and what 5.0 makes up for older versions each time that it saves."""
+
+
+class Change(NamedTuple):
+    """`bpy.data.KIND[NAME].PATH` is `value` now."""
+
+    kind: str
+    name: str
+    path: str
+    value: float | list[float]
+
+
+class MoreHasChanged(Exception):
+    """Or may have. Says what, for the log."""
+
+
+def changes(before: Path, now: Path, entry: str) -> list[Change]:
+    """Between the folders of two scenes, whose .blend is `entry`. Raises MoreHasChanged."""
+    if before == now:
+        return []
+    try:
+        with _mapped(before / entry) as old, _mapped(now / entry) as new:
+            found = list(_between(Saved(old), Saved(new)))
+        for name in (_files_in(before) | _files_in(now)) - {Path(entry)}:
+            if not filecmp.cmp(before / name, now / name, shallow=False):
+                raise MoreHasChanged(f"{name} has changed")
+    except (OSError, ValueError, LookupError, struct.error) as error:
+        raise MoreHasChanged(f"it cannot be compared with the one before: {error}") from error
+    return found
+
+
+def _files_in(folder: Path) -> set[Path]:
+    return {file.relative_to(folder) for file in folder.rglob("*") if file.is_file()}
+
+
+def _mapped(path: Path) -> mmap.mmap:
+    with path.open("rb") as file:
+        return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+
+
+def _between(old: Saved, new: Saved) -> Iterator[Change]:
+    if old.outline() != new.outline():
+        raise MoreHasChanged("something was added or removed")
+    in_place = [one.head.address for one in old.parts] == [one.head.address for one in new.parts]
+    for was, part in zip(old.parts, new.parts, strict=True):
+        if in_place and was.as_saved() == part.as_saved():
+            continue  # as most are within one session of Blender
+        for old_block, block in zip(was.blocks, part.blocks, strict=True):
+            before, now = was.without_addresses(old_block), part.without_addresses(block)
+            if before != now:
+                yield from _in_block(new, part, block, before, now)
+
+
+def _in_block(file: Saved, part: DataBlock, block: FileBlock, before: bytes, now: bytes) -> Iterator[Change]:
+    kind, fields = file.structs[block.struct], file.fields(block.struct)
+    if not block.struct or block.length != kind.size:
+        raise MoreHasChanged(f"data of {part.name} have changed")
+    for name, field in fields.items():
+        value = now[field.span]
+        if (
+            before[field.span] == value
+            or name in _OF_THE_SESSION
+            or (part.head.code, kind.name, name) in _COMPUTED
+        ):
+            continue
+        if block is part.head and (kind.name, name) in _PROPERTIES:
+            path, form = _PROPERTIES[kind.name, name], _NUMBERS[field.kind]
+        elif name == b"data.val" and (setting := _of_cycles(part).get(block, b"")) in _OF_CYCLES:
+            path, form = f"cycles.{setting.decode()}", _OF_CYCLES[setting]
+        else:
+            raise MoreHasChanged(f"{kind.name.decode()}.{name.decode()} of {part.name} has changed")
+        numbers = [number for (number,) in struct.iter_unpack(form, value)]
+        yield Change(_KINDS[part.head.code], part.name, path, numbers if len(numbers) > 1 else numbers[0])
+
+
+def _of_cycles(part: DataBlock) -> dict[FileBlock, bytes]:
+    """The names of a scene's settings. Others may have the same: those of an add-on, or of a view layer."""
+    if part.head.code != b"SC":
+        return {}
+    return {
+        block: name
+        for place in (b"id.properties", b"id.system_properties")
+        for group, called in part.members(part.follow(part.head, place)).items()
+        if called == b"cycles"
+        for block, name in part.members(group).items()
+    }

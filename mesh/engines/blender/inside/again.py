@@ -1,0 +1,108 @@
+"""Changes a camera or a setting in the open scene, of which Cycles then keeps meshes, pictures and shaders.
+
+What it keeps must not depend on what changes, and it does not notice everywhere that it does. So scenes are opened anew in which
+anything could.
+"""
+
+from __future__ import annotations
+
+from functools import reduce
+from typing import Any
+
+import bpy
+
+from .files import node_trees, strips
+from .inspect import drivers
+from .pieces import scenes_of
+
+_SEE_THE_CAMERA = (
+    "GeometryNodeInputActiveCamera",
+    "GeometryNodeCameraInfo",
+    "ShaderNodeCameraData",
+    "ShaderNodeVectorTransform",
+    "ShaderNodeWireframe",
+    "ShaderNodeScript",
+)
+
+
+class AsSaved:
+    """A scene as its file has it, in what wishes for a camera, samples and a size change, and in what `change` did."""
+
+    def __init__(self, scene: Any) -> None:
+        places = [
+            *((one, "camera") for one in (*scene.timeline_markers, scene)),
+            *((scene.render, f"resolution_{name}") for name in ("x", "y", "percentage")),
+            (scene.cycles, "samples"),
+            (scene.eevee, "taa_render_samples"),
+        ]
+        self._values = [(holder, name, getattr(holder, name)) for holder, name in places]
+
+    def restore(self) -> None:
+        for holder, name, value in self._values:
+            setattr(holder, name, value)
+
+    def change(self, kind: str, name: str, path: str, value: object) -> None:
+        """See `Change` in `changes.py`. Raises RuntimeError where more than a camera or a setting would change."""
+        thing = getattr(bpy.data, kind)[name, None]
+        if kind == "objects" and thing.type != "CAMERA":
+            raise RuntimeError(f"{name} has moved")
+        if thing.animation_data or _is_followed(thing):
+            raise RuntimeError(f"{name} is animated, or something depends on it")
+        *way, field = path.split(".")
+        holder = reduce(getattr, way, thing)
+        if all((holder, field) != kept[:2] for kept in self._values):
+            self._values.append((holder, field, _read(holder, field)))
+        setattr(holder, field, value)
+        if _read(holder, field) != value:
+            raise RuntimeError(f"{path} of {name} cannot be set to {value}")
+
+
+def _read(holder: Any, field: str) -> object:
+    value = getattr(holder, field)
+    return value if isinstance(value, int | float) else list(value)
+
+
+def _is_followed(thing: Any) -> bool:
+    """Whether anything has a camera for its parent, its target or its projector."""
+    types = bpy.types
+    if isinstance(thing, types.Scene):
+        return False
+    users = bpy.data.user_map(subset=[thing])[thing]
+    if isinstance(thing, types.Camera):
+        return any(map(_is_followed, users))
+    return not all(isinstance(user, (types.Scene, types.Collection, types.Screen)) for user in users)
+
+
+def _looks_around(node: Any) -> bool:
+    """Shaders too: Cycles keeps displaced meshes, and its map of where the world is bright."""
+    if node.type == "TEX_COORD":
+        return any(node.outputs[name].is_linked for name in ("Camera", "Window"))
+    return node.bl_idname in _SEE_THE_CAMERA or getattr(node, "attribute_type", "") == "VIEW_LAYER"
+
+
+def check_unconcerned(scene: Any) -> None:
+    """Raises RuntimeError where what is kept of a scene may depend on its camera or its settings."""
+    cycles = scene.cycles
+    has = {
+        "another renderer than Cycles": scene.render.engine != "CYCLES",
+        "a second scene": scenes_of(scene) != [scene] or scene.background_set or strips(scene),
+        "only the view layer of its window rendered": scene.render.use_single_layer,
+        "settings that vary": scene.animation_data or any(layer.samples for layer in scene.view_layers),
+        "drivers": any(drivers()),
+        "Freestyle": scene.render.use_freestyle,
+        "grease pencil": any(thing.type in ("GPENCIL", "GREASEPENCIL") for thing in bpy.data.objects),
+        "culling": cycles.use_camera_cull or cycles.use_distance_cull,
+        "path guiding": getattr(cycles, "use_guiding", False),
+        "motion blur or vectors": scene.render.use_motion_blur
+        or any(layer.use_pass_vector for layer in scene.view_layers),
+        "adaptive subdivision": any(
+            getattr(one, "use_adaptive_subdivision", False)
+            for thing in bpy.data.objects
+            for one in (thing.cycles, *thing.modifiers)
+        ),
+        "nodes that look at the camera or the scene": any(
+            _looks_around(node) for _, tree in node_trees() for node in tree.nodes
+        ),
+    }
+    if found := [what for what, is_so in has.items() if is_so]:
+        raise RuntimeError(f"it has {', '.join(found)}")

@@ -1,0 +1,134 @@
+"""A .blend as data-blocks and the fields of their structs, so that two can be compared (`changes.py`).
+
+All of it raises ValueError, LookupError or struct.error for what is not as Blender writes it.
+"""
+
+from __future__ import annotations
+
+import struct
+from functools import cache, cached_property
+from mmap import mmap
+
+from mesh.blocks.blend_file import Field, FileBlock, layout_of, read_blocks, read_structs
+
+_OF_WINDOWS = (b"WM", b"WS", b"SR", b"SN", b"TEST")
+"""The codes of windows, work spaces, screens and the thumbnail, none of which renderers load."""
+_RESULTS = (b"\4\0", b"\5\0")
+"""The types of the images "Render Result" and "Viewer Node", which come as people render, and whose pixels no file has."""
+_ADDRESS = struct.Struct("<Q")
+_LONGEST_LIST = 4096
+"""Bytes up to which data without a struct may be a list of addresses, as that of a mesh's materials."""
+
+
+class Saved:
+    def __init__(self, data: mmap) -> None:
+        self.data = data
+        self._layout = layout_of(data[:32])
+        parts: list[DataBlock] = []
+        for block in read_blocks(data, self._layout):
+            if block.code == b"DATA":
+                parts[-1].blocks.append(block)
+            else:
+                parts.append(DataBlock(self, block))
+        (self._dna,) = (part.as_saved() for part in parts if part.head.code == b"DNA1")
+        self.structs = read_structs(self._dna)
+        self._numbers = {one.name: number for number, one in enumerate(self.structs)}
+        self.fields, self.pointers = cache(self._fields), cache(self._pointers)
+        self.parts = [part for part in parts if not part.is_of_windows]
+        self.places = {part.head.address: place for place, part in enumerate(self.parts)}
+
+    def outline(self) -> object:
+        """Equal for files of one version that have blocks of the same kinds and sizes, in the same order."""
+        blocks = [(one.code, one.struct, one.length) for part in self.parts for one in part.blocks]
+        return self.data[: self._layout.header], self._dna, blocks
+
+    def _fields(self, number: int) -> dict[bytes, Field]:
+        """Of a struct and of those within it, such as `r.xsch`: all of its bytes."""
+        found: dict[bytes, Field] = {}
+        for name, field in self.structs[number].fields.items():
+            inner = self._numbers.get(field.kind)
+            if inner is None or field.is_pointer:
+                found[name] = field
+                continue
+            starts = range(field.offset, field.offset + field.size, self.structs[inner].size)
+            for index, start in enumerate(starts):
+                outer = b"%s[%d]" % (name, index) if len(starts) > 1 else name
+                for called, one in self.fields(inner).items():
+                    found[outer + b"." + called] = one._replace(offset=start + one.offset)
+        return found
+
+    def _pointers(self, number: int) -> list[int]:
+        """Where a struct has addresses."""
+        spans = (one.span for one in self.fields(number).values() if one.is_pointer)
+        return [at for span in spans for at in range(span.start, span.stop, _ADDRESS.size)]
+
+
+class DataBlock:
+    """An object, a mesh, a scene: its own file block, and those that belong to it."""
+
+    def __init__(self, file: Saved, head: FileBlock) -> None:
+        self._file = file
+        self.head = head
+        self.blocks = [head]
+
+    @property
+    def name(self) -> str:
+        return (self._text(self.head, b"id.name")[2:] or self.head.code).decode()
+
+    @property
+    def is_of_windows(self) -> bool:
+        code = self.head.code
+        return code in _OF_WINDOWS or (code == b"IM" and self._value(self.head, b"type") in _RESULTS)
+
+    def as_saved(self) -> bytes:
+        return self._file.data[self.head.start : self.blocks[-1].start + self.blocks[-1].length]
+
+    def without_addresses(self, block: FileBlock) -> bytes:
+        """Its data, with a count of what each address leads to in its place."""
+        saved = self._file.data[block.start : block.start + block.length]
+        places: list[int] = []
+        if block.struct:
+            size = self._file.structs[block.struct].size
+            places = [at for one in self._file.pointers(block.struct) for at in range(one, len(saved), size)]
+        elif len(saved) <= _LONGEST_LIST and len(saved) % _ADDRESS.size == 0:
+            words = enumerate(_ADDRESS.iter_unpack(saved))
+            places = [place * _ADDRESS.size for place, (word,) in words if self._label(word)]
+        if not places:
+            return saved
+        data = bytearray(saved)
+        for at in places:
+            _ADDRESS.pack_into(data, at, self._label(*_ADDRESS.unpack_from(data, at)))
+        return bytes(data)
+
+    def _label(self, address: int) -> int:
+        """0 where it leads to nothing of its own and to no data-block: Blender reads that as no address."""
+        for mark, places in ((0xB1D7, self._places), (0xB2D7, self._file.places)):
+            if address and address in places:
+                return mark << 48 | places[address]
+        return 0
+
+    @cached_property
+    def _places(self) -> dict[int, int]:
+        return {block.address: place for place, block in enumerate(self.blocks)}
+
+    def follow(self, block: FileBlock, field: bytes) -> FileBlock | None:
+        """What a field points to, of its own blocks."""
+        place = self._places.get(int.from_bytes(self._value(block, field), "little"))
+        return None if place is None else self.blocks[place]
+
+    def members(self, group: FileBlock | None) -> dict[FileBlock, bytes]:
+        """Of a group of properties, each with its name."""
+        found: dict[FileBlock, bytes] = {}
+        member = None if group is None else self.follow(group, b"data.group.first")
+        while member is not None and member not in found:
+            found[member] = self._text(member, b"name")
+            member = self.follow(member, b"next")
+        return found
+
+    def _text(self, block: FileBlock, field: bytes) -> bytes:
+        return self._value(block, field).partition(b"\0")[0]
+
+    def _value(self, block: FileBlock, name: bytes) -> bytes:
+        """Nothing where there is no such field."""
+        field = self._file.fields(block.struct).get(name)
+        return b"" if field is None else self._file.data[block.start : block.start + block.length][field.span]

@@ -1,0 +1,26 @@
+"""Which jobs may share a renderer process: versions of one scene, of one submitter, for one build.
+
+A confined process cannot be let into another folder later. So the scenes of a series are unpacked beside each other, in a folder
+that has nothing else, and its processes read that.
+"""
+
+from __future__ import annotations
+
+from hashlib import blake2b
+from pathlib import Path
+
+from mesh.model.ids import NodeId
+from mesh.model.manifest import Manifest
+
+
+def scene_folder(scenes: Path, manifest: Manifest, submitter: NodeId) -> Path:
+    """Where below `scenes` a job's is unpacked. `submitter` has signed the job: all that a manifest says, anybody can."""
+    if manifest.traits.series:
+        same = submitter, manifest.submitter, manifest.traits.series, manifest.engine, manifest.build
+        scenes /= f"series-{blake2b(repr(same).encode(), digest_size=20).hexdigest()}"
+    return scenes / manifest.scene_root.hex()
+
+
+def series_folder(manifest: Manifest, scene_dir: Path) -> Path | None:
+    """What a job that was unpacked there has in common with the others of its series; None where it is of none."""
+    return scene_dir.parent if manifest.traits.series else None

@@ -1,0 +1,105 @@
+"""Which jobs a renderer process goes on to: later versions of the same scene, of the same submitter, without scripts."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.blender import Blender
+from mesh.engines.blender.settings import Options
+from mesh.engines.confine import confinement
+from mesh.engines.hosts import EngineHosts
+from mesh.engines.launch import launch
+from mesh.engines.news import EngineDone
+from mesh.engines.options import pack
+from mesh.engines.series import scene_folder
+from mesh.model.ids import Digest, NodeId
+from mesh.model.units import Unit
+from mesh.wire.effects import Attempt
+from tests.engine_lab import Listener
+from tests.test_engines_hosts import job, with_cards
+
+
+@dataclass(frozen=True)
+class Sent:
+    """A job; each time has other files."""
+
+    time: int
+    node: bytes = b"a"
+    user: str = "ada@desk"
+    origin: str = "shot"
+    scripts: bool = False
+    scene: str = "{}"
+
+
+def rendered(tmp_path: Path, *jobs: Sent) -> list[tuple[int | None, str]]:
+    """Of each in turn, the process and its picture."""
+    found = []
+
+    async def body(hosts: EngineHosts, listener: Listener) -> None:
+        for number, sent in enumerate(jobs):
+            options = Options(origin=sent.origin, allow_scripts=sent.scripts)
+            manifest = replace(
+                job((1,)),
+                submitter=sent.user,
+                submitted_ms=sent.time,
+                scene_root=Digest(bytes([sent.time]) * 32),
+                options=pack(options),
+                traits=Blender().traits(options),
+            )
+            folder = scene_folder(tmp_path / "scenes", manifest, NodeId(sent.node * 32))
+            folder.mkdir(parents=True, exist_ok=True)
+            (folder / "shot.blend").write_text(sent.scene)
+            (tmp_path / f"job{number}").symlink_to(folder / "shot.blend")
+            hosts.render(Attempt(number), manifest, Unit(1, 0, 1), folder)
+            done = await listener.next()
+            assert isinstance(done, EngineDone), done
+            found.append((hosts._hosts[0].pid, str(done.payload)))
+
+    (tmp_path / "node").mkdir()  # renderers read all that lies beside their program
+    with_cards(tmp_path / "node", body)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "shared"),
+    [
+        (Sent(1), Sent(2), True),
+        (Sent(2), Sent(1), False),
+        (Sent(1), Sent(2, node=b"e"), False),
+        (Sent(1), Sent(2, user="eve@desk"), False),
+        (Sent(1), Sent(2, origin="download"), False),
+        (Sent(1, scripts=True), Sent(2, scripts=True), False),
+        (Sent(1), Sent(2, scene='{"only first": true}'), False),
+    ],
+    ids=["later", "earlier", "other node", "other user", "other file", "scripts", "refused there"],
+)
+def test_a_process_goes_on_only_within_its_series(
+    tmp_path: Path, first: Sent, second: Sent, shared: bool
+) -> None:
+    (one, _), (other, _) = rendered(tmp_path, first, second)
+
+    assert (one == other) is shared
+
+
+@pytest.mark.skipif(not confinement().whole, reason="renderers are not confined on this system")
+def test_it_reads_no_scene_of_another_series(tmp_path: Path) -> None:
+    before = Sent(1), Sent(2, node=b"e"), Sent(3, origin="other"), Sent(4, scripts=True)
+    curious = json.dumps({"reads": [str(tmp_path / f"job{number}") for number in range(len(before))]})
+
+    *_, (_, picture) = rendered(tmp_path, *before, Sent(5, scene=curious))
+
+    assert re.findall(r"job\d", picture) == ["job0"]
+
+
+def test_nothing_around_a_node_switches_the_kernels_of_cycles(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The name of its build would not tell."""
+    monkeypatch.setenv("CYCLES_CPU_NO_AVX2", "1")
+
+    assert "CYCLES_CPU_NO_AVX2" not in launch("any", tmp_path, {}).environment
