@@ -2,9 +2,12 @@
 
 - An animation: against one Blender that renders it all on two threads, and against one Blender for each chunk of frames, two at a
   time, as farms start them.
-- A denoised still: against half of what one thread samples, plus its last step. The clock starts when the first node has the
-  scene open, and stops when the job is done.
-- The same still again: from the start of `mesh submit`, as the button starts it, until the pixels of a piece are read.
+- A denoised still: against half of what one thread samples, plus its last step. Both nodes have the scene open from a job with
+  fewer samples; the clock runs from when the job is made until it is done.
+- The add-on's button, pressed for that still in a Blender: until the add-on has pixels to draw. The nodes have rendered it before, and
+  the camera has moved since; then an object.
+
+MESH_BENCH_CASES names some of `animation`, `still` and `button`.
 
 Samples are chosen by a trial, so that one thread takes the seconds below on any machine. It sets up the Blender that tests of the
 system use, where that is not there yet.
@@ -24,6 +27,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from mesh.control.client import Client
+from mesh.engines import blender
+from mesh.engines.blender.inside.threads import THREADS
 from mesh.model.status import ENDED, JobState
 from tools.bench_report import Case, cost
 from tools.processes import NodeProcess
@@ -32,6 +37,7 @@ from tools.system_blender import blender_mesh, set_up
 FRAMES = int(os.environ.get("MESH_BENCH_FRAMES", "48"))
 FRAME_SECONDS = float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
 STILL_SECONDS = float(os.environ.get("MESH_BENCH_STILL_SECONDS", "60"))
+CASES = os.environ.get("MESH_BENCH_CASES", "animation,still,button").split(",")
 CHUNK = 4
 """Frames for which farms start one process."""
 _NODES = ("ada", "grace")
@@ -39,6 +45,9 @@ _LOOK_SECONDS = 0.1
 
 _SCRIPT = """
 import os, sys, time
+sys.path.append(sys.argv.pop(1))
+from inside.threads import limit_threads
+limit_threads()
 import bpy
 kind, path, *more = sys.argv[1:]
 if kind == "make":
@@ -69,9 +78,11 @@ if kind == "time":
         return time.monotonic() - began
     samples, denoises, scene.render.filepath = scene.cycles.samples, scene.cycles.use_denoising, path + ".png"
     one = min(seconds(1), seconds(1))
-    sample = (seconds(samples + 1) - one) / samples
+    # Both with the denoiser, for which each sample has to write passes.
+    finished = min(seconds(1, finished=True), seconds(1, finished=True))
+    sample = (seconds(samples + 1, finished=True) - finished) / samples
     with open(path + ".seconds", "w") as file:
-        print(one - sample, sample, seconds(1, finished=True) - one, file=file)
+        print(one - sample, sample, finished - one, file=file)
 sys.stdout.flush()
 os._exit(0)
 """
@@ -82,7 +93,11 @@ def run() -> list[Case]:
         folder = Path(name)
         before, sample, after = _timed(_make(folder / "trial.blend", 16))
         samples = max(1, round((FRAME_SECONDS - before - after) / sample))
-        return [*_animation(folder / "animation", samples), *_still(folder / "still", STILL_SECONDS / sample)]
+        return [
+            *(_animation(folder / "animation", samples) if "animation" in CASES else ()),
+            *(_still(folder / "still", STILL_SECONDS / sample) if "still" in CASES else ()),
+            *(_button(folder / "button", STILL_SECONDS / sample) if "button" in CASES else ()),
+        ]
 
 
 def _animation(folder: Path, samples: int) -> list[Case]:
@@ -116,45 +131,51 @@ def _in_chunks(scene: Path, output: Path) -> None:
         list(workers.map(render, range(1, FRAMES + 1, CHUNK)))
 
 
-def _still(folder: Path, work: float) -> list[Case]:
-    """`work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or it is not cut."""
+def _make_still(folder: Path, work: float) -> tuple[Path, int]:
+    """And its samples. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or it is
+    not cut."""
     samples = 1 << max(0, round(math.log2(work / 4)))
-    scene = _make(folder / "still.blend", samples, round(100 * math.sqrt(work / samples)), denoised=True)
+    percent = round(100 * math.sqrt(work / samples))
+    return _make(folder / "still.blend", samples, percent, denoised=True), samples
+
+
+def _still(folder: Path, work: float) -> list[Case]:
+    scene, samples = _make_still(folder, work)
     _, sample, last_step = _timed(scene)
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
-        shared = _once_open(client, _submit(nodes["ada"], scene, "--frames", 1, "--detach"))
-        began = time.monotonic()
-        job = _submit(nodes["ada"], scene, "--frames", 1, "--detach", "--file-format", "exr-layers")
-        _until(client, job, lambda: client.results(job, 0).entries)
-        assert b"".join(client.get_blob(client.results(job, 0).entries[0].pixels, job))
-        first = time.monotonic() - began
+        for asked in (max(1, samples // 8), samples):
+            job = _submit(nodes["ada"], scene, "--frames", 1, "--samples", asked, "--detach")
+            shared = _until_done(client, job)
     sampling = sample * samples
-    ideal = sampling / 2 + last_step
-    return [
-        cost(
-            f"a still of {sampling:.0f} s of sampling and {last_step:.0f} s of last step",
-            shared,
-            ideal / 0.9,
-            "half and the last step, at 90 %",
-            "s",
-        ),
-        cost("submit to first pixels, of a scene that the nodes have", first, 2.0, "target", "s"),
-    ]
+    case = f"a still of {sampling:.0f} s of sampling and {last_step:.0f} s of last step"
+    return [cost(case, shared, (sampling / 2 + last_step) / 0.9, "half and the last step, at 90 %", "s")]
 
 
-def _once_open(client: Client, job: str) -> float:
-    """Seconds from when a node has its scene open to its end."""
-    _until(client, job, lambda: any(not one.preparing for one in client.attempts(job).running))
-    return _seconds(lambda: _until(client, job, lambda: client.job(job).status.state is JobState.DONE))
-
-
-def _until(client: Client, job: str, is_so: Callable[[], object]) -> None:
-    while True:
-        status = client.job(job).status
-        if is_so():
-            return
-        assert status.state not in ENDED, status
+def _until_done(client: Client, job: str) -> float:
+    """Seconds from when it was made."""
+    began = client.plan(job).manifest.submitted_ms / 1000
+    while (status := client.job(job).status).state not in ENDED:
         time.sleep(_LOOK_SECONDS)
+    assert status.state is JobState.DONE, status
+    return time.time() - began
+
+
+def _button(folder: Path, work: float) -> list[Case]:
+    scene, _ = _make_still(folder, work)
+    addon, times = folder / "addon.zip", folder / "times"
+    script = Path(__file__).with_name("blender_button.py")
+    with blender_mesh(folder, set_up(), _NODES) as nodes:
+        environment = {**nodes["ada"].environment, "BLENDER_USER_RESOURCES": str(folder)}
+        for command in (
+            (sys.executable, "-m", "mesh.cli", "addon", "-o", addon),
+            (set_up(), "-I", script, addon, scene, times, "Camera", "Camera", "Cube"),
+        ):
+            subprocess.run(command, env=environment, check=True, stdout=subprocess.DEVNULL)
+    _, *seconds = map(float, times.read_text().split())
+    return [
+        cost(f"button to first pixels, {moved} moved", first, 2.0, "target", "s")
+        for moved, first in zip(("the camera", "an object"), seconds, strict=True)
+    ]
 
 
 def _submit(node: NodeProcess, *arguments: object) -> str:
@@ -174,12 +195,14 @@ def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = Fal
 
 def _timed(scene: Path) -> tuple[float, ...]:
     """Seconds of a frame on one thread: before its samples, of each, and after them."""
-    _blender("time", scene)
+    _blender("time", scene, threads=1)
     return tuple(map(float, Path(f"{scene}.seconds").read_text().split()))
 
 
-def _blender(*arguments: object) -> None:
-    subprocess.run([set_up(), "-I", "-c", _SCRIPT, *map(str, arguments)], check=True, capture_output=True)
+def _blender(*arguments: object, threads: int = 0) -> None:
+    """With `threads` it is kept to so many as a node's Blender is, in its denoiser too."""
+    command = (str(set_up()), "-I", "-c", _SCRIPT, *blender.__path__, *map(str, arguments))
+    subprocess.run(command, env={**os.environ, THREADS: str(threads)}, check=True, capture_output=True)
 
 
 def _seconds(work: Callable[[], object]) -> float:
