@@ -73,6 +73,7 @@ def test_requests_go_up_to_one_node_that_asks_outside() -> None:
                 continue
             way = [node]
             while (agent := neighbours_of(way[-1]).agent(digest, 3, ())) is not None:
+                assert agent not in way
                 way.append(agent)
             assert way[-1] == top(digest, "paris")
             crossings = sum(SITES[one] != SITES[next_one] for one, next_one in pairwise(way))

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from mesh.config.paths import Paths
+from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.child import Child
 from mesh.engines.launch import CACHE
@@ -105,3 +106,8 @@ def test_a_renderer_opens_no_private_file_for_anybody(
     assert isinstance(said, Refused)
     assert said.reason.startswith(f"{private!r} is none of the files that came with the scene")
     assert not said.needs, "it is refused everywhere"
+
+
+def test_nor_does_the_path_tracer_whoever_opens_it(scene: Path) -> None:
+    with pytest.raises(NotOfScene):
+        BuiltinRenderer(scene, f"../{PRIVATE}.glb", RenderSettings(), (1,), 1)

@@ -18,7 +18,9 @@ from mesh.sched.config import SchedConfig
 from mesh.sched.events import ActOnJob, RetryJob, Start
 from mesh.sched.ledger.edits import AHEAD_MS
 from mesh.sched.ledger.facts import Facts
+from mesh.sched.ledger.holders import MOST_WORDS, Holders
 from mesh.sched.ledger.layout import Layout
+from mesh.sched.ledger.verdicts import MOST_DIFFERENCES, Verdicts
 from mesh.sched.notifications import TooManyJobs
 from mesh.wire.codec import BUNDLE_HEAD, encode_record
 from mesh.wire.jobs import MAX_EDITS, Edit, EditName, JobEdits, JobOffer, JobWanted
@@ -39,6 +41,7 @@ from mesh.wire.ledger import (
 from mesh.wire.messages import encode
 from mesh.wire.stealing import StealRequest, Want
 from mesh.wire.trust import Conviction, Convictions
+from tests.audit_bench import vote
 from tests.sched_bench import ME, A, B, Bench, log_run, sent, told
 from tools.sim.farm import job_id, manifest
 
@@ -178,6 +181,7 @@ def test_a_job_of_very_many_frames_takes_no_node_much_memory(order: FrameOrder) 
 )
 def test_nobody_takes_the_ledger_from_a_job(bench: Bench, named: tuple[NodeId, ...]) -> None:
     job = job_of(bench)
+    bench.wait(5.0)  # keepers are looked at anyway after nodes have come
     bench.hear(A, JobEdits(job, (Edit(EditName.KEEPERS, b"", AHEAD_MS, A, nodes=named),)))
     assert not bench.machine.views.keeps(job)
     bench.wait(1.0)
@@ -281,6 +285,20 @@ def test_nobody_can_say_that_it_holds_pixels_whenever_it_is_away() -> None:
     facts.learn(A, Entry(holder=HolderFact(PIXELS, held=True, after=LAST)))
     facts.learn(B, Entry(away=AwayFact((PIXELS,), (A,))))
     assert not facts.complete, "its pixels would be waited for, for ever"
+
+
+def test_who_changes_its_mind_without_end_is_no_holder_any_more() -> None:
+    holders = Holders()
+    for number in range(1, MOST_WORDS + 2):
+        holders.say(A, Boot(1), HolderFact(PIXELS, held=True))
+        assert holders.has_lost(A, PIXELS) == (number > MOST_WORDS)
+
+
+def test_who_finds_everything_false_has_only_so_much_looked_into() -> None:
+    verdicts = Verdicts()
+    for number in range(2 * MOST_DIFFERENCES):
+        verdicts.learn(B, vote(equal=False, pixels=Digest(number.to_bytes(32))))
+    assert len(verdicts.disputes()) == MOST_DIFFERENCES
 
 
 def test_a_word_that_does_not_count_is_none_of_a_holder_that_is_away(bench: Bench) -> None:

@@ -251,6 +251,15 @@ def test_a_keeper_passes_on_what_others_then_believe_also_in_its_next_life(
     assert frames_failed(other, job) == 6
 
 
+def test_a_node_is_given_back_what_it_wrote_in_an_earlier_life_and_has_lost() -> None:
+    bench, job = keeper(_without)
+    bench.hear(ADA.node_id, LedgerDelta(job, (signed(_without, ADA, job, fails(1)),), ()))
+    bench.peer(ADA.node_id, boot=2)
+    everything = LedgerVector(job, (), b"", b"\xff" * 33, answer=False, watch=False)
+    deltas = sent(bench.hear(ADA.node_id, everything), LedgerDelta, to=ADA.node_id)
+    assert (ADA.node_id, FIRST) in {(run.author, run.boot) for delta in deltas for run in delta.runs}
+
+
 def test_who_is_no_member_writes_nothing_and_nobody_is_blamed_for_passing_it_on() -> None:
     """Who passes it on may know of an admin that is not known here yet."""
     bench, job = keeper(_with_keys)

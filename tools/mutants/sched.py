@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
+_LOGS = "tests/test_sched_logs.py"
 _PARTS = "tests/test_sched_basics.py"
 _FACTS = "tests/test_sched_facts.py"
 _TOO_LARGE = "tests/test_sched_too_large.py -k 'not large_ones'"
@@ -270,9 +271,9 @@ MUTANTS = (
         "if False:",
         "tests/test_sched_audits.py -k hangs",
     ),
-    Mutant("gap-accepted", "sched/ledger/logs", "run.first > height + 1", "False", _PARTS),
+    Mutant("gap-accepted", "sched/ledger/logs", "run.first > height + 1", "False", _LOGS),
     Mutant(
-        "entries-twice", "sched/ledger/logs", "run.entries[height + 1 - run.first :]", "run.entries", _PARTS
+        "entries-twice", "sched/ledger/logs", "run.entries[height + 1 - run.first :]", "run.entries", _LOGS
     ),
     Mutant(
         "older-edit-wins", "sched/ledger/edits", "_age(mine) < _age(edit)", "_age(mine) != _age(edit)", _PARTS
@@ -367,6 +368,6 @@ MUTANTS = (
         "sched/sync/replication",
         "(run.author, run.boot) == life",
         "run.author == to",
-        _story("churn"),
+        _LOGS,
     ),
 )
