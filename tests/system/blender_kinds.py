@@ -378,6 +378,16 @@ def zone_packed(folder: str) -> None:
 
 
 @kind
+def fewer_samples(folder: str) -> None:
+    scene = bpy.context.scene
+    add(bpy.ops.mesh.primitive_monkey_add)
+    shine_all()
+    for frame, samples in ((1, 16), (2, 2)):
+        scene.cycles.samples = samples
+        scene.keyframe_insert("cycles.samples", frame=frame)
+
+
+@kind
 def rigid_unbaked(folder: str) -> None:
     bpy.ops.rigidbody.world_add()
     for place in range(3):

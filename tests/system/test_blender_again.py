@@ -81,7 +81,8 @@ def session(job: Job) -> Iterator[BlenderSession]:
 def test_after_each_edit_the_picture_is_that_of_a_file_just_opened(
     versions: Path, job: Job, session: BlenderSession, capsys: pytest.CaptureFixture[str], cut: bool
 ) -> None:
-    for version, (edit, said) in enumerate(EDITS[:8] if cut else EDITS):
+    edits = list(enumerate(EDITS))
+    for version, (edit, said) in edits[:8] + edits[-2:] if cut else edits:
         session.turn_to(job(version))
 
         files = finish(session, [render(session, 0, COUNT)]) if cut else whole(session)

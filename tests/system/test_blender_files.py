@@ -23,7 +23,7 @@ KINDS = (
     *("sequence", "movie", "clip_of_pictures", "clip", "composited_sequence", "strip", "font"),
     *("alembic", "usd", "mesh_cache", "imported_by_nodes", "ies", "osl", "baked_nodes", "volume"),
     *("particles_on_disk", "particles_unbaked", "cloth_unbaked", "rigid_unbaked", "zone_unbaked"),
-    *("external_cache", "markers"),
+    *("external_cache", "markers", "fewer_samples"),
 )
 
 

@@ -106,3 +106,9 @@ def check_unconcerned(scene: Any) -> None:
     }
     if found := [what for what, is_so in has.items() if is_so]:
         raise RuntimeError(f"it has {', '.join(found)}")
+
+
+def goes_stale(scene: Any) -> bool:
+    """Whether what Cycles keeps may be wrong for another frame: its pattern of samples, or its map of the world."""
+    world = scene.world and scene.world.node_tree
+    return bool(scene.animation_data or (world and any(map(_looks_around, world.nodes))))
