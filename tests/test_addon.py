@@ -178,7 +178,8 @@ def farm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Farm]:
     """Of a computer where no mesh runs yet, and that can scribble."""
     home = tmp_path / "home"
     home.mkdir()
-    here = "[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nloopback_only = true\n"
+    # A node that heard the mesh of another test would ask for its code, and found none.
+    here = "[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n"
     (home / "mesh.toml").write_text(here + as_toml(settings_for(write_program(tmp_path))))
     monkeypatch.setenv("MESH_HOME", str(home))
     farm = Farm(Installation(own_program()))
