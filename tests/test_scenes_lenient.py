@@ -61,7 +61,6 @@ LIGHT = ("extensions", "KHR_lights_punctual", "lights", 0)
         (("accessors", 1, "normalized"), True, lambda s: len(s.meshes[0].triangles) == 1),
         (("scene",), None, lambda s: len(s.meshes) == 1),
     ],
-    ids=str,
 )  # fmt: skip
 def test_what_changes_nothing_is_read_without_a_word(
     tmp_path, place: tuple[str | int, ...], value: object, seen: Callable[[Scene], bool]
@@ -84,7 +83,6 @@ def test_what_changes_nothing_is_read_without_a_word(
         (("meshes", 0, "primitives"), [], lambda s: s.meshes == (), ""),
         (("accessors", 1, "count"), 0, lambda s: s.meshes == (), "there are no triangles in: mesh 1"),
     ],
-    ids=str,
 )  # fmt: skip
 def test_what_may_change_the_picture_comes_with_a_note(
     tmp_path, place: tuple[str | int, ...], value: object, seen: Callable[[Scene], bool], note: str
