@@ -40,7 +40,8 @@ def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, .
     absent = source.absent([part.digest for part in parts if not part.is_recipe]) if parts else set()
     for part in parts:
         if not part.is_recipe:
-            missing.update(dict.fromkeys([part] if part.digest in absent else []))
+            if part.digest in absent:
+                missing[part] = None
             continue
         below: dict[Part, None] = {}
         kind = _descend(source, part, below)

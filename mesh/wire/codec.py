@@ -69,8 +69,8 @@ class Codec:
         return self._unpack(_loads(data, limit))
 
     def encode_apart(self, message: Message) -> tuple[bytes, bytes]:
-        """The message without its last field, and that field as it is, where it is a block of LONG bytes or more: so none is
-        copied on its way. Else the whole message, and nothing."""
+        """The message without its last field, and that field as it is, where it is a block of LONG bytes or more: so CBOR
+        copies none. Else the whole message, and nothing."""
         plain = self._pack(message)
         if type(plain[-1]) is bytes and len(plain[-1]) >= LONG:
             return _dumps(plain[:-1]), plain[-1]
