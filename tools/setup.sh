@@ -3,8 +3,13 @@
 set -eu
 venv=$1
 
+# The system's own comes first, where it can make environments. It is what a fresh machine has, so tests are to meet it; and it
+# is built for speed, which those of pyenv are not unless asked.
+system=/usr/bin/python3.11
+"$system" -c 'import ensurepip, venv' 2>/dev/null || system=
+
 python=
-for candidate in python3.11 python3.12 python3.13 python3; do
+for candidate in $system python3.11 python3.12 python3.13 python3; do
     if command -v "$candidate" >/dev/null 2>&1 &&
         "$candidate" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
         python=$candidate

@@ -170,7 +170,6 @@ def joiner_context() -> ssl.SSLContext:
 def _strict_context(protocol: int) -> ssl.SSLContext:
     context = ssl.SSLContext(protocol)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
-    context.set_ecdh_curve("X25519")  # which takes half the time of what Python prefers
     context.verify_flags |= ssl.VERIFY_X509_STRICT
     return context
 
