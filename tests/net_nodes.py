@@ -138,6 +138,6 @@ async def raw_connection(node: Node, identity: Identity) -> AsyncIterator[tuple[
     context = identity.client_context()
     context.set_alpn_protocols([Kind.CONTROL.protocol])
     async with connected(node.address, context) as (stream, _):
-        frames = Frames(stream)
+        frames = await Frames.dialled(stream)
         yield frames, stream
         await frames.close()

@@ -147,7 +147,9 @@ def test_a_node_that_is_no_longer_welcome_is_refused_and_dropped(tmp_path: Path)
     async def test() -> None:
         async with network() as net:
             ann = await net.start(ann_identity, gate=Gate(dismissal=unwelcome.get))
-            bob = await net.start(bob_identity, timing=Timing(confirm=600.0, first_backoff=0.0))
+            bob = await net.start(
+                bob_identity, timing=Timing(confirm=600.0, confirm_later=600.0, first_backoff=0.0)
+            )
             bob.links.send(ann.id, control(1))
             await ann.inbox.receive()
 

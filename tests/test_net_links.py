@@ -16,7 +16,7 @@ from mesh.net.links import TooLong
 from mesh.wire.base import Message
 from tests.net_nodes import Node, block, control, make_mesh, network, run
 
-QUICK = Timing(confirm=0.01, keepalive=0.05, pong=5.0, idle=60.0, retire=1.0)
+QUICK = Timing(confirm=0.01, confirm_later=0.01, keepalive=0.05, pong=5.0, idle=60.0, retire=1.0)
 
 
 def test_messages_arrive_in_order_and_answers_use_the_same_connection(tmp_path: Path) -> None:
@@ -33,6 +33,30 @@ def test_messages_arrive_in_order_and_answers_use_the_same_connection(tmp_path: 
             bob.links.send(ann.id, control(7))
 
             assert received == [(ann.id, control(number)) for number in range(1000)]
+            assert await ann.inbox.receive() == (bob.id, control(7))
+
+    run(test)
+
+
+def test_a_neighbour_that_is_dialled_by_mistake_keeps_its_connection(tmp_path: Path) -> None:
+    ann_identity, bob_identity, far = make_mesh(tmp_path, "ann", "bob", "far")
+
+    async def test() -> None:
+        async with network() as net:
+            ann = await net.start(ann_identity, timing=Timing(confirm=600.0, first_backoff=0.0))
+            bob = await net.start(bob_identity)
+            ann.links.send(bob.id, control(0))
+            await bob.inbox.receive()
+            # Both sites have the same private addresses. From now on the two could not dial each other again.
+            net.addresses[far.node_id] = net.addresses.pop(bob.id)
+            del net.addresses[ann.id]
+
+            for number in range(1, 4):
+                ann.links.send(far.node_id, control(number))
+                assert await ann.failed.receive() == (far.node_id, control(number))
+
+            assert bob.links.connected(ann.id)
+            bob.links.send(ann.id, control(7))
             assert await ann.inbox.receive() == (bob.id, control(7))
 
     run(test)
@@ -186,7 +210,7 @@ def test_unconfirmed_messages_come_back_when_the_connection_breaks(tmp_path: Pat
 
     async def test() -> None:
         async with network() as net:
-            ann = await net.start(ann_identity, timing=Timing(confirm=600.0))
+            ann = await net.start(ann_identity, timing=Timing(confirm=600.0, confirm_later=600.0))
             bob = await net.start(bob_identity)
             ann.links.send(bob.id, control(1))
             await bob.inbox.receive()
@@ -226,7 +250,9 @@ def test_an_idle_connection_closes_and_is_dialled_again(tmp_path: Path) -> None:
 
     async def test() -> None:
         async with network() as net:
-            ann = await net.start(ann_identity, timing=Timing(confirm=0.01, keepalive=0.01, idle=0.05))
+            ann = await net.start(
+                ann_identity, timing=Timing(confirm=0.01, confirm_later=0.01, keepalive=0.01, idle=0.05)
+            )
             bob = await net.start(bob_identity)
             ann.links.send(bob.id, control(1))
             await bob.inbox.receive()

@@ -85,7 +85,7 @@ async def _hold_on(
         async with connected(address, context) as (stream, _):
             task_status.started()
             task_status = trio.TASK_STATUS_IGNORED
-            frames = Frames(stream)
+            frames = await Frames.dialled(stream)
             try:
                 while True:
                     await frames.receive()

@@ -138,7 +138,9 @@ class Identity:
     def server_context(self) -> ssl.SSLContext:
         """TLS 1.3 for a listener. A client without certificate passes the handshake, and is let through
         to the joiners' door only; a certificate that is shown must be of this mesh."""
-        return self._context(ssl.PROTOCOL_TLS_SERVER, ssl.CERT_OPTIONAL)
+        context = self._context(ssl.PROTOCOL_TLS_SERVER, ssl.CERT_OPTIONAL)
+        context.num_tickets = 0  # no session is ever resumed, and each ticket has a certificate parsed again
+        return context
 
     def client_context(self) -> ssl.SSLContext:
         """TLS 1.3 for dialling a member. The chain is verified; whose it is must be asked of `peer_of`."""

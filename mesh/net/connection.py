@@ -67,8 +67,9 @@ class Timing:
     """Seconds."""
 
     confirm: float = 0.2
-    """From sending to the ping that confirms it, on a connection that has yet to show that it stands. Later it is ten times as
-    long: else most of what travels would be pings."""
+    """From sending to the ping that confirms it, on a connection that has yet to show that it stands."""
+    confirm_later: float = 2.0
+    """The same once it has: else most of what travels would be pings."""
     keepalive: float = 30.0
     """An idle connection is asked so often whether it still stands; gossip finds out who died long before."""
     pong: float = 20.0
@@ -143,6 +144,7 @@ class Connection:
         self._wake = trio.Event()
         self._used = 0.0
         self._retire_at = math.inf
+        self._retiring = trio.Event()
         self._has_heard = False
         self.turned_away = False
         """It ended before the other side had said anything. TLS 1.3 is done at the dialler before the other has looked at its
@@ -169,6 +171,7 @@ class Connection:
     def retire(self) -> None:
         """Close soon: once what this end sent is confirmed, and the other end has had time for the same."""
         self._retire_at = min(self._retire_at, trio.current_time() + self._timing.retire)
+        self._retiring.set()
         self._sent.set()
 
     def abandon(self) -> None:
@@ -271,7 +274,10 @@ class Connection:
                 return
             with trio.move_on_after(self._timing.keepalive):
                 await self._sent.wait()
-                await trio.sleep(self._timing.confirm * (10 if self._has_heard and not self.retired else 1))
+                with trio.move_on_after(
+                    self._timing.confirm_later if self._has_heard else self._timing.confirm
+                ):
+                    await self._retiring.wait()  # then the other end closes soon, and has to confirm before
             self._sent = trio.Event()
             count = len(self._unconfirmed)
             bulk = self.kind is Kind.BULK

@@ -27,6 +27,38 @@ class Kind(IntEnum):
     PING = 1
     PONG = 2
     BYE = 3
+    HELLO = 4
+
+
+class _Pieces:
+    """Bytes as they came. They are copied once, when they are taken."""
+
+    def __init__(self) -> None:
+        self._pieces: deque[bytes | memoryview] = deque()
+        self.size = 0
+
+    def add(self, pieces: list[bytes]) -> None:
+        self._pieces += pieces
+        self.size += sum(map(len, pieces))
+
+    def take(self, size: int) -> bytes:
+        """So many must be there."""
+        self.size -= size
+        taken = []
+        while size > 0:
+            taken.append(self._pieces.popleft())
+            size -= len(taken[-1])
+        if size:
+            last = memoryview(taken[-1])
+            taken[-1] = last[:size]
+            self._pieces.appendleft(last[size:])
+        return b"".join(taken)
+
+    def peek(self, size: int) -> bytes:
+        first = self.take(size)
+        self._pieces.appendleft(first)
+        self.size += size
+        return first
 
 
 class Frames:
@@ -34,15 +66,31 @@ class Frames:
 
     def __init__(self, stream: TlsStream) -> None:
         self._stream = stream
-        self._ahead = b""
-        self._taken = 0
-        """Bytes that were read, and how many of them were asked for."""
+        self._ahead = _Pieces()
+        """What was read and not asked for yet."""
         self._unsent: list[bytes] = []
         self._sending = trio.Lock()
         self._awaited: deque[trio.Event] = deque()
         """For each ping that is not answered yet."""
         self._pongs = 0
         self._pinged = trio.Event()
+
+    @classmethod
+    async def dialled(cls, stream: TlsStream) -> Frames:
+        """The end that has dialled, and has reached whom it wanted. Raises Broken."""
+        frames = cls(stream)
+        await frames._send(Kind.HELLO)
+        return frames
+
+    @classmethod
+    async def answered(cls, stream: TlsStream, seconds: float) -> Frames:
+        """The other end, once the dialler says that it is meant. A handshake does not say so: it may have been looking for a node
+        with the same private address at another site, or have tried several ways at once. Raises Broken."""
+        frames = cls(stream)
+        with trio.move_on_after(seconds):
+            if await frames._read(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):
+                return frames
+        raise Broken("it did not say hello")
 
     def put(self, data: bytes, block: bytes) -> None:
         """Goes before whatever is sent next, in one go with it."""
@@ -55,10 +103,10 @@ class Frames:
     @property
     def has_more(self) -> bool:
         """Whether `receive` would return at once."""
-        left = len(self._ahead) - self._taken - _HEAD.size
+        left = self._ahead.size - _HEAD.size
         if left < 0:
             return False
-        kind, length, of_block = _HEAD.unpack_from(self._ahead, self._taken)
+        kind, length, of_block = _HEAD.unpack(self._ahead.peek(_HEAD.size))
         return bool(kind == Kind.DATA and length + of_block <= left)
 
     async def receive(self) -> tuple[bytes, bytes]:
@@ -133,17 +181,9 @@ class Frames:
 
     async def _read(self, size: int) -> bytes:
         """Just so many bytes. Raises HungUp."""
-        missing = self._taken + size - len(self._ahead)
-        if missing > 0:
-            pieces = [self._ahead[self._taken :]]
-            self._ahead, self._taken = b"", 0  # an idle connection holds no memory
-            while missing > 0:
-                more = await self._receive()
-                pieces += more
-                missing -= sum(map(len, more))
-            self._ahead = b"".join(pieces)
-        self._taken += size
-        return self._ahead[self._taken - size : self._taken]
+        while self._ahead.size < size:
+            self._ahead.add(await self._receive())
+        return self._ahead.take(size)
 
     async def _receive(self) -> list[bytes]:
         try:

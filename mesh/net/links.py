@@ -260,10 +260,11 @@ class Links:
                 raise Broken("it was removed from the mesh")
             context = self._contexts[lane.kind]
             async with self._ways.connected(lane.peer, context) as (stream, certificate, relay):
+                frames = await Frames.dialled(stream)
                 if not self._gate.belongs(certificate):
                     raise Broken("its certificate does not count any more")
                 reached, lane.dialling = True, False
-                await self._run(lane, self._me, Frames(stream), relay)
+                await self._run(lane, self._me, frames, relay)
         except Broken as error:
             if not reached:
                 lane.dialling = False
@@ -274,9 +275,10 @@ class Links:
         """Replaces a connection through a relay, if there is a way without one by now. That there is none is no news."""
         with suppress(Broken):
             async with self._ways.connected(node, self._contexts[kind], hops=0) as (stream, certificate, _):
+                frames = await Frames.dialled(stream)
                 if self._gate.dismissal(node) is None and self._gate.belongs(certificate):
                     lane = self._lane(node, kind)
-                    await self._run(lane, self._me, Frames(stream))
+                    await self._run(lane, self._me, frames)
                     self._settle(lane)
 
     def _fail_to_reach(self, lane: Lane, error: Broken) -> None:

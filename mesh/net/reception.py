@@ -113,12 +113,12 @@ class Reception:
                         await self._door(host, websocket)
                 return
             node = check_peer(certificate)
+            kind = _KINDS.get(stream.protocol or "")
+            frames = None if kind is None else await Frames.answered(stream, HANDSHAKE_SECONDS)
             dismissal = self._gate.dismissal(node)
             if node == self._me or (dismissal is None and not self._gate.belongs(certificate)):
                 raise Broken(f"node {short(node)} is not welcome")
-            kind = _KINDS.get(stream.protocol or "")
-            if kind is not None:
-                frames = Frames(stream)
+            if kind is not None and frames is not None:
                 if dismissal is not None:
                     await frames.close(dismissal)
                     raise Broken(f"node {short(node)} was removed from the mesh")

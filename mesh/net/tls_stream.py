@@ -12,6 +12,8 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
+from mesh.net.send_buffer import widen
+
 _RECORD = 16 << 10
 """Bytes of the longest TLS record (RFC 8446, section 5.1): OpenSSL gives no more at once."""
 
@@ -23,6 +25,7 @@ class TlsStream(trio.abc.Stream):
         self, plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool = False
     ) -> None:
         """Takes over the socket of `plain`, of which nothing is left."""
+        widen(plain)
         bare = socket.socket(fileno=plain.socket.detach())
         try:
             bare.setblocking(False)

@@ -79,7 +79,7 @@ def knocks(thief: Identity, address: Address, path: str) -> None:
         async with connected(address, context) as (stream, _):
             if path == CONTROL:
                 with trio.fail_after(PATIENCE):
-                    await Frames(stream).receive()
+                    await (await Frames.dialled(stream)).receive()
                 return
             async with dialled(stream, path):
                 return
