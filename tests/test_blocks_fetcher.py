@@ -289,6 +289,15 @@ def test_more_is_asked_for_at_once_over_a_long_line(round_trip: float, window: i
     assert peer.window == window
 
 
+@pytest.mark.parametrize(("only_way", "window"), [(False, 2), (True, 64)])
+def test_a_busy_peer_is_asked_for_little_unless_it_is_the_only_way(only_way: bool, window: int) -> None:
+    config = FetchConfig()
+    peer = Peer(config.window_first)
+    for waited in [0.04, *[1.2] * 20]:
+        peer.answered(waited, config, only_way=only_way)
+    assert peer.window == window
+
+
 def test_a_recipe_that_lies_fails_its_blob_but_bans_nobody() -> None:
     full = Shelf()
     good = blob_of(full, 20)

@@ -21,6 +21,9 @@ class FetchConfig:
     """Where a block comes within this time beyond the round trip, the window grows by one,"""
     wait_long: float = 1.0
     """and where it takes longer than this it shrinks by one: what queues up at a slow peer is not to be had of others."""
+    only_way_factor: int = 3
+    """Both waits and the growth are so many times as much for a far peer whose blocks no other site hands on. All that counts
+    then is that the link never runs dry, however busy its ends are."""
     batch: int = 4
     """Blocks that one peer is given before the next one has its turn."""
     pulled_most: int = 64

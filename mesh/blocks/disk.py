@@ -37,15 +37,28 @@ def objection(folder: Path) -> OSError | None:
     return None
 
 
+def _write(path: Path, data: bytes) -> None:
+    handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o666)
+    try:
+        left = memoryview(data)
+        while left:
+            left = left[os.write(handle, left) :]
+    finally:
+        os.close(handle)
+
+
 class Disk:
-    """What is in the way of what it writes makes room, and folders are made: people may have had their hands in them."""
+    """What is in the way of what it writes makes room, and folders are made: people may have had their hands in them.
+
+    Python's file objects would make twice as many system calls, after each of which a thread waits for the interpreter's lock.
+    """
 
     def write(self, path: Path, data: bytes) -> None:
         try:
-            path.write_bytes(data)
+            _write(path, data)
         except (FileNotFoundError, NotADirectoryError):
             make_folder(path.parent)
-            path.write_bytes(data)
+            _write(path, data)
 
     def rename(self, source: Path, target: Path) -> None:
         """Replaces `target` in one step."""
@@ -76,7 +89,14 @@ class Disk:
             os.close(handle)
 
     def read(self, path: Path) -> bytes:
-        return path.read_bytes()
+        handle = os.open(path, os.O_RDONLY)
+        try:
+            data, size = b"", os.fstat(handle).st_size
+            while len(data) < size and (more := os.read(handle, size)):
+                data += more
+            return data
+        finally:
+            os.close(handle)
 
     def files(self, folder: Path) -> Iterator[tuple[Path, int]]:
         """(path, bytes) of every file under `folder`."""

@@ -5,6 +5,7 @@ Kept with the blob, since it is asked for every block and changes rarely.
 
 from __future__ import annotations
 
+import math
 from heapq import nlargest
 
 from mesh.blocks.neighbours import NEAR, Neighbours
@@ -35,11 +36,20 @@ def rivals(neighbours: Neighbours, blob: Blob, distance: int) -> tuple[NodeId, .
 
 
 def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
-    """Other sites where the blob is fetched; of very many some."""
+    """Other sites where the blob is fetched, and with which it pays to trade; of very many some. Not those of holders, whose
+    link would carry the same from other nodes, nor those that are farther than a holder."""
     if blob.sites is None:
-        far = (node for node in blob.fellows if neighbours.distance(node) > NEAR)
-        blob.sites = tuple(dict.fromkeys(map(neighbours.site, far)))[:_SITES]
+        holders = list(filter(blob.serves, blob.holders))
+        nearest = min(map(neighbours.distance, holders), default=math.inf)
+        served = set(map(neighbours.site, holders))
+        far = (neighbours.site(node) for node in blob.fellows if NEAR < neighbours.distance(node) <= nearest)
+        blob.sites = tuple(dict.fromkeys(site for site in far if site not in served))[:_SITES]
     return blob.sites
+
+
+def is_only_way(neighbours: Neighbours, blob: Blob, node: NodeId) -> bool:
+    """Whether `node` is far, and no other site will hand on what is asked of it."""
+    return neighbours.distance(node) > NEAR and not other_sites(neighbours, blob)
 
 
 def regroup(blob: Blob) -> None:

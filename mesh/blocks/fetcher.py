@@ -32,7 +32,7 @@ from mesh.blocks.events import (
     PeerDown,
     SaveBlock,
 )
-from mesh.blocks.fellows import regroup
+from mesh.blocks.fellows import is_only_way, regroup
 from mesh.blocks.forecast import Forecast
 from mesh.blocks.neighbours import Neighbours
 from mesh.blocks.patience import Patience, PeerTimer
@@ -255,7 +255,10 @@ class Fetcher:
         peer.strikes = 0
         peer.rest_until = 0.0
         if digest in peer.asked:
-            peer.answered(now - peer.asked[digest], self._config)
+            only_way = all(
+                is_only_way(self._neighbours, self._swarm.blobs[root], sender) for root in want.blobs
+            )
+            peer.answered(now - peer.asked[digest], self._config, only_way=only_way)
         self._swarm.unask(want)
         if want.state is WantState.WAITING:
             self._swarm.lift(want)

@@ -32,23 +32,23 @@ class Neighbours:
         self._members: dict[str, dict[NodeId, None]] = {}
         """Of sites: the nodes there that are not this one."""
 
-    def place(self, node: NodeId, site: str, *, dialled: bool = True) -> bool:
-        """`node`, which may be this one, is there and in this site, and nodes of others can dial it. Says whether any of that is
-        new."""
+    def is_at(self, node: NodeId, site: str, *, dialled: bool) -> bool:
+        """Whether `place` would say nothing new."""
         known = self._site if node == self._me else self._sites.get(node)
-        if site == known and dialled == (node not in self._hidden):
-            return False
+        return site == known and dialled == (node not in self._hidden)
+
+    def place(self, node: NodeId, site: str, *, dialled: bool = True) -> None:
+        """`node`, which may be this one, is there and in this site, and nodes of others can dial it."""
         self._hidden.discard(node)
         if not dialled:
             self._hidden.add(node)
         if node == self._me:
             self._site = site
             self._distances.clear()
-            return True
+            return
         self._leave(node)
         self._sites[node] = site
         self._members.setdefault(site, {})[node] = None
-        return True
 
     def remove(self, node: NodeId) -> None:
         self._hidden.discard(node)

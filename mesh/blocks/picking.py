@@ -79,6 +79,8 @@ class Picker:
         grace = self._config.grace + 2 * self._swarm.peers[node].wait
         for digest in blob.lots[self._swarm.neighbours.distance(node)].coming:
             age = now - blob.coming[digest]
+            if age <= grace:
+                continue  # as most are, whose turn then need not be worked out
             if age > grace * (1 + min(self._swarm.turn(self._swarm.wants[digest], blob), _TURNS)):
                 yield digest
 

@@ -125,8 +125,11 @@ class Swarm:
 
     def locate(self, node: NodeId, site: str, *, dialled: bool) -> None:
         """Where somebody is nearer or farther than before, all is queued anew: else blocks would wait for who is not there."""
+        if self.neighbours.is_at(node, site, dialled=dialled):
+            return
         before = self._whereabouts()
-        if self.neighbours.place(node, site, dialled=dialled) and self._whereabouts() != before:
+        self.neighbours.place(node, site, dialled=dialled)
+        if self._whereabouts() != before:
             self._measure_again()
 
     def _whereabouts(self) -> list[tuple[str, int]]:

@@ -200,12 +200,13 @@ class Peer:
         busy = len(self.asked) + self.saving
         return self.window - busy if busy <= self.window // 2 else 0
 
-    def answered(self, waited: float, config: FetchConfig) -> None:
+    def answered(self, waited: float, config: FetchConfig, *, only_way: bool = False) -> None:
         """A block has come from it: as many are asked for at once as it sends in about a second."""
         self.wait = 0.7 * self.wait + 0.3 * waited if self.wait else waited
         self.round_trip = min(self.round_trip, waited)
         way = min(self.round_trip, config.way_most) // config.way_step * config.way_step
-        if waited - way < config.wait_short:
-            self.window = min(self.window + 1, config.window_for(way))
-        elif waited - way > config.wait_long:
+        factor = config.only_way_factor if only_way else 1
+        if waited - way < factor * config.wait_short:
+            self.window = min(self.window + factor, config.window_for(way))
+        elif waited - way > factor * config.wait_long:
             self.window = max(self.window - 1, config.window_least)

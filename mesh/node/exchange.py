@@ -9,11 +9,13 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
+from itertools import compress
 
 import trio
 
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
 from mesh.blocks.events import BlockRejected, BlockStored, BlockUnusable, NotHere, SaveBlock, Serve
+from mesh.blocks.recent import Recent
 from mesh.blocks.store import BlockStore, Saved
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import BlockData, BlockMissing, BlockRequest
@@ -24,6 +26,8 @@ SERVING = 32
 
 _READ_BYTES = 1 << 20
 """Once so much is read for a request, it is sent."""
+_RECENT_BYTES, _RECENT_SECONDS = 24 << 20, 5.0
+"""So much of what has just passed stays in memory, until nothing has been saved for so long."""
 
 Answer = Callable[[BlockData | BlockMissing], Awaitable[None]]
 
@@ -47,6 +51,7 @@ class Exchange:
         """The fetcher asks for no more than a window beyond what is saved."""
         self._news = trio.Event()
         self._serving: Counter[NodeId] = Counter()
+        self._recent = Recent(_RECENT_BYTES)
 
     def save(self, effect: SaveBlock) -> None:
         self._unsaved.append(effect)
@@ -56,7 +61,11 @@ class Exchange:
         """Saves, until cancelled."""
         outcomes: Sequence[Saved | DiskFault]
         while True:
-            await self._news.wait()
+            with trio.move_on_after(_RECENT_SECONDS):
+                await self._news.wait()
+            if not self._news.is_set():
+                self._recent.clear()
+                continue
             self._news = trio.Event()
             batch, self._unsaved = self._unsaved, []
             blocks = [(each.part, each.block) for each in batch]
@@ -65,6 +74,8 @@ class Exchange:
             except DiskFault as error:
                 self._refused(error)
                 outcomes = [error] * len(batch)
+            good = (isinstance(outcome, tuple) for outcome in outcomes)
+            self._recent.add(each.block for each in compress(batch, good))
             self._answer(Together(tuple(map(_event, batch, outcomes))))
 
     async def serve(self, peer: NodeId, request: BlockRequest, send: Answer) -> None:
@@ -83,12 +94,20 @@ class Exchange:
         """Returns those that cannot be sent."""
         if self._serving[peer] >= SERVING:
             return digests
-        unread = deque(digests)
+        unread: deque[Digest] = deque()
         sent = set()
         self._serving[peer] += 1
         try:
+            for digest in digests:
+                if (block := self._recent.get(digest)) is None:
+                    unread.append(digest)
+                else:
+                    await send(block)
+                    sent.add(digest)
             while unread:
-                for block in await trio.to_thread.run_sync(self._read, unread, limiter=self._limiter):
+                blocks = await trio.to_thread.run_sync(self._read, unread, limiter=self._limiter)
+                self._recent.add(blocks)
+                for block in blocks:
                     await send(block)
                     sent.add(block.digest)
         finally:

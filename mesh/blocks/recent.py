@@ -1,0 +1,40 @@
+"""Blocks that have just come or gone, in memory. A scene is wanted by many at the same time, and each of them would have the same
+blocks read, decompressed and checked again."""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Iterable
+
+from mesh.model.ids import Digest
+from mesh.wire.blocks import BlockData
+
+_BESIDE = 512
+"""Bytes that a block takes beside its data, about."""
+
+
+class Recent:
+    def __init__(self, capacity: int) -> None:
+        """`capacity` is in bytes."""
+        self._room = capacity
+        self._blocks: OrderedDict[Digest, BlockData] = OrderedDict()
+
+    def get(self, digest: Digest) -> BlockData | None:
+        return self._blocks.get(digest)
+
+    def add(self, blocks: Iterable[BlockData]) -> None:
+        """These have been checked. The oldest make room for them."""
+        for block in blocks:
+            if block.digest not in self._blocks:
+                self._blocks[block.digest] = block
+                self._room -= len(block.data) + _BESIDE
+        while self._room < 0:
+            self._drop_oldest()
+
+    def clear(self) -> None:
+        while self._blocks:
+            self._drop_oldest()
+
+    def _drop_oldest(self) -> None:
+        _, block = self._blocks.popitem(last=False)
+        self._room += len(block.data) + _BESIDE
