@@ -417,3 +417,11 @@ def test_where_no_node_has_it_what_helps_is_named(
 ) -> None:
     with pytest.raises(NoBuild, match=command):
         choose(options, builds)
+
+
+def test_a_module_may_read_the_python_that_its_environment_was_made_of(tmp_path: Path) -> None:
+    python, link = tmp_path / "other" / "bin" / "python3.11", tmp_path / "bpy" / "bin" / "python"
+    link.parent.mkdir(parents=True)
+    link.symlink_to(python)
+
+    assert builds.folders_of(str(link)) == (str(tmp_path / "bpy"), str(tmp_path / "other"))

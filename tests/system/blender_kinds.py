@@ -387,6 +387,50 @@ def fewer_samples(folder: str) -> None:
         scene.keyframe_insert("cycles.samples", frame=frame)
 
 
+def _move_camera() -> None:
+    camera = bpy.context.scene.camera
+    for frame in (1, FRAMES):
+        camera.keyframe_insert("location", frame=frame)
+        camera.location *= 2.5
+
+
+@kind
+def displaced_by_camera(folder: str) -> None:
+    """What looks at the camera is hidden in a group."""
+    group = bpy.data.node_groups.new("distance", "ShaderNodeTree")
+    group.interface.new_socket("Far", in_out="OUTPUT", socket_type="NodeSocketFloat")
+    seen, output = map(group.nodes.new, ("ShaderNodeCameraData", "NodeGroupOutput"))
+    group.links.new(seen.outputs["View Distance"], output.inputs[0])
+    material, nodes, _ = shining()
+    material.displacement_method = "DISPLACEMENT"
+    far, displace = map(nodes.new, ("ShaderNodeGroup", "ShaderNodeDisplacement"))
+    far.node_tree, displace.inputs["Scale"].default_value = group, 0.1
+    material.node_tree.links.new(far.outputs[0], displace.inputs["Height"])
+    material.node_tree.links.new(displace.outputs[0], nodes["Material Output"].inputs["Displacement"])
+    add(bpy.ops.mesh.primitive_ico_sphere_add).data.materials.append(material)
+    _move_camera()
+
+
+@kind
+def diced_by_camera(folder: str) -> None:
+    bpy.context.scene.cycles.feature_set, bpy.context.scene.cycles.dicing_rate = "EXPERIMENTAL", 4
+    cube = add(bpy.ops.mesh.primitive_cube_add, size=5)
+    cube.modifiers.new("smooth", "SUBSURF")
+    cube.cycles.use_adaptive_subdivision = True
+    shine_all()
+    _move_camera()
+
+
+@kind
+def culled_by_camera(folder: str) -> None:
+    scene = bpy.context.scene
+    scene.render.use_simplify = scene.cycles.use_distance_cull = True
+    scene.cycles.distance_cull_margin = 2 * scene.camera.location.length
+    add(bpy.ops.mesh.primitive_monkey_add).cycles.use_distance_cull = True
+    shine_all()
+    _move_camera()
+
+
 @kind
 def rigid_unbaked(folder: str) -> None:
     bpy.ops.rigidbody.world_add()

@@ -24,6 +24,7 @@ KINDS = (
     *("alembic", "usd", "mesh_cache", "imported_by_nodes", "ies", "osl", "baked_nodes", "volume"),
     *("particles_on_disk", "particles_unbaked", "cloth_unbaked", "rigid_unbaked", "zone_unbaked"),
     *("external_cache", "markers", "fewer_samples"),
+    *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
 )
 
 

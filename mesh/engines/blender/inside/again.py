@@ -6,6 +6,7 @@ anything could.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import reduce
 from typing import Any
 
@@ -109,6 +110,26 @@ def check_unconcerned(scene: Any) -> None:
 
 
 def goes_stale(scene: Any) -> bool:
-    """Whether what Cycles keeps may be wrong for another frame: its pattern of samples, or its map of the world."""
-    world = scene.world and scene.world.node_tree
-    return bool(scene.animation_data or (world and any(map(_looks_around, world.nodes))))
+    """Whether what Cycles keeps may be wrong for another frame: its pattern of samples, its map of the world, or meshes that a
+    shader has displaced, by where they or the camera were then."""
+    world = _nodes_within(scene.world and scene.world.node_tree)
+    return (
+        bool(scene.animation_data)
+        or any(map(_looks_around, world))
+        or any(map(_displaces, bpy.data.materials))
+    )
+
+
+def _nodes_within(tree: Any) -> Iterator[Any]:
+    """Those of its groups too."""
+    for node in tree.nodes if tree else ():
+        yield node
+        yield from _nodes_within(getattr(node, "node_tree", None))
+
+
+def _displaces(material: Any) -> bool:
+    settings = material if bpy.app.version >= (4, 1) else material.cycles
+    return settings.displacement_method != "BUMP" and any(
+        node.type == "OUTPUT_MATERIAL" and node.inputs["Displacement"].is_linked
+        for node in _nodes_within(material.node_tree)
+    )
