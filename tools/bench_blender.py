@@ -40,6 +40,8 @@ STILL_SECONDS = float(os.environ.get("MESH_BENCH_STILL_SECONDS", "60"))
 CASES = os.environ.get("MESH_BENCH_CASES", "animation,still,button").split(",")
 CHUNK = 4
 """Frames for which farms start one process."""
+PROPS = int(os.environ.get("MESH_BENCH_PROPS", "6"))
+"""Things of 63,000 triangles each that stand around what is animated, so that there is something to load, as in any real shot."""
 _NODES = ("ada", "grace")
 _LOOK_SECONDS = 0.1
 
@@ -60,7 +62,11 @@ if kind == "make":
     scene.render.engine, scene.cycles.use_adaptive_sampling = "CYCLES", False
     scene.cycles.denoising_prefilter = "FAST"  # a long last step would hide how well samples are shared
     scene.render.resolution_x, scene.render.resolution_y = 640, 360
-    scene.cycles.samples, scene.render.resolution_percentage, scene.cycles.use_denoising = map(int, more)
+    scene.cycles.samples, scene.render.resolution_percentage, scene.cycles.use_denoising, props = map(int, more)
+    scene.render.use_persistent_data = True  # as nodes have it
+    for prop in range(props):
+        bpy.ops.mesh.primitive_monkey_add(size=0.5, location=(prop - 3, 2, 0))
+        bpy.context.object.modifiers.new("smooth", "SUBSURF").render_levels = 3
     bpy.ops.wm.save_as_mainfile(filepath=path)
 else:
     bpy.ops.wm.open_mainfile(filepath=path)
@@ -91,17 +97,18 @@ os._exit(0)
 def run() -> list[Case]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        before, sample, after = _timed(_make(folder / "trial.blend", 16))
-        samples = max(1, round((FRAME_SECONDS - before - after) / sample))
+        _, sample, _ = _timed(_make(folder / "trial.blend", 16))
         return [
-            *(_animation(folder / "animation", samples) if "animation" in CASES else ()),
+            *(_animation(folder / "animation") if "animation" in CASES else ()),
             *(_still(folder / "still", STILL_SECONDS / sample) if "still" in CASES else ()),
             *(_button(folder / "button", STILL_SECONDS / sample) if "button" in CASES else ()),
         ]
 
 
-def _animation(folder: Path, samples: int) -> list[Case]:
-    scene = _make(folder / "turning.blend", samples)
+def _animation(folder: Path) -> list[Case]:
+    before, sample, after = _timed(_make(folder / "trial.blend", 16, props=PROPS))
+    samples = max(1, round((FRAME_SECONDS - before - after) / sample))
+    scene = _make(folder / "turning.blend", samples, props=PROPS)
     alone = _seconds(lambda: _blender("render", scene, folder / "alone", 2, 1, FRAMES))
     chunks = _seconds(lambda: _in_chunks(scene, folder / "chunks"))
     with blender_mesh(folder, set_up(), _NODES) as nodes:
@@ -187,9 +194,9 @@ def _submit(node: NodeProcess, *arguments: object) -> str:
     )
 
 
-def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = False) -> Path:
+def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = False, props: int = 0) -> Path:
     scene.parent.mkdir(exist_ok=True)
-    _blender("make", scene, samples, percent, int(denoised))
+    _blender("make", scene, samples, percent, int(denoised), props)
     return scene
 
 

@@ -3,16 +3,21 @@
 A scene is submitted at one of them and rendered by all, with the engine that sleeps: how much of it enters each site, how soon a
 far site is at work, and how near the whole comes to the ideal. Then a scene goes from one closed site to another through a relay,
 beside iperf3 over the same line, and once more while that relay is killed. Needs root, and Debian's nftables and iperf3.
+
+Thirteen machines are played by one here, and it is the links that are to be measured. So the nodes have their folders in memory,
+do not interrupt each other (SCHED_BATCH), and have loaded their engine and dialled each other for a small job before.
+MESH_BENCH_FRAME_SECONDS sets how long a frame takes.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import random
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -22,17 +27,19 @@ from mesh.control.terms import JobTerms
 from mesh.engines.contract import Wish
 from mesh.engines.sleep import Options, Sleep
 from mesh.model.status import JobState
+from tools import witness
 from tools.bench_report import Case, cost, rate
 from tools.processes import NodeProcess
 from tools.sites.network import Inbound, Site, Sites
 from tools.sites.nodes import joined, unseen
+from tools.witness import Step, What
 
 SITES = (Site("paris", 8, Inbound.FORWARDED), Site("berlin", 4), Site("home", 1))
 NODES = sum(site.nodes for site in SITES)
 RATE, RTT, LONG_RTT = 100, 0.04, 0.2
 """Mbit/s; seconds there and back."""
 SCENE = 16_000_000
-FRAMES, FRAME_SECONDS = 240, 1.0
+FRAMES, FRAME_SECONDS = 240, float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
 PATIENCE = 90.0
 _LOOK_SECONDS = 0.25
 _APART = (Site("paris", 2, Inbound.FORWARDED), Site("far/berlin", 1), Site("far/home", 1))
@@ -41,34 +48,52 @@ STREAM = 64_000_000
 
 
 def run() -> list[Case]:
-    with tempfile.TemporaryDirectory() as name:
+    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as name:
         folder = Path(name)
         return [*_farm(folder / "farm"), *_relayed(folder / "near", RTT), *_relayed(folder / "far", LONG_RTT)]
 
 
 def _farm(folder: Path) -> list[Case]:
-    far = ("berlin", "home")
-    with Sites(SITES, f"{RATE}mbit", RTT) as sites, joined(sites, folder) as nodes:
+    with Sites(SITES, f"{RATE}mbit", RTT) as sites, joined(sites, folder, program=witness.__name__) as nodes:
         _all_here(nodes)
         with nodes["paris/1"].connect() as client:
-            # Thirteen nodes that load their engine at once on one computer would measure its processor.
-            _done(client, _submit(client, folder / "scene", 1000, 4 * NODES, FRAME_SECONDS))
-            before = {site: sites.received(site) for site in far}
-            job = _submit(client, folder / "scene", SCENE, FRAMES, FRAME_SECONDS)
-            began = time.perf_counter()
-            first = max(_when(partial(_at_work, client, site, any)) for site in far) - began
-            for site in far:
-                _when(partial(_at_work, client, site, all))
-            came = max(sites.received(site) - before[site] for site in far)
-            seconds = _done(client, job) - began
+            site_of = {node.node: node.site for node in client.nodes()}
+            _done(client, _submit(client, folder / "scene", SCENE // 8, 2 * NODES, FRAME_SECONDS))
+            _done(client, _submit(client, folder / "scene", SCENE, FRAMES, FRAME_SECONDS))
+    own = _steps(folder, "paris/1")
+    began, ended = (
+        max(step.at for step in own if step.what is what) for what in (What.HEARD, What.PUBLISHED)
+    )
+    far = {
+        site.path: [step for step in _steps(folder, f"{site.path}/*") if step.at > began]
+        for site in SITES[1:]
+    }
+    first = max(map(_first_bucket, far.values()))
+    came = max(
+        sum(step.size for step in steps if step.what is What.GOT_BLOCK and site_of[step.other] != site)
+        for site, steps in far.items()
+    )
     # Both far sites get the scene through the one line out of Paris, and their nodes can do nothing until then.
     line = len(far) * SCENE * 8 / (RATE * 1e6)
     ideal = (FRAMES * FRAME_SECONDS + line * sum(site.nodes for site in SITES[1:])) / NODES
     return [
-        cost("all bytes into a site until all its nodes work", came / SCENE, 1.05, "target", "of the scene"),
-        cost("first bucket of a far site", first, line + 2.0, "its blocks + 2 s", "s"),
-        rate(f"{FRAMES} frames on {NODES} nodes", ideal / seconds, 0.9, "target", "of ideal"),
+        cost("payload of blocks into a site", came / SCENE, 1.05, "target", "of the scene"),
+        cost("first bucket of a far site", first - began, line + 2.0, "its blocks + 2 s", "s"),
+        rate(f"{FRAMES} frames on {NODES} nodes", ideal / (ended - began), 0.9, "target", "of ideal"),
     ]
+
+
+def _first_bucket(steps: Sequence[Step]) -> float:
+    """When it was begun. What begins before anybody has the scene is of the job before."""
+    has_scene = min(step.at for step in steps if step.what is What.HAS_SCENE)
+    return min(step.at for step in steps if step.what is What.STARTED and step.at >= has_scene)
+
+
+def _steps(folder: Path, machines: str) -> list[Step]:
+    """What the nodes that match this pattern have written down."""
+    files = folder.glob(f"{machines}/{witness.FILE}")
+    return [step for file in files for step in witness.read(machines, file.read_bytes().splitlines())]
 
 
 def _relayed(folder: Path, rtt: float) -> Iterator[Case]:
@@ -155,11 +180,6 @@ def _submit(
     scene.write_bytes(random.Random(time.time_ns()).randbytes(size))
     wish = Wish(scene, Options(int(seconds * 1000)), tuple(range(1, frames + 1)), (64, 64))
     return submit(client, prepare(JobWish(Sleep(), wish, terms=terms or JobTerms()))).job.hex()
-
-
-def _at_work(client: Client, site: str, which: Callable[[Iterable[bool]], bool]) -> bool:
-    """Whether `any` or `all` nodes there are."""
-    return which(bool(node.activities) for node in client.nodes() if node.site == site)
 
 
 def _done(client: Client, job: str) -> float:

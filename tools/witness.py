@@ -1,5 +1,5 @@
-"""`python -m tools.witness ...`: the `mesh` command, whose node also writes down what it does for the one job
-that it hears of.
+"""`python -m tools.witness ...`: the `mesh` command, whose node also writes down what it does for the job
+that it heard of last.
 
 A line each in `steps.jsonl` of its home, at the very moment and with the time of day, so that what a killed node did
 last is known, and what several nodes of one computer did can be put in order. `read` makes `Step`s of the lines.
@@ -23,6 +23,7 @@ from mesh.node.core import NodeCore
 from mesh.sched import notifications as sched
 from mesh.sched.ledger.intervals import Interval, IntervalSet, from_numbers
 from mesh.sched.ledger.layout import Layout
+from mesh.wire.blocks import BlockData
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import BlobReady, MessageReceived, Notify, RenderDone, Send, Together
 from mesh.wire.ledger import LedgerDelta
@@ -51,6 +52,8 @@ class What(StrEnum):
     """It tells (a node) that it has that copy."""
     HEARD = "heard"
     """It learned of the job."""
+    GOT_BLOCK = "got block"
+    """From (a node), wanted or not."""
     HAS_SCENE = "has scene"
     DOWN = "down"
     """It takes (a node) for dead."""
@@ -65,6 +68,8 @@ class Step:
     what: What
     spans: tuple[Interval, ...] = ()
     other: str = ""
+    size: int = 0
+    """Bytes of a block, as it travelled."""
 
     def positions(self) -> IntervalSet:
         return IntervalSet(self.spans)
@@ -73,8 +78,8 @@ class Step:
 def read(node: str, lines: Iterable[bytes]) -> Iterator[Step]:
     """The steps in whole lines of a node's file."""
     for line in lines:
-        at, what, spans, other = json.loads(line)
-        yield Step(at, node, What(what), tuple((start, stop) for start, stop in spans), other)
+        at, what, spans, other, size = json.loads(line)
+        yield Step(at, node, What(what), tuple((start, stop) for start, stop in spans), other, size)
 
 
 class Witness(NodeCore):
@@ -105,6 +110,8 @@ class Witness(NodeCore):
                 self._note(What.STOLE, from_numbers(spans, self._layout.total), sender)
             case MessageReceived(sender, CopyPixels()):
                 self._note(What.ASKED_TO_COPY, (), sender)
+            case MessageReceived(sender, BlockData(data=data)):
+                self._note(What.GOT_BLOCK, (), sender, len(data))
 
     def _told(self, news: object) -> None:
         match news:
@@ -134,8 +141,10 @@ class Witness(NodeCore):
             case PixelsCopied(copied=True):
                 self._note(What.HAS_COPY, (), effect.to)
 
-    def _note(self, what: What, spans: Iterable[Interval], other: NodeId | None = None) -> None:
-        line = json.dumps([time.time(), what, list(spans), "" if other is None else other.hex()])
+    def _note(
+        self, what: What, spans: Iterable[Interval], other: NodeId | None = None, size: int = 0
+    ) -> None:
+        line = json.dumps([time.time(), what, list(spans), "" if other is None else other.hex(), size])
         self._file.write(line.encode() + b"\n")
 
 

@@ -28,6 +28,8 @@ _SEGMENTS = 0x01 | 0x02 | 0x04
 """TUN_F_CSUM, TUN_F_TSO4 and TUN_F_TSO6."""
 _LARGEST = 10 + (1 << 16)
 _PRIORITY = 10
+_TICK = 0.001
+"""Seconds between two rounds at least. To wake for each packet would take the processors from those who are measured."""
 
 
 def plug(machine: Machine, name: str) -> int:
@@ -90,6 +92,7 @@ def carry(ways: Sequence[_Way], parent: int) -> None:
             if way.into in readable:
                 way.take_in(room)
             way.let_out()
+        time.sleep(_TICK)
 
 
 def main() -> None:

@@ -130,7 +130,8 @@ class Sites:
             router.ip("link", "set", f"node{number}", "master", "lan")
             machine.ip("address", "add", f"{self.address(name)}/24", "broadcast", "+", "dev", "eth0")
             machine.ip("link", "set", "eth0", "up")
-            machine.ip("route", "add", "default", "via", f"{network}.254")
+            # With Linux's usual congestion control, whatever this computer has chosen for itself.
+            machine.ip("route", "add", "default", "via", f"{network}.254", "congctl", "cubic")
 
     def _build_line(self, site: Site, router: Machine) -> tuple[int, int]:
         """From the router to the internet."""

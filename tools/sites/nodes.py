@@ -27,10 +27,14 @@ def name_of(machine: str) -> str:
 
 @contextmanager
 def joined(
-    sites: Sites, folder: Path, *arguments: str, environment: Mapping[str, str] | None = None
+    sites: Sites,
+    folder: Path,
+    *arguments: str,
+    environment: Mapping[str, str] | None = None,
+    program: str = "mesh.cli",
 ) -> Iterator[dict[str, NodeProcess]]:
-    """A node for each machine, by its name, with a data folder of its own; `arguments` are more of `mesh join`. All have an
-    invite and may still be joining. Raises NobodyCanEnter."""
+    """A node for each machine, by its name, with a data folder of its own; `arguments` are more of `mesh join`, and `program`
+    is the module that is that command. All have an invite and may still be joining. Raises NobodyCanEnter."""
     founder = next((one for one in sites.machines if sites.site_of(one).inbound is not Inbound.CLOSED), None)
     if founder is None:
         if len(sites.sites) > 1:
@@ -45,6 +49,7 @@ def joined(
             *("--site", site, "--port", str(sites.port(machine)), *more, *arguments),
             code=code,
             environment=environment,
+            program=program,
             within=sites.within(machine),
         )
         return nodes[machine]
