@@ -3,6 +3,7 @@ fails for being slow on a busy machine."""
 
 from __future__ import annotations
 
+import gc
 import os
 from collections.abc import Generator
 
@@ -18,6 +19,9 @@ from tools.sim.host import dealt_out
 os.environ.update(kernel_environment(Paths.locate({}).kernels))
 
 os.environ[STRICT] = "1"  # a mistake that a node would survive fails the test that meets it
+
+# Compilers and simulations make millions of objects that stay, which Python would look through again and again.
+gc.set_threshold(100_000, 20, 20)
 
 settings.register_profile("patient", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("patient")

@@ -5,6 +5,12 @@ from __future__ import annotations
 
 def main() -> None:
     """The `mesh` command: runs it and exits."""
+    import atexit
+    import gc
+
+    # Looking for garbage while modules are loaded, and once more at the end, takes a sixth of a short command's time.
+    gc.set_threshold(10_000)
+    atexit.register(gc.freeze)
     try:
         from mesh.cli.app import run
     except KeyboardInterrupt:  # while it is still being loaded, which takes a moment on a cold disk
