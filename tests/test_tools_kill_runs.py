@@ -166,7 +166,7 @@ def test_the_report_has_a_row_for_each_kind_and_two_sums() -> None:
 
 
 def test_steps_are_read_as_they_were_written() -> None:
-    line = json.dumps([1.5, What.GRANTED, [[0, 8], [16, 24]], "ff"]).encode()
+    line = json.dumps([1.5, What.GRANTED, [[0, 8], [16, 24]], "ff", 0]).encode()
     assert list(read("ada", [line])) == [step(1.5, "ada", What.GRANTED, (0, 8), (16, 24), other="ff")]
 
 

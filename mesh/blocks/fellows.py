@@ -36,7 +36,7 @@ def rivals(neighbours: Neighbours, blob: Blob, distance: int) -> tuple[NodeId, .
 
 
 def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
-    """Other sites where the blob is fetched, and with which it pays to trade; of very many some. Not those of holders, whose
+    """Other sites where the blob is fetched, and with which it pays to trade, `_SITES` at most. Not those of holders, whose
     link would carry the same from other nodes, nor those that are farther than a holder."""
     if blob.sites is None:
         holders = list(filter(blob.serves, blob.holders))

@@ -69,7 +69,7 @@ class Timing:
     confirm: float = 0.2
     """From sending to the ping that confirms it, on a connection that has yet to show that it stands."""
     confirm_later: float = 2.0
-    """The same once it has: else most of what travels would be pings."""
+    """That delay once the peer has answered: else most of what travels would be pings."""
     keepalive: float = 30.0
     """An idle connection is asked so often whether it still stands; gossip finds out who died long before."""
     pong: float = 20.0

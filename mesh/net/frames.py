@@ -84,7 +84,7 @@ class Frames:
 
     @classmethod
     async def answered(cls, stream: TlsStream, seconds: float) -> Frames:
-        """The other end, once the dialler says that it is meant. A handshake does not say so: it may have been looking for a node
+        """The other end, once the dialler confirms that it has reached whom it wanted. It may have been looking for a node
         with the same private address at another site, or have tried several ways at once. Raises Broken."""
         frames = cls(stream)
         with trio.move_on_after(seconds):

@@ -128,8 +128,9 @@ class Links:
     async def send_when_room(self, node: NodeId, message: Message) -> None:
         """Queues `message` once the queue has room, for whoever has much to send."""
         lane, outgoing = self._prepare(node, message)
-        await lane.wait_for_room(outgoing.size)
-        self._lanes[node, lane.kind] = lane
+        while not lane.has_room(outgoing.size):
+            await lane.wait_for_room(outgoing.size)
+            lane = self._lane(node, lane.kind)  # it may have been forgotten meanwhile
         lane.put(outgoing)
         self._dial_if_needed(lane)
 
@@ -311,7 +312,8 @@ class Links:
             lane.doubtful = lane.doubtful or connection.hung_up
             if connection.dismissal:
                 self._gate.dismissed(lane.peer, connection.dismissal)
-        if lane.kind is Kind.BULK and not (connection.retired or connection.turned_away):
+        replaced = connection.retired and lane.connected
+        if lane.kind is Kind.BULK and not (replaced or connection.turned_away):
             # Each end asks again for all that it lacks, so what is still queued would travel twice.
             self._fail(lane.peer, lane.take_all())
             self._on_bulk_lost(lane.peer)
@@ -322,8 +324,9 @@ class Links:
     def _settle(self, lane: Lane) -> None:
         """After a connection has ended: dials again for what still waits, or forgets the lane."""
         self._dial_if_needed(lane)
-        if lane.forgettable and trio.current_time() >= lane.retry_at:
-            self._lanes.pop((lane.peer, lane.kind), None)
+        key = lane.peer, lane.kind
+        if lane.forgettable and trio.current_time() >= lane.retry_at and self._lanes.get(key) is lane:
+            del self._lanes[key]
 
     # --- what comes in ------------------------------------------------------------------------------
 

@@ -16,5 +16,5 @@ UNSENT = 1 << 20
 
 
 def widen(stream: trio.SocketStream) -> None:
-    with suppress(OSError):  # where there is no such limit, trio has set none
+    with suppress(OSError, AttributeError):  # where there is no such limit, trio has set none
         stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, UNSENT)

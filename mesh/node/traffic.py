@@ -116,7 +116,14 @@ class Traffic:
 
     def serve(self, effect: Serve) -> None:
         """Sends what is here of the blocks that a node is to be given."""
-        self._disk.start(self._disk.exchange.pull, effect, partial(self._links.send_when_room, effect.asker))
+        self._disk.start(self._disk.exchange.pull, effect, partial(self._answer, effect.asker))
+
+    async def _answer(self, asker: NodeId, message: BlockData | BlockMissing) -> None:
+        """Refusals do not wait for room: nothing bounds how many a node may bring about that asks and never reads."""
+        if isinstance(message, BlockData):
+            await self._links.send_when_room(asker, message)
+        else:
+            self._links.send(asker, message)
 
     def send_datagram(self, effect: SendDatagram) -> None:
         # A full queue is a lost datagram, which gossip is made for.
@@ -171,8 +178,7 @@ class Traffic:
         received: list[MessageReceived] = []
         for message in (self._permitted(sender, each) for each in messages):
             if isinstance(message, BlockRequest):
-                send = partial(self._links.send_when_room, sender)
-                self._disk.start(self._disk.exchange.serve, sender, message, send)
+                self._disk.start(self._disk.exchange.serve, sender, message, partial(self._answer, sender))
             else:
                 received.append(MessageReceived(sender, message))
         if received:

@@ -83,6 +83,7 @@ class Line:
         self._socket = context.wrap_socket(socket.create_connection(address_of(node), PATIENCE))
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._heard: list[Message] = []
+        self._write(_HEAD.pack(Kind.HELLO, 0, 0))
 
     def close(self) -> None:
         self._socket.close()
