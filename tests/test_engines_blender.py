@@ -423,5 +423,8 @@ def test_a_module_may_read_the_python_that_its_environment_was_made_of(tmp_path:
     python, link = tmp_path / "other" / "bin" / "python3.11", tmp_path / "bpy" / "bin" / "python"
     link.parent.mkdir(parents=True)
     link.symlink_to(python)
+    (tmp_path / "other" / "lib").mkdir(parents=True)
 
-    assert builds.folders_of(str(link)) == (str(tmp_path / "bpy"), str(tmp_path / "other"))
+    assert builds.folders_of(str(link)) == tuple(
+        str(tmp_path / name) for name in ("bpy", "other/bin", "other/lib")
+    )

@@ -31,7 +31,7 @@ class EmptyDisk:
     def __init__(self, wrong: MeshError | None = None) -> None:
         self._wrong = wrong
 
-    async def materialise(self, _root: bytes, _folder: Path) -> None:
+    async def materialise(self, _root: bytes, _folder: Path, _earlier: object) -> None:
         await trio.lowlevel.checkpoint()
         if self._wrong is not None:
             raise self._wrong

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import chain
 from mmap import ACCESS_READ, mmap
@@ -19,7 +20,7 @@ from typing import IO
 from mesh.blocks.blend_file import ZSTD, decompress
 from mesh.blocks.cut import cut
 from mesh.blocks.disk import fault
-from mesh.blocks.errors import BadRecipe, BadTree, NoRoomToUnpack, WrongBytes
+from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack, WrongBytes
 from mesh.blocks.index import Row
 from mesh.blocks.recipe import BLOCK_MAX, INLINE_MAX, BlobKind, Entry, Part, build_recipes, inline_recipe
 from mesh.blocks.shelf import BlockShelf
@@ -145,9 +146,10 @@ class BlockStore(BlockShelf):
         """The files of scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
         return read_tree(self, root)
 
-    def materialise(self, root: Digest, folder: Path) -> None:
+    def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None = None) -> None:
         """Write the files of scene `root` under `folder`, which appears whole or not at all. Nothing to do
-        where it exists already. Raises what `tree` and `read_blob` raise, NoRoomToUnpack and DiskFault.
+        where it exists already. `earlier` is the folder and root of another version: files that are the same there become
+        hard links. Raises what `tree` and `read_blob` raise, NoRoomToUnpack and DiskFault.
         """
         if folder.exists():
             return
@@ -155,6 +157,8 @@ class BlockStore(BlockShelf):
         temporary = folder.with_name(f".{folder.name}.{os.getpid()}-{self._next_serial()}")
         try:
             make_folder(folder.parent)
+            linked = self._link(files, temporary, *earlier) if earlier else set()
+            files = tuple(entry for entry in files if entry not in linked)
             self.check_room(files, folder.parent)
             for entry in files:
                 path = temporary / entry.path
@@ -170,6 +174,16 @@ class BlockStore(BlockShelf):
             raise fault(folder.parent, error) from error
         finally:
             shutil.rmtree(temporary, ignore_errors=True)
+
+    def _link(self, files: Iterable[TreeEntry], folder: Path, earlier: Path, root: Digest) -> set[TreeEntry]:
+        """Returns those that are linked. It only saves time and room, so whatever goes wrong leaves the rest to be written."""
+        linked = set()
+        with suppress(OSError, BlockAbsent, BlockCorrupt):
+            for entry in set(files).intersection(self.tree(root)):
+                (folder / entry.path).parent.mkdir(parents=True, exist_ok=True)
+                (folder / entry.path).hardlink_to(earlier / entry.path)
+                linked.add(entry)
+        return linked
 
     def check_room(self, files: Iterable[TreeEntry], folder: Path) -> None:
         """Whether they fit onto the disk of `folder`: a few kilobytes of blocks may be terabytes of files. Raises

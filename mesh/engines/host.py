@@ -115,9 +115,8 @@ class EngineHost:
 
     @property
     def folders(self) -> set[Path]:
-        """Of scenes that a process may read for a later job than their own."""
-        jobs = (job for job in self._open.jobs if job.manifest.traits.series)
-        return {folder for job in jobs for folder in (job.scene_dir, *job.earlier)}
+        """Of scenes that a process may still read."""
+        return {folder for job in self._open.jobs for folder in (job.scene_dir, *job.earlier)}
 
     # --- what the node asks ---------------------------------------------------------------------------
 

@@ -24,6 +24,8 @@ from mesh.model.manifest import Manifest
 
 OPEN_JOBS = 2
 """Processes that have a scene open at once; the one not used for longest ends for another."""
+SERIES_SCENES = 8
+"""Versions of a scene that one process goes on from. Each stays unpacked until it ends, since it may still read any of them."""
 
 
 @dataclass(eq=False, slots=True)
@@ -50,6 +52,7 @@ class OpenJob:
         return (
             series is not None
             and series == series_folder(self.manifest, self.scene_dir)
+            and len(self.earlier) < SERIES_SCENES
             and place == self.place
             and manifest.submitted_ms > self.manifest.submitted_ms
         )

@@ -14,7 +14,7 @@ from mesh.model.manifest import Manifest
 
 
 def scene_folder(scenes: Path, manifest: Manifest, submitter: NodeId) -> Path:
-    """Where below `scenes` a job's is unpacked. `submitter` has signed the job: all that a manifest says, anybody can."""
+    """Where below `scenes` a job's is unpacked. `submitter` has signed the job: what a manifest says can be forged, and that cannot."""
     if manifest.traits.series:
         same = submitter, manifest.submitter, manifest.traits.series, manifest.engine, manifest.build
         scenes /= f"series-{blake2b(repr(same).encode(), digest_size=20).hexdigest()}"

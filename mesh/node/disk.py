@@ -231,9 +231,9 @@ class NodeDisk:
         """The files of scene `root`. Raises what BlockStore.tree raises."""
         return await trio.to_thread.run_sync(self.store.tree, root, limiter=self._limiter)
 
-    async def materialise(self, root: Digest, folder: Path) -> None:
-        """Write the files of scene `root` under `folder`. Raises what BlockStore.materialise raises."""
-        await trio.to_thread.run_sync(self.store.materialise, root, folder, limiter=self._limiter)
+    async def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None) -> None:
+        """As `BlockStore.materialise`."""
+        await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._limiter)
 
     async def read_blob(self, root: Digest) -> AsyncIterator[bytes]:
         """The bytes of a blob that is here. Raises BlockAbsent, BlockCorrupt, BadRecipe."""

@@ -35,6 +35,7 @@ from mesh.node.disk import NodeDisk
 from mesh.node.gathering import NotStored, Outcome
 from mesh.node.installed import Installed
 from mesh.node.room import Room
+from mesh.node.unpacked import Unpacked
 from mesh.sched.events import DiskDamaged
 from mesh.wire.effects import (
     Attempt,
@@ -93,8 +94,7 @@ class Rendering:
         self._cancelled = cancelled
         self._room = room
         self._running: dict[Attempt, _Running] = {}
-        self._unpacking: dict[Path, trio.Lock] = {}
-        self._unpacked: set[Path] = set()
+        self._unpacked = Unpacked(disk, self._scenes, self._start)
         self._nursery: trio.Nursery | None = None
         self._builds: dict[tuple[str, str], Build] = {}
         self.offer(engines)
@@ -120,8 +120,7 @@ class Rendering:
         running = _Running(effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions)
         self._running[effect.attempt] = running
         folder = scene_folder(self._scenes, manifest, effect.submitter)
-        is_there = folder in self._unpacked and folder.exists()  # people tidy up, and so do their machines
-        if effect.pieces or not is_there:
+        if effect.pieces or not self._unpacked.has(folder):
             self._start(self._render_when_unpacked, effect, running, folder)
         else:
             self._render(effect, running, folder)
@@ -147,13 +146,8 @@ class Rendering:
                 self.host.shorten(effect.attempt, effect.stop)
 
     def keep_scenes(self, needed: set[Digest]) -> None:
-        """Remove the unpacked files of all other scenes, but for those that renderers go on with."""
-        names = {root.hex() for root in needed}
-        for folder in self._unpacking.keys() - self.host.folders:
-            if folder.name not in names:
-                del self._unpacking[folder]
-                self._unpacked.discard(folder)
-                self._start(trio.to_thread.run_sync, shutil.rmtree, folder, True)
+        """Remove the unpacked files of all other scenes, but for those that renderers have open, or are about to."""
+        self._unpacked.keep(needed | {running.scene for running in self._running.values()}, self.host.folders)
 
     def _start(self, task: Callable[..., object], *args: object) -> None:
         assert self._nursery is not None
@@ -161,8 +155,7 @@ class Rendering:
 
     async def _render_when_unpacked(self, effect: Render, running: _Running, folder: Path) -> None:
         try:
-            async with self._unpacking.setdefault(folder, trio.Lock()):
-                await self._disk.materialise(running.scene, folder)
+            await self._unpacked.unpack(running.scene, folder)
         except MeshError as error:
             gone = isinstance(error, BlockAbsent | BlockCorrupt)
             if isinstance(error, DiskFault):
@@ -181,8 +174,6 @@ class Rendering:
             if gone:
                 self._answer(DiskDamaged())
             return
-        if folder in self._unpacking:
-            self._unpacked.add(folder)
         self._answer(RenderPreparing(running.job, running.unit, effect.attempt))
         pieces = await self._pieces(effect, running) if effect.pieces else ()
         self._render(effect, running, folder, pieces)

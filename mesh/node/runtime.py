@@ -91,6 +91,9 @@ logger = logging.getLogger(__name__)
 KEYS_SECONDS = 60
 """Between two looks at the keys on the disk."""
 
+SCENES_SECONDS = 10
+"""Between two looks for unpacked scenes that nobody needs."""
+
 WAKE_SECONDS = 5.0
 """Shorter sleeps are as good as none."""
 
@@ -384,13 +387,6 @@ class Node:
     def _offer(self, engines: Sequence[Installed]) -> None:
         self._announcing.offer(engines)
 
-    def _forget_scenes(self) -> None:
-        """Remove unpacked scenes that no job needs any more."""
-        views = self.core.scheduler.views
-        manifests = map(views.manifest, views.jobs())
-        needed = {manifest.scene_root for manifest in manifests if manifest is not None}
-        self.rendering.keep_scenes(needed)
-
     def _notice(self, news: object) -> None:
         match news:
             case BlobReady() | BlobFailed():
@@ -417,7 +413,6 @@ class Node:
                 self._announcing.reached(news)
             case JobDropped(job=job):
                 self.progress.forget(job)
-                self._forget_scenes()
         self.surroundings.notice(news)
         self.narrator.tell(news)
         self.revision.bump()
@@ -430,6 +425,8 @@ class Node:
             await trio.sleep(1)
             if second % KEYS_SECONDS == 1 and self.belonging.look_at_keys():
                 self.revision.bump()
+            if second % SCENES_SECONDS == 0:
+                self.rendering.keep_scenes(self.core.scheduler.views.open_scenes())
             if second % 3600 == 0:
                 self.feed(roster.Today(time.time_ns() // 1_000_000))
             asleep = slumber.asleep()

@@ -60,6 +60,10 @@ class Views:
         jobs = sorted(self._core.jobs.values(), key=lambda job: (-job.manifest.submitted_ms, job.id))
         return tuple(job.id for job in jobs)
 
+    def open_scenes(self) -> set[Digest]:
+        """Those of jobs that have not ended."""
+        return {job.manifest.scene_root for job in self._core.jobs.values() if not job.ended}
+
     def takes(self, manifest: Manifest) -> bool:
         """Whether this node may submit it, beside all that it has submitted."""
         return self._core.allowance.has_room(self._core.me, manifest)

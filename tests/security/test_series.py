@@ -15,6 +15,7 @@ from mesh.engines.confine import confinement
 from mesh.engines.hosts import EngineHosts
 from mesh.engines.launch import launch
 from mesh.engines.news import EngineDone
+from mesh.engines.open_jobs import SERIES_SCENES
 from mesh.engines.options import pack
 from mesh.engines.series import scene_folder
 from mesh.model.ids import Digest, NodeId
@@ -84,6 +85,13 @@ def test_a_process_goes_on_only_within_its_series(
     (one, _), (other, _) = rendered(tmp_path, first, second)
 
     assert (one == other) is shared
+
+
+def test_a_long_series_gets_a_new_process_so_that_its_old_scenes_can_go(tmp_path: Path) -> None:
+    *first, last = (process for process, _ in rendered(tmp_path, *map(Sent, range(1, SERIES_SCENES + 3))))
+
+    assert len(set(first)) == 1
+    assert last not in first
 
 
 @pytest.mark.skipif(not confinement().whole, reason="renderers are not confined on this system")

@@ -70,7 +70,9 @@ def changes(before: Path, now: Path, entry: str) -> list[Change]:
         with _mapped(before / entry) as old, _mapped(now / entry) as new:
             found = list(_between(Saved(old), Saved(new)))
         for name in (_files_in(before) | _files_in(now)) - {Path(entry)}:
-            if not filecmp.cmp(before / name, now / name, shallow=False):
+            if not (
+                (before / name).samefile(now / name) or filecmp.cmp(before / name, now / name, shallow=False)
+            ):
                 raise MoreHasChanged(f"{name} has changed")
     except (OSError, ValueError, LookupError, struct.error) as error:
         raise MoreHasChanged(f"it cannot be compared with the one before: {error}") from error

@@ -38,7 +38,7 @@ def install(version: str, tell: Callable[[str], None]) -> None:
         raise NoSuchVersion(version=version)
     target = environments() / version
     if target.exists():
-        tell(f"Blender {version} is there already; it is looked for a newer one of its kind.")
+        tell(f"Blender {version} is there already; its newest release takes its place.")
     unfinished = target.with_name(f"{version}.unfinished")
     shutil.rmtree(unfinished, ignore_errors=True)
     unfinished.mkdir(parents=True)

@@ -74,7 +74,7 @@ def _is_followed(thing: Any) -> bool:
     return not all(isinstance(user, (types.Scene, types.Collection, types.Screen)) for user in users)
 
 
-def _looks_around(node: Any) -> bool:
+def _depends_on_view(node: Any) -> bool:
     """Shaders too: Cycles keeps displaced meshes, and its map of where the world is bright."""
     if node.type == "TEX_COORD":
         return any(node.outputs[name].is_linked for name in ("Camera", "Window"))
@@ -102,7 +102,7 @@ def check_unconcerned(scene: Any) -> None:
             for one in (thing.cycles, *thing.modifiers)
         ),
         "nodes that look at the camera or the scene": any(
-            _looks_around(node) for _, tree in node_trees() for node in tree.nodes
+            _depends_on_view(node) for _, tree in node_trees() for node in tree.nodes
         ),
     }
     if found := [what for what, is_so in has.items() if is_so]:
@@ -115,21 +115,29 @@ def goes_stale(scene: Any) -> bool:
     world = _nodes_within(scene.world and scene.world.node_tree)
     return (
         bool(scene.animation_data)
-        or any(map(_looks_around, world))
+        or any(map(_depends_on_view, world))
         or any(map(_displaces, bpy.data.materials))
     )
 
 
 def _nodes_within(tree: Any) -> Iterator[Any]:
-    """Those of its groups too."""
-    for node in tree.nodes if tree else ():
-        yield node
-        yield from _nodes_within(getattr(node, "node_tree", None))
+    """Those of its groups too, each group once."""
+    trees = [tree] if tree else []
+    for each in trees:
+        for node in each.nodes:
+            yield node
+            if (group := getattr(node, "node_tree", None)) and group not in trees:
+                trees.append(group)
 
 
 def _displaces(material: Any) -> bool:
     settings = material if bpy.app.version >= (4, 1) else material.cycles
-    return settings.displacement_method != "BUMP" and any(
-        node.type == "OUTPUT_MATERIAL" and node.inputs["Displacement"].is_linked
-        for node in _nodes_within(material.node_tree)
+    used = material.users > material.use_fake_user
+    return (
+        used
+        and settings.displacement_method != "BUMP"
+        and any(
+            node.type == "OUTPUT_MATERIAL" and node.inputs["Displacement"].is_linked
+            for node in _nodes_within(material.node_tree)
+        )
     )

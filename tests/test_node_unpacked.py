@@ -1,0 +1,85 @@
+"""How much of a disk unpacked scenes take, and for how long."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+import trio
+
+from mesh.blocks.store import BlockStore
+from mesh.blocks.tree import TreeEntry
+from mesh.model.ids import Digest
+from mesh.node.unpacked import Unpacked
+
+
+class Spool:
+    def __init__(self, store: BlockStore, scenes: Path) -> None:
+        self._store, self.scenes = store, scenes
+        self._tasks: list[Any] = []
+        disk = SimpleNamespace(materialise=partial(trio.to_thread.run_sync, store.materialise))
+        self.unpacked = Unpacked(cast(Any, disk), scenes, lambda *task: self._tasks.append(task))
+
+    def unpack(self, folder: str, shot: bytes) -> Digest:
+        """A scene of this shot, and always the same texture."""
+        files = {"shot": shot, "maps/wood": b"wood"}
+        root = self._store.put_tree(
+            TreeEntry(name, *self._store.put_blob([data])) for name, data in files.items()
+        )
+        trio.run(self.unpacked.unpack, root, self.scenes / folder)
+        return root
+
+    def finish_tasks(self) -> None:
+        for task in self._tasks:
+            trio.run(*task)
+
+
+@pytest.fixture
+def spool(tmp_path: Path) -> Iterator[Spool]:
+    with BlockStore(tmp_path / "store", 1 << 20) as store:
+        yield Spool(store, tmp_path / "scenes")
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "shared"), [("ann/1", "ann/2", True), ("ann/1", "bob/2", False), ("1", "2", False)]
+)
+def test_only_versions_of_one_series_share_what_has_not_changed(
+    spool: Spool, first: str, second: str, shared: bool
+) -> None:
+    spool.unpack(first, b"before")
+    spool.unpack(second, b"after")
+
+    assert (spool.scenes / first / "maps/wood").samefile(spool.scenes / second / "maps/wood") == shared
+    assert [(spool.scenes / each / "shot").read_bytes() for each in (first, second)] == [b"before", b"after"]
+
+
+def test_what_somebody_has_tidied_away_is_written_anew(spool: Spool) -> None:
+    spool.unpack("ann/1", b"before")
+    (spool.scenes / "ann/1/maps/wood").unlink()
+
+    spool.unpack("ann/2", b"after")
+
+    assert (spool.scenes / "ann/2/maps/wood").read_bytes() == b"wood"
+
+
+def test_what_no_job_and_no_renderer_needs_is_removed(spool: Spool) -> None:
+    roots = {name: spool.unpack(name, name.encode()) for name in ("running", "open", "over")}
+
+    spool.unpacked.keep({roots["running"]}, {spool.scenes / "open"})
+    spool.finish_tasks()
+
+    assert {folder.name for folder in spool.scenes.iterdir()} == {"running", "open"}
+
+
+def test_a_scene_that_is_wanted_again_while_it_is_removed_is_whole(spool: Spool) -> None:
+    spool.unpack("1", b"shot")
+    spool.unpacked.keep((), ())
+
+    spool.unpack("1", b"shot")
+    spool.finish_tasks()
+
+    assert (spool.scenes / "1/shot").read_bytes() == b"shot"
