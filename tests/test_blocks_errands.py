@@ -13,7 +13,16 @@ from mesh.model.ids import Digest, NodeId
 from mesh.model.weights import mixed
 from mesh.wire.base import Message
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest, BlocksComing, PullThrough
-from mesh.wire.effects import DropBlob, Fetch, MessageReceived, Send, SendFailed, TimerFired
+from mesh.wire.effects import (
+    BlobReady,
+    DropBlob,
+    Fetch,
+    MessageReceived,
+    Notify,
+    Send,
+    SendFailed,
+    TimerFired,
+)
 
 ME, MATE, OTHER, FAR = (NodeId(letter * 32) for letter in (b"a", b"m", b"o", b"f"))
 BLOB = digest_of(b"blob")
@@ -145,3 +154,22 @@ def test_an_agent_that_cannot_be_reached_is_passed_over() -> None:
     assert sent(agent.give(blocks.LocalAnswer(digest, (Part(digest),))), PullThrough) == [(MATE, wanted)]
     assert sent(agent.give(SendFailed(MATE, wanted)), PullThrough) == [(OTHER, wanted)]
     assert sent(agent.give(SendFailed(OTHER, wanted)), BlockRequest) == [(FAR, BlockRequest((digest,)))]
+
+
+def test_a_made_up_block_neither_fails_a_blob_nor_holds_it_up() -> None:
+    agent, refused, silent = Agent(), digest_of(b"refused"), digest_of(b"silent")
+    agent.give(Fetch(BLOB, (FAR,)))
+    agent.give(blocks.LocalAnswer(BLOB, (Part(BLOCK, 0, 1),)))
+    agent.pull(MATE, refused, silent)
+
+    answer = agent.hear(FAR, BlockMissing((refused,)))
+
+    assert sent(answer, BlockMissing) == [(MATE, BlockMissing((refused,)))]
+    assert blocks.AskLocal(BLOB) in agent.get(BLOCK)
+    assert Notify(BlobReady(BLOB)) in agent.give(blocks.LocalAnswer(BLOB, ()))
+
+
+def test_made_up_sources_are_not_asked() -> None:
+    wanted = PullThrough(BLOB, (BLOCK,), (NodeId(b"?" * 32),))
+
+    assert Agent().give(blocks.NotHere(MATE, wanted)) == [Send(MATE, BlockMissing((BLOCK,)))]

@@ -115,12 +115,12 @@ def test_a_recipe_that_is_not_what_was_promised_is_refused(recipe: Recipe, part:
         decode_recipe(encode_recipe(recipe), part)
 
 
-def test_a_recipe_that_lists_one_child_a_thousand_times_at_every_level_is_walked_once() -> None:
+def test_a_recipe_that_lists_one_child_a_hundred_times_at_every_level_is_walked_once() -> None:
     leaf = Entry(digest_of(b"x"), 1)
     blocks: dict[Digest, bytes] = {}
     entry = leaf
     for level in range(1, 6):
-        entries = (entry,) * (1 if level == 1 else 1000)
+        entries = (entry,) * (1 if level == 1 else 100)
         block = encode_recipe(Recipe(BlobKind.BYTES, level, sum(e.length for e in entries), entries))
         entry = Entry(digest_of(block), entry.length * len(entries))
         blocks[entry.digest] = block

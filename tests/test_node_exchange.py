@@ -9,12 +9,12 @@ from pathlib import Path
 import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
-from mesh.blocks.events import SaveBlock
+from mesh.blocks.events import SaveBlock, Serve
 from mesh.blocks.recent import Recent
 from mesh.blocks.recipe import Part, digest_of
 from mesh.blocks.store import BlockStore
-from mesh.node.exchange import Exchange
-from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
+from mesh.node.exchange import SERVING, Exchange
+from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest, PullThrough
 from tests.swarm_lab import node
 
 SIZE = 20_000
@@ -60,3 +60,30 @@ def test_the_oldest_make_room() -> None:
     recent.add([*blocks, blocks[2]])
 
     assert [recent.get(each.digest) for each in blocks] == [None, *blocks[1:]]
+
+
+def test_who_asks_and_never_reads_has_nothing_fetched_for_it(tmp_path: Path) -> None:
+    told: list[object] = []
+    refused = trio.Event()
+
+    async def send(message: BlockData | BlockMissing) -> None:
+        if isinstance(message, BlockData):
+            await trio.sleep_forever()
+        refused.set()
+
+    def tell(event: object) -> None:
+        told.append(event)
+        refused.set()
+
+    async def test(store: BlockStore) -> None:
+        exchange, digest = Exchange(store, trio.CapacityLimiter(1), tell, print), store.put(b"here")
+        async with trio.open_nursery() as nursery:
+            for _ in range(SERVING + 1):
+                nursery.start_soon(exchange.pull, Serve(node(1), PullThrough(digest, (digest,), ())), send)
+            await refused.wait()
+            nursery.cancel_scope.cancel()
+
+    with BlockStore(tmp_path, 1 << 20) as store:
+        trio.run(test, store)
+
+    assert told == []

@@ -19,7 +19,7 @@ from mesh.net.reception import Gate
 from mesh.node.disk import NodeDisk
 from mesh.node.seals import Seals
 from mesh.node.traffic import Traffic
-from mesh.wire.blocks import BlockMissing, BlockRequest, PullThrough
+from mesh.wire.blocks import BlockMissing, BlockRequest, BlocksComing, BlocksHeld, PullThrough
 from mesh.wire.effects import DatagramReceived, SendDatagram
 from mesh.wire.gossip import Handle, Ping
 from tests.net_nodes import make_mesh, network, run
@@ -88,7 +88,7 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
     tmp_path: Path, asked: BlockRequest | PullThrough
 ) -> None:
     ann, bob_identity = make_mesh(tmp_path, "ann", "bob")
-    serve, served = trio.open_memory_channel[BlockRequest | PullThrough](1)
+    serve, served = trio.open_memory_channel[Any](1)
     unused = cast(Any, None)
 
     async def test() -> None:
@@ -118,6 +118,12 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
             await nursery.start(traffic.run)
             net.addresses[ann.node_id] = ("127.0.0.1", endpoint.port)
             bob = await net.start(bob_identity)
+
+            bob.links.send(
+                ann.node_id, BlocksHeld(KEPT, ())
+            )  # which would be answered with the names of its blocks
+            bob.links.send(ann.node_id, BlocksComing())
+            assert await served.receive() == BlocksComing()
 
             bob.links.send(ann.node_id, asked)
 

@@ -29,8 +29,7 @@ class ComingTimer:
 
 
 class Errands:
-    def __init__(self, me: NodeId) -> None:
-        self._me = me
+    def __init__(self) -> None:
         self._owed: dict[NodeId, dict[Digest, None]] = {}
         self._recent: dict[Digest, None] = {}
         """What was stored last: the disk may have been looked at a moment before that."""
@@ -62,10 +61,13 @@ class Errands:
         if blob is None:
             blob = swarm.blobs[wanted.blob] = Blob(wanted.blob, {}, state=BlobState.SERVING)
         if not blob.wanted:
-            swarm.add_holders(blob, [node for node in wanted.sources if node not in (self._me, asker)])
+            sources = [node for node in wanted.sources if node != asker and swarm.neighbours.is_there(node)]
+            swarm.add_holders(blob, sources)
         for digest in missing[:room]:
-            want = swarm.wants.get(digest) or swarm.add(blob, Part(digest, 0))
-            self._owe(want, asker)
+            if digest not in swarm.wants:
+                swarm.add(blob, Part(digest, 0))
+                blob.for_others.add(digest)
+            self._owe(swarm.wants[digest], asker)
 
     def _owe(self, want: Want, asker: NodeId) -> None:
         want.askers[asker] = None

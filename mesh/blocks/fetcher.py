@@ -84,7 +84,7 @@ class Fetcher:
         """Makes the parts of a fetcher that wants nothing."""
         config, rng = self._config, self._rng
         self._swarm = Swarm(self._neighbours, config)
-        self._errands = Errands(self._me)
+        self._errands = Errands()
         self._trading = Trading(self._neighbours, config, rng)
         self._patience = Patience(self._swarm, config)
         self._asking = Asking(self._swarm, self._trading, self._patience, config, rng)
@@ -211,6 +211,10 @@ class Fetcher:
             want = self._swarm.wants[next(iter(self._swarm.stuck))]
             for root in list(want.blobs):
                 blob = self._swarm.blobs[root]
+                if blob.wanted and want.part.digest in blob.for_others:
+                    yield from self._errands.refuse([want])
+                    self._swarm.drop(blob, want)
+                    continue
                 reason = (
                     f"block {short(want.part.digest)} of it is on none of the {len(blob.holders)} nodes that should have it"
                     if blob.holders
@@ -278,13 +282,14 @@ class Fetcher:
             blob = self._swarm.blobs[root]
             yield from self._trading.gained(blob, digest, sender, now)
             del blob.open[digest]
+            blob.for_others.discard(digest)
             blob.held[digest] = None
             blob.known.pop(digest, None)
             blob.coming.pop(digest, None)
             if blob.wanted:
                 self._add_wants(blob, missing)
                 yield from self._forecast(blob, want.part, now)
-            if not blob.open and blob.state is BlobState.FETCHING:
+            if len(blob.open) == len(blob.for_others) and blob.state is BlobState.FETCHING:
                 blob.move(BlobState.LOOKING)
                 blob.looks += 1
                 yield AskLocal(root)

@@ -33,7 +33,7 @@ def from_form(form: BlockForm, data: bytes) -> bytes:
         try:
             if not 0 <= zstandard.frame_content_size(data) <= BLOCK_MAX:
                 raise WrongBytes("a compressed block that does not say its length, or is too long")
-            data = zstandard.ZstdDecompressor().decompress(data)
+            data = zstandard.ZstdDecompressor().decompress(data, allow_extra_data=False)
         except zstandard.ZstdError as error:
             raise WrongBytes("a compressed block that cannot be read") from error
     if len(data) > BLOCK_MAX:

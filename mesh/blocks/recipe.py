@@ -121,7 +121,7 @@ def decode_recipe(data: bytes, part: Part) -> Recipe:
         return Recipe(BlobKind(kind), 0, size, (), bytes(body))
     if part.level is not None and (kind != BlobKind.BYTES or level != part.level or size != part.length):
         raise refuse("one of its recipes is not what the recipe above it says")
-    if count == 0 or len(body) != count * _ENTRY.size:
+    if not 0 < count <= _ENTRIES_MAX or len(body) != count * _ENTRY.size:
         raise refuse("its recipe is not as long as it says")
     entries = tuple(Entry(Digest(digest), length) for digest, length in _ENTRY.iter_unpack(body))
     longest = BLOCK_MAX if level == 1 else SIZE_MAX

@@ -30,6 +30,8 @@ from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
 
+_FOLDER_BYTES = 4096
+
 Saved = tuple[Part, ...] | WrongBytes | BadRecipe
 """The parts under a block that are missing here; or that it is the peer's fault; or the blob's."""
 
@@ -185,10 +187,11 @@ class BlockStore(BlockShelf):
                 linked.add(entry)
         return linked
 
-    def check_room(self, files: Iterable[TreeEntry], folder: Path) -> None:
+    def check_room(self, files: Sequence[TreeEntry], folder: Path) -> None:
         """Whether they fit onto the disk of `folder`: a few kilobytes of blocks may be terabytes of files. Raises
         NoRoomToUnpack."""
-        size = sum(entry.size for entry in files)
+        folders = {entry.path[: entry.path.rfind("/") + 1] for entry in files}
+        size = sum(entry.size for entry in files) + _FOLDER_BYTES * sum(path.count("/") for path in folders)
         room = shutil.disk_usage(folder).free
         if size > room and folder.stat().st_dev == self.folder.stat().st_dev:
             room += self.evictable()

@@ -63,6 +63,7 @@ class Swarm:
         if want.part.length is None:
             want.part = part  # who had it pulled through did not say what it is
         blob.open[part.digest] = None
+        blob.for_others.discard(part.digest)
         return want
 
     def place(self, want: Want) -> None:
@@ -280,21 +281,25 @@ class Swarm:
             if self.wants[digest].state is WantState.WAITING:
                 self.place(self.wants[digest])
 
+    def drop(self, blob: Blob, want: Want) -> None:
+        """A block is not wanted for this blob any more."""
+        digest = want.part.digest
+        if want.state is WantState.WAITING:
+            self.lift(want)
+        del want.blobs[blob.root], blob.open[digest]
+        blob.for_others.discard(digest)
+        if not want.blobs:
+            self.unask(want)
+            del self.wants[digest]
+        elif want.state is WantState.WAITING:
+            self.place(want)
+
     def forget(self, root: Digest) -> None:
         """Nobody here wants the blob any more. Blocks that others have this node pull through are still fetched."""
         blob = self.blobs[root]
         for digest in list(blob.open):
-            want = self.wants[digest]
-            if want.askers:
-                continue
-            if want.state is WantState.WAITING:
-                self.lift(want)
-            del want.blobs[root], blob.open[digest]
-            if not want.blobs:
-                self.unask(want)
-                del self.wants[digest]
-            elif want.state is WantState.WAITING:
-                self.place(want)
+            if not self.wants[digest].askers:
+                self.drop(blob, self.wants[digest])
         if blob.open:
             if blob.wanted:
                 blob.move(BlobState.SERVING)
@@ -315,6 +320,7 @@ class Swarm:
                 assert digest not in blob.held, "nothing is fetched twice"
                 direct = want.state is WantState.WAITING and want.agent is None and digest in queued
                 assert (digest in queued) == direct, "what is queued waits, and for no agent"
+            assert blob.for_others <= blob.open.keys()
             assert queued <= blob.open.keys(), "what is queued is wanted"
             assert blob.open or blob.state is BlobState.LOOKING, "a blob fetches what is open"
         for digest, want in self.wants.items():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
+from itertools import islice
 from typing import Protocol
 
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, WrongBytes
@@ -11,6 +12,9 @@ from mesh.blocks.recipe import BlobKind, Part, Recipe, decode_recipe, digest_of
 from mesh.blocks.tree import TABLE_MAX, TreeEntry, decode_tree
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
+
+_TABLE_BLOCKS = TABLE_MAX // 8192
+"""No table has more, unless it was cut to keep its readers busy."""
 
 
 class BlockSource(Protocol):
@@ -44,21 +48,21 @@ def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, .
                 missing[part] = None
             continue
         below: dict[Part, None] = {}
-        kind = _descend(source, part, below)
+        kind = _descend(source, part, below, set())
         if kind is BlobKind.TREE and not below:
             trees[part.digest] = None
         missing |= below
+    seen: set[Part] = set()
     for tree in trees:
         for entry in read_tree(source, tree):
-            if _descend(source, Part(entry.root), missing) is BlobKind.TREE:
+            if _descend(source, Part(entry.root), missing, seen) is BlobKind.TREE:
                 raise BadTree(reason=f"the file {entry.path!r} is itself a list of files")
     return tuple(missing)
 
 
-def _each_once(stack: list[Part]) -> Iterator[Part]:
+def _each_once(stack: list[Part], seen: set[Part]) -> Iterator[Part]:
     """Parts from the end of `stack`, which whoever gets them adds to; each once, for a hostile recipe could list one child a
-    million times at every level."""
-    seen = set()
+    hundred times at every level, and a table one recipe for all of its files."""
     while stack:
         part = stack.pop()
         if part not in seen:
@@ -66,11 +70,11 @@ def _each_once(stack: list[Part]) -> Iterator[Part]:
             yield part
 
 
-def _descend(source: BlockSource, top: Part, missing: dict[Part, None]) -> BlobKind | None:
+def _descend(source: BlockSource, top: Part, missing: dict[Part, None], seen: set[Part]) -> BlobKind | None:
     """Adds what is missing at and under the recipe `top`; the kind of blob when `top` is a root that is here."""
     kind = None
     stack = [top]
-    for part in _each_once(stack):
+    for part in _each_once(stack, seen):
         try:
             recipe = open_recipe(source, part)
         except (BlockAbsent, BlockCorrupt):
@@ -90,22 +94,23 @@ def present_blocks(source: BlockSource, roots: Iterable[Digest]) -> set[Digest]:
     """Names of all blocks that belong to the blobs `roots`, whether their leaves are here or not.
     Recipes that are absent or unusable end the walk there."""
     found: set[Digest] = set()
+    seen: set[Part] = set()
     for root in roots:
-        is_tree = _collect(source, Part(root), found)
+        is_tree = _collect(source, Part(root), found, set())
         if is_tree:
             try:
                 files = read_tree(source, root)
             except (BlockAbsent, BlockCorrupt, BadRecipe, BadTree):
                 continue
             for entry in files:
-                _collect(source, Part(entry.root), found)
+                _collect(source, Part(entry.root), found, seen)
     return found
 
 
-def _collect(source: BlockSource, top: Part, found: set[Digest]) -> bool:
+def _collect(source: BlockSource, top: Part, found: set[Digest], seen: set[Part]) -> bool:
     is_tree = False
     stack = [top]
-    for part in _each_once(stack):
+    for part in _each_once(stack, seen):
         found.add(part.digest)
         try:
             recipe = open_recipe(source, part)
@@ -160,7 +165,7 @@ def read_tree(source: BlockSource, root: Digest) -> tuple[TreeEntry, ...]:
     recipe = open_recipe(source, Part(root))
     if recipe.kind is not BlobKind.TREE or recipe.size > TABLE_MAX:
         raise BadTree(reason="it is not a table of files, or too long")
-    return decode_tree(b"".join(read_blob(source, root)))
+    return decode_tree(b"".join(islice(read_blob(source, root), _TABLE_BLOCKS)))
 
 
 def unpack_block(part: Part, block: BlockData) -> tuple[bytes, Recipe | None]:

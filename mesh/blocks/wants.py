@@ -96,6 +96,8 @@ class Blob:
     looks: int = 1
     open: dict[Digest, None] = field(default_factory=dict)
     """Every block that is wanted for it."""
+    for_others: set[Digest] = field(default_factory=set)
+    """Those of them that only somebody's word makes a part of it. It neither waits for them nor fails with them."""
     lots: dict[int, Lot] = field(default_factory=dict)
     """By the distance of those who may be asked."""
     held: dict[Digest, None] = field(default_factory=dict)

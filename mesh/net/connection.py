@@ -26,6 +26,9 @@ from mesh.wire.messages import decode_all, decode_apart
 
 logger = logging.getLogger(__name__)
 
+MAX_BUNDLE = 1024
+"""Messages in one frame."""
+
 _FRAMES_AT_ONCE = 32
 _BYTES_AT_ONCE = 1 << 20
 """What is read and written before other tasks have their turn. With one frame a turn, a busy node would get ever slower."""
@@ -227,11 +230,14 @@ class Connection:
     def _decode(self, data: bytes, block: bytes) -> tuple[Message, ...]:
         """Raises BadMessage."""
         try:
-            return (
+            messages = (
                 (decode_apart(data, block, self.kind.limit),) if block else decode_all(data, self.kind.limit)
             )
         except codec.UnknownMessage:
             return ()
+        if len(messages) > MAX_BUNDLE:
+            raise codec.BadMessage(f"{len(messages)} messages in one frame")
+        return messages
 
     async def _write(self, take: Take) -> None:
         while True:

@@ -12,11 +12,8 @@ from collections import deque
 import trio
 
 from mesh.model.ids import NodeId
-from mesh.net.connection import Connection, Kind, Outgoing, Timing
+from mesh.net.connection import MAX_BUNDLE, Connection, Kind, Outgoing, Timing
 from mesh.wire.base import Message
-
-MAX_BUNDLE = 1024
-"""Messages in one frame."""
 
 
 class Lane:

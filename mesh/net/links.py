@@ -337,7 +337,7 @@ class Links:
         for call in calls:
             self._nursery.start_soon(self.relay.hear, sender, call)
         if len(calls) < len(messages):
-            others = [message for message in messages if message not in calls] if calls else messages
+            others = [message for message in messages if not isinstance(message, Called | CallThrough)]
             await self._on_messages(sender, others)
 
     async def welcome(self, node: NodeId, kind: Kind, frames: Frames) -> None:

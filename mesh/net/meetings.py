@@ -22,12 +22,15 @@ HERE, GO = b"here\n", b"\n"
 
 MEET_SECONDS = 10.0
 """Until all ends of a call are there."""
+MOST_COMERS = 8
+"""Streams that may come for one call: two ends, by a few ways each."""
 
 
 @dataclass(slots=True)
 class Meeting:
     wanted: int = 0
     """Streams; known once a member has asked for the call."""
+    comers: int = 0
     ends: list[trio.SocketStream] = field(default_factory=list)
     asked_for: trio.Event = field(default_factory=trio.Event)
     complete: trio.Event = field(default_factory=trio.Event)
@@ -79,6 +82,9 @@ class Meetings:
         except (trio.TooSlowError, trio.BrokenResourceError) as error:
             self._meetings.pop(call, None)
             raise Broken("a call that nobody has asked for") from error
+        meeting.comers += 1
+        if meeting.comers > MOST_COMERS:
+            raise Broken("too many have come for one call")
         known()
         await _say_here(stream)
         if not meeting.complete.is_set():

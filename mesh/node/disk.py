@@ -55,6 +55,8 @@ class NodeDisk:
         self._answer = answer
         self.refused = refused
         self._limiter = trio.CapacityLimiter(THREADS)
+        self._unpackers = trio.CapacityLimiter(THREADS)
+        """A scene may take very long to unpack, and nothing else is to wait for that."""
         self._nursery: trio.Nursery | None = None
         self.gathering = Gathering(store, self._limiter, answer, refused)
         self.exchange = Exchange(store, self._limiter, answer, refused)
@@ -233,7 +235,7 @@ class NodeDisk:
 
     async def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None) -> None:
         """As `BlockStore.materialise`."""
-        await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._limiter)
+        await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._unpackers)
 
     async def read_blob(self, root: Digest) -> AsyncIterator[bytes]:
         """The bytes of a blob that is here. Raises BlockAbsent, BlockCorrupt, BadRecipe."""

@@ -86,6 +86,9 @@ class Exchange:
 
     async def pull(self, effect: Serve, send: Answer) -> None:
         """Sends a peer what is here of what it wants pulled through, and names the rest to the fetcher."""
+        if self._serving[effect.asker] >= SERVING:
+            await send(BlockMissing(effect.wanted.digests))  # else what is here would be fetched again
+            return
         missing = await self._send(effect.asker, effect.wanted.digests, send)
         if missing:
             self._answer(NotHere(effect.asker, replace(effect.wanted, digests=missing)))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import shutil
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from errno import EFBIG
@@ -18,6 +17,7 @@ from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
 from mesh.engines.host import STOP_SECONDS
 from mesh.engines.hosts import EngineHosts
+from mesh.engines.leftovers import remove_folder
 from mesh.engines.news import (
     EngineDone,
     EngineFailed,
@@ -108,7 +108,7 @@ class Rendering:
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. Whatever an earlier life left in the spool is removed first."""
         for folder in (self._scenes, self._pixels):
-            await trio.to_thread.run_sync(shutil.rmtree, folder, True)
+            await trio.to_thread.run_sync(remove_folder, folder)
             make_folder(folder)
         async with trio.open_nursery() as nursery:
             self._nursery = nursery

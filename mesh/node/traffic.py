@@ -31,7 +31,7 @@ from mesh.node.routing import Routing
 from mesh.node.seals import Seals
 from mesh.sched.events import PeerVanished
 from mesh.wire.base import Message
-from mesh.wire.blocks import BlockData, BlockMissing, BlockRequest, PullThrough
+from mesh.wire.blocks import REQUEST_MAX, BlockData, BlockMissing, BlockRequest, BlocksHeld, PullThrough
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import (
     Address,
@@ -47,6 +47,9 @@ logger = logging.getLogger(__name__)
 
 MAX_DATAGRAM = 2048
 """Bytes of one datagram's messages; gossip keeps far below."""
+
+_PARKED = 2 * REQUEST_MAX
+"""Blocks that were pulled through for one node and wait for it to read. It never asks for so many at once."""
 
 _WAITING_DATAGRAMS = 4096
 _LOOKUPS = 16
@@ -76,6 +79,7 @@ class Traffic:
         self._disk = disk
         self._withheld = withheld
         self._feed = feed
+        self._parked: Counter[NodeId] = Counter()
         self._links = Links(
             identity,
             self._on_messages,
@@ -110,9 +114,17 @@ class Traffic:
         """Queues `message`; where it surely or possibly does not arrive, SendFailed is fed. Blocks wait until there is room for
         them, and who asked for them asks again."""
         if isinstance(message, BlockData):
-            self._disk.start(self._links.send_when_room, to, message)
+            if self._parked[to] < _PARKED:
+                self._parked[to] += 1
+                self._disk.start(self._hand_on, to, message)
         else:
             self._links.send(to, message)
+
+    async def _hand_on(self, to: NodeId, block: BlockData) -> None:
+        try:
+            await self._links.send_when_room(to, block)
+        finally:
+            self._parked -= Counter((to,))
 
     def serve(self, effect: Serve) -> None:
         """Sends what is here of the blocks that a node is to be given."""
@@ -179,6 +191,8 @@ class Traffic:
         for message in (self._permitted(sender, each) for each in messages):
             if isinstance(message, BlockRequest):
                 self._disk.start(self._disk.exchange.serve, sender, message, partial(self._answer, sender))
+            elif isinstance(message, BlocksHeld) and self._withheld(sender, (message.blob,)):
+                continue  # the answer would name the blocks
             else:
                 received.append(MessageReceived(sender, message))
         if received:

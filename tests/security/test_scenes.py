@@ -130,3 +130,10 @@ def test_without_landlock_scenes_run_only_where_the_owner_allows_it(tmp_path: Pa
         status = job_once(nodes["ada"], job, lambda one: is_over(one) or "command" in one.waiting)
         assert status.state is (JobState.DONE if allowed else JobState.WAITING)
         assert ("`unconfined = true`" in nodes["ada"].log()) != allowed
+
+
+def test_folders_of_any_depth_that_a_scene_leaves_are_removed(ada: NodeProcess) -> None:
+    digs = "import os\nfor _ in range(1500): os.mkdir('deep'); os.chdir('deep')\nos.kill(0, 9)"
+
+    assert "SIGKILL" in rendered(ada, digs)
+    assert next(ada.paths.spool.rglob("deep"), None) is None
