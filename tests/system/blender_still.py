@@ -5,6 +5,7 @@
 
 import os
 import sys
+import wave
 from math import radians
 
 import bpy
@@ -51,10 +52,39 @@ def make(path: str, *variants: str) -> None:
     layer.use_pass_cryptomatte_object = "mattes" in variants
     layer.cycles.pass_debug_sample_count = "counted" in variants
     _composite(scene)
+    if "sound" in variants:
+        _sound(scene, os.path.join(os.path.dirname(path), "bell.wav"))
+    if "unsequenced" in variants:
+        scene.sequence_editor_create().strips.new_effect("black", "COLOR", 1, 1, frame_end=3)
+        render.use_sequencer = False
     render.use_stamp = True
     for name in ("date", "time", "render_time", "memory", "hostname", "filename"):
         setattr(render, f"use_stamp_{name}", False)
+    if "strips" in variants:
+        _edit(scene, 5 if "later" in variants else 0)
     bpy.ops.wm.save_as_mainfile(filepath=path)
+
+
+def _sound(scene: object, path: str) -> None:
+    with wave.open(path, "wb") as file:
+        file.setparams((1, 2, 8000, 0, "NONE", ""))
+        file.writeframes(bytes(16000))
+    scene.sequence_editor_create().strips.new_sound("bell", path, 9, 1)
+
+
+def _edit(shot: object, start: int) -> None:
+    """A second scene, which is the open one: another frame of the shot, blurred, under a tint and a text."""
+    shot.frame_start, shot.frame_end = 1, 4
+    edit = bpy.context.window.scene = bpy.data.scenes.new("Edit")
+    edit.frame_start = edit.frame_end = 2
+    edit.render.resolution_x, edit.render.resolution_y = WIDTH, HEIGHT
+    strips = edit.sequence_editor_create().strips
+    shown = strips.new_scene("shot", shot, 1, start)
+    strips.new_effect("blur", "GAUSSIAN_BLUR", 2, start, frame_end=start + 4, input1=shown).size_x = 3
+    tint = strips.new_effect("tint", "COLOR", 3, 1, frame_end=3)
+    tint.color, tint.blend_type, tint.blend_alpha = (1, 0.5, 0), "ALPHA_OVER", 0.2
+    title = strips.new_effect("title", "TEXT", 4, 1, frame_end=3)
+    title.text, title.font_size, title.blend_type = "Title", 20, "ALPHA_OVER"
 
 
 def _room() -> None:
@@ -112,7 +142,7 @@ def render_alone(path: str, folder: str) -> None:
     bpy.ops.wm.open_mainfile(filepath=path)
     scene = bpy.context.scene
     scene.render.filepath = os.path.join(folder, "alone.")
-    for node in scene.node_tree.nodes:
+    for node in bpy.data.scenes["Scene"].node_tree.nodes:
         if node.type == "OUTPUT_FILE":
             node.base_path = os.path.join(folder, node.base_path.removeprefix("//"))
     bpy.ops.render.render(animation=True)

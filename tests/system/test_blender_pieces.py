@@ -91,9 +91,11 @@ def differences(files: dict[str, Path], alone: Path) -> dict[str, int]:
     [
         ((), (0, 24)),
         (("adaptive", "counted"), (0, 9, 24)),
-        (("tiles",), (0, 5, 24)),
+        (("tiles", "sound"), (0, 5, 24)),
         (("noisy", "mattes"), (0, 3, 7, 15, 16, 24)),
-        (("blur",), (0, 9, 24)),
+        (("blur", "unsequenced"), (0, 9, 24)),
+        (("strips", "blur", "mattes"), (0, 9, 24)),
+        (("strips", "later", "noisy"), (0, 24)),
         (("blur", "moving", "adaptive"), (0, 3, 5, 18, 19, 24)),
     ],
     ids=lambda value: "-".join(map(str, value)) or "plain",

@@ -208,12 +208,16 @@ def _in_strips(scene: Any) -> Iterator[Name]:
 
 
 def strips(scene: Any) -> list[Any]:
-    """Those that are pictures in the scene's own, also within others. Their name has changed with 4.4."""
+    """Those that are pictures in the scene's own, also within others."""
+    return [strip for strip in all_strips(scene) if not strip.mute]
+
+
+def all_strips(scene: Any) -> list[Any]:
+    """And those that are muted. Their name has changed with 4.4."""
     editor = scene.sequence_editor
     if not editor or not scene.render.use_sequencer:
         return []
-    found = editor.strips_all if hasattr(editor, "strips_all") else editor.sequences_all
-    return [strip for strip in found if not strip.mute]
+    return list(editor.strips_all if hasattr(editor, "strips_all") else editor.sequences_all)
 
 
 def seen_modifiers() -> Iterator[tuple[Any, Any]]:

@@ -1,5 +1,5 @@
 """The last step of a frame that was rendered in pieces: Cycles denoises it, and Blender goes on as if Cycles had just rendered it,
-with compositor, File Output nodes and stamps."""
+with compositor, sequencer, File Output nodes and stamps."""
 
 from __future__ import annotations
 
@@ -29,13 +29,14 @@ def finish(scene: Any, render: Callable[[], None], file: str) -> None:
 
     def put(engine: Any, depsgraph: Any) -> None:
         try:
+            layer = depsgraph.view_layer_eval.name  # first: Cycles may free the graph as it renders
             if any(name.startswith("Crypto") for name, _ in passes):
                 # Only Cycles knows the names that belong to its mattes, and writes them down as it renders.
                 aim(engine, scene, PIXEL)
                 CYCLES["update"](engine, bpy.data, depsgraph)
                 CYCLES["render"](engine, depsgraph)
             width, height = size_of(scene)
-            result = engine.begin_result(0, 0, width, height, layer=depsgraph.view_layer_eval.name)
+            result = engine.begin_result(0, 0, width, height, layer=layer)
             with open(file, "rb") as pixels:
                 for name, channels in passes:
                     values = array("f")

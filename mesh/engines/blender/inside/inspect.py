@@ -11,6 +11,7 @@ from .bakes import missing_bakes
 from .files import files, has_absolute, node_trees
 from .outputs import compositing_nodes, main_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
+from .sequencer import shot_of
 from .settle import check_camera, open_file, settle, size_of, write_images
 from .simulate import fluids, unbaked
 
@@ -33,7 +34,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "frames": [scene.frame_start, scene.frame_end, scene.frame_step],
         "size": size_of(scene),
         "pictures": main_files(scene),
-        "pieces": None if whole else about(scene),
+        "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
         "problems": problems,

@@ -12,6 +12,8 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from .files import strips
+
 _PICTURE, _NODES = "picture", "nodes"
 """Folders for the picture, and for what nodes write."""
 
@@ -53,8 +55,10 @@ def written(folder: str) -> list[tuple[str, str]]:
 
 
 def file_outputs(scene: Any) -> Iterator[Any]:
-    """The scene's File Output nodes that are in use."""
-    return (node for node in compositing_nodes(scene) if node.type == "OUTPUT_FILE")
+    """The scene's File Output nodes that are in use, and those of the scenes that its strips show; each once."""
+    shown = (strip.scene for strip in strips(scene) if strip.type == "SCENE" and strip.scene)
+    nodes = dict.fromkeys(node for one in (scene, *shown) for node in compositing_nodes(one))
+    return (node for node in nodes if node.type == "OUTPUT_FILE")
 
 
 def compositing_nodes(scene: Any) -> Iterator[Any]:

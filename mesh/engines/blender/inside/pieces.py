@@ -16,6 +16,7 @@ import bpy
 
 from .files import strips
 from .outputs import compositing_nodes
+from .sequencer import against_sequence, shot_of
 from .settle import size_of
 from .simulate import unbaked
 from .talk import answer, follow, tell
@@ -33,6 +34,10 @@ _TILE_STEP, _LARGEST_TILE = 128, 8192
 
 def kept_whole_by(scene: Any) -> list[str]:
     """What keeps pieces of its frames from adding up to exactly what Blender makes of them alone, in words for people."""
+    return [what for what, is_so in against_sequence(scene).items() if is_so] or _against_shot(shot_of(scene))
+
+
+def _against_shot(scene: Any) -> list[str]:
     render, cycles = scene.render, scene.cycles
     if not _TRIED[0] <= bpy.app.version < _TRIED[1]:
         return [f"Blender {bpy.app.version_string}"]
@@ -43,7 +48,6 @@ def kept_whole_by(scene: Any) -> list[str]:
         "no view layer": not layers,
         "several view layers": len(layers) > 1,
         "a second scene": scenes_of(scene) != [scene],
-        "strips": strips(scene),
         "a render region": render.use_border,
         "stereo": render.use_multiview,
         "Freestyle": render.use_freestyle,
@@ -126,7 +130,8 @@ def render_pieces(
     try:
         with _for_pieces(scene, rows), cycles_with(update=opened.update, render=opened.render):
             render()
-            raise RuntimeError("Blender has ended this frame without Cycles.")
+            if not opened.is_closed:  # no strip shows it in this frame: the last step will not use its pieces
+                bpy.ops.render.render(scene=scene.name)
     except RuntimeError as error:
         if _CLOSED not in str(error):
             raise
@@ -134,6 +139,8 @@ def render_pieces(
         bpy.app.handlers.render_stats.remove(opened.hear)
     if opened.error:
         raise opened.error
+    if not opened.is_closed:
+        raise RuntimeError("Blender has ended this frame without Cycles.")
 
 
 class _Frame:
@@ -148,6 +155,8 @@ class _Frame:
         self._scene, self._frame, self._area, self._file = scene, frame, area, file
         self._passes: list[tuple[str, str]] = []
         self._said: list[str] = []
+        self.is_closed = False
+        """Effect strips may ask for it once more."""
         self.error: Exception | None = None
         """Blender would only print it."""
 
@@ -162,7 +171,7 @@ class _Frame:
         try:
             self._passes = passes_of(self._scene)
             moves = _moves(self._scene)
-            while True:
+            while not self.is_closed:
                 self._render(engine, depsgraph)
                 given = follow("piece", frame=self._frame)
                 if given is None:
@@ -175,6 +184,7 @@ class _Frame:
                     CYCLES["render"](engine, depsgraph)
         except Exception as error:  # noqa: BLE001 - raised again by `render_pieces`
             self.error = error
+        self.is_closed = True
         engine.report({"ERROR"}, _CLOSED)  # no file is to be written
 
     def _render(self, engine: Any, depsgraph: Any) -> None:
@@ -263,7 +273,10 @@ def _for_pieces(scene: Any, rows: int) -> Iterator[None]:
     render, cycles = scene.render, scene.cycles
     changes: list[tuple[Any, dict[str, Any]]] = [
         (render, {"use_border": True, "use_crop_to_border": True, "use_compositing": False}),
-        (render, {"border_min_x": 0.0, "border_max_x": 1.0, "border_min_y": 0.0}),
+        (
+            render,
+            {"border_min_x": 0.0, "border_max_x": 1.0, "border_min_y": 0.0, "use_persistent_data": True},
+        ),
         (render, {"border_max_y": min(1.0, (rows + 0.5) / size_of(scene)[1]), "use_sequencer": False}),
         *(
             (layer.cycles, {"denoising_store_passes": True, "pass_debug_sample_count": True})

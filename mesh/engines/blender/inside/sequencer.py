@@ -1,0 +1,41 @@
+"""Frames that the sequencer makes of one shot, with titles, pictures and effects over it.
+
+Their pieces are those of the shot, rendered where the sequencer asks Cycles for it: so Blender itself says which of its frames
+that is. In the last step the sequencer gets what they add up to, whenever it asks. So it must ask for no second picture.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from .files import all_strips, strips
+from .settle import size_of
+
+
+def is_sequence(scene: Any) -> bool:
+    """Whether strips make its picture."""
+    return any(strip.type != "SOUND" for strip in strips(scene))
+
+
+def shot_of(scene: Any) -> Any:
+    """The scene that Cycles renders pieces of: that of its only strip of a scene, else itself. Keys may wake a muted strip."""
+    shown = [strip for strip in all_strips(scene) if strip.type == "SCENE"]
+    if len(shown) == 1 and not shown[0].mute and shown[0].scene_input == "CAMERA":
+        return shown[0].scene or scene
+    return scene
+
+
+def against_sequence(scene: Any) -> dict[str, bool]:
+    """What may keep its frames whole beside what is in the shot, in words for people, and whether it does."""
+    shot = shot_of(scene)
+    if shot == scene:  # Blender renders no strip of the scene that it is in
+        return {"strips that do not show exactly one other scene": is_sequence(scene)}
+    return {
+        "a speed strip": any(strip.type == "SPEED" for strip in all_strips(scene)),  # it blends two frames
+        "a strip without the camera of its scene": not shot.camera
+        or any(getattr(strip, "scene_camera", None) for strip in strips(scene)),
+        "a strip of a scene of another size": size_of(shot) != size_of(scene),
+        "a strip of a scene for graphics cards": shot.cycles.device != "CPU",
+        "strips within the scene of a strip": is_sequence(shot),
+        "strips in stereo or in a render region": scene.render.use_multiview or scene.render.use_border,
+    }
