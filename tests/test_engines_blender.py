@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from mesh.engines.blender import builds, install
+from mesh.control.submission import Prepared, names_of
+from mesh.engines.blender import Blender, builds, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.builds import Place, version_name
@@ -31,6 +32,7 @@ from mesh.engines.contract import Build, Files, GivenUp, NoBuild, Plan, Scene, W
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.scenes.folder import NotOfScene
+from mesh.scenes.pack import gather
 from tests.blender_stand_in import write_stand_in
 
 
@@ -249,8 +251,6 @@ def test_large_frames_are_cut_where_processors_render_them_and_pieces_add_up(
     assert looked(pieces=pieces, size=[16000, 9000]).picture.bucket == 256
     assert not looked(pieces=pieces, gpu=True).picture.has_last_step
     assert not looked(pieces=pieces, size=[256, 200]).picture.has_last_step
-    by_older = looked(pieces=pieces, saved_by=[4, 2, 0])  # a 4.2 may render it, elsewhere
-    assert not by_older.picture.has_last_step
     assert not looked(pieces=None).picture.has_last_step
 
 
@@ -259,7 +259,6 @@ def test_large_frames_are_cut_where_processors_render_them_and_pieces_add_up(
     [
         ({"whole": ["strips"]}, "strips"),
         ({"gpu": True}, "--device cpu"),
-        ({"saved_by": [4, 2, 0]}, "--blender 4.5"),
     ],
 )
 def test_of_a_large_still_it_is_told_why_one_node_renders_it(
@@ -270,6 +269,18 @@ def test_of_a_large_still_it_is_told_why_one_node_renders_it(
     assert why in note
     assert not looked(**facts).notes
     assert not looked(**facts, frames=[1, 1, 1], size=[64, 64]).notes
+
+
+def test_an_older_file_is_cut_unless_another_version_renders_it_than_has_looked(
+    looked: Callable[..., Plan[Options]],
+) -> None:
+    plan = looked(pieces=PIECES, saved_by=[4, 2, 0], frames=[1, 1, 1])
+    prepared = Prepared("shot", Blender(), plan, gather(plan.files[0].local, names_of(plan)).files, ())
+
+    assert prepared.request((), "4.5.9", "ada").picture.has_last_step
+    assert not prepared.warnings_of("4.5.9")
+    assert prepared.request((), "4.2.3", "ada").picture == Picture(640, 360, files=("*.exr",))
+    assert "--blender 4.5" in prepared.warnings_of("4.2.3")[0]
 
 
 def test_builds_whose_pictures_differ_have_different_names() -> None:
@@ -328,14 +339,15 @@ def test_who_has_no_blender_that_opens_the_file_is_told_of_one_that_does(
         plans.plan(Wish(tmp_path / "shot.blend", Options()))
 
 
-def test_a_file_is_looked_through_by_the_version_that_renders_it(
-    looked: Callable[..., Plan[Options]], monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("version", [(4, 5), (4, 2), (2, 80)])
+def test_a_file_is_looked_through_by_the_nearest_version_that_cuts_it(
+    looked: Callable[..., Plan[Options]], monkeypatch: pytest.MonkeyPatch, version: tuple[int, int]
 ) -> None:
-    here = (Build("5.0.1"), *plans.find({}))
+    here = (Build("5.0.1"), *plans.find({}), Build("3.4.1"))
     monkeypatch.setattr(plans, "find", lambda _: here)
-    monkeypatch.setattr(plans, "saved_by", lambda _: (4, 5))
+    monkeypatch.setattr(plans, "saved_by", lambda _: version)
 
-    assert looked(pieces=PIECES).picture.has_last_step
+    assert looked().options.looked_by == (4, 5)
 
 
 # --- what a machine has --------------------------------------------------------------------------------------

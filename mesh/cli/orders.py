@@ -35,8 +35,10 @@ class Order(Protocol):
 
     def only(self, frames: tuple[int, ...]) -> Order: ...
 
-    def send(self, client: Client, submits: Callable[[], None]) -> SubmitReceipt:
-        """`submits` is called when there may be a job from then on."""
+    def send(
+        self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], /
+    ) -> SubmitReceipt:
+        """`submits` is called when there may be a job from then on; `warn` hears what was not known before."""
         ...
 
 
@@ -71,8 +73,10 @@ class ReadyOrder:
     def only(self, frames: tuple[int, ...]) -> ReadyOrder:
         return ReadyOrder(replace(self.prepared, plan=replace(self.prepared.plan, frames=frames)))
 
-    def send(self, client: Client, submits: Callable[[], None]) -> SubmitReceipt:
-        return submit(client, self.prepared, submits=submits)
+    def send(
+        self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], /
+    ) -> SubmitReceipt:
+        return submit(client, self.prepared, submits=submits, warn=warn)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +108,8 @@ class LateOrder:
     def only(self, frames: tuple[int, ...]) -> LateOrder:
         return LateOrder(replace(self.job, wish=replace(self.job.wish, frames=frames)))
 
-    def send(self, client: Client, submits: Callable[[], None]) -> SubmitReceipt:
+    def send(
+        self, client: Client, submits: Callable[[], None], _warn: Callable[[str], None], /
+    ) -> SubmitReceipt:
         submits()
         return submit_when_complete(client, self.job)

@@ -10,7 +10,7 @@ from mesh.cli.printed import collect_command
 from mesh.control.bodies import JobAction, SubmitRequest
 from mesh.control.client import Client
 from mesh.control.errors import RefusedByNode
-from mesh.control.submission import find_build, submitter
+from mesh.control.submission import find_build, picture_for, submitter
 from mesh.control.terms import JobChange, JobTerms
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
@@ -59,6 +59,7 @@ def _submit_again(client: Client, old: JobStatus, frames: str | None) -> JobStat
     of = plan.manifest
     renderer = engine(of.engine)
     options = unpack(renderer.options, of.options, of.engine)
+    build = find_build(renderer, options, of.needs, client)
     receipt = client.submit(
         SubmitRequest(
             name=of.name,
@@ -66,9 +67,9 @@ def _submit_again(client: Client, old: JobStatus, frames: str | None) -> JobStat
             files=plan.files,
             entry=of.entry,
             frames=tuple(of.frames) if frames is None else parse_frames(frames),
-            picture=of.picture,
+            picture=picture_for(renderer, options, of.picture, build),
             engine=of.engine,
-            build=find_build(renderer, options, of.needs, client),
+            build=build,
             options=of.options,
             traits=renderer.traits(options),
             needs=of.needs,

@@ -92,13 +92,14 @@ class Resolution(click.ParamType[tuple[int, int]]):
 
 
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
-"""Options that do nothing to files which the renderer has finished: they are refused there."""
+"""Options that do nothing to files which the renderer has finished: they are refused there, unless it has its own of that name."""
 
 
-def _hidden(param: click.Parameter) -> click.Parameter:
+def _hidden(param: click.Parameter, taken: set[str]) -> click.Parameter:
     hidden = copy(param)
     assert isinstance(hidden, click.Option)
     hidden.hidden = True
+    hidden.opts = [flag for flag in param.opts if flag not in taken]
     return hidden
 
 
@@ -132,10 +133,12 @@ class _Submit(Sectioned):
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
         params = super().get_params(ctx)
         renderer = chosen_engine(ctx)
+        own = list(options_of(renderer))
         if renderer.writes_files:
-            params = [_hidden(param) if param.name in _OF_PIXELS else param for param in params]
+            taken = {flag for param in own for flag in param.opts}
+            params = [_hidden(param, taken) if param.name in _OF_PIXELS else param for param in params]
         place = next(index for index, param in enumerate(params) if param.name == "name")
-        return [*params[:place], *options_of(renderer), *params[place:]]
+        return [*params[:place], *own, *params[place:]]
 
     def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         renderer = chosen_engine(ctx)
@@ -295,8 +298,12 @@ def _ask_node(request: CheckRequest, job: JobWish | None, order: Order | None, d
 
 def _send(order: Order, client: Client) -> SubmitReceipt:
     meta = click.get_current_context().meta
+    warnings: list[str] = []
     with telling(_SENDING):
-        return order.send(client, lambda: meta.update({_SUBMITS: True}))
+        receipt = order.send(client, lambda: meta.update({_SUBMITS: True}), warnings.append)
+    for warning in warnings:
+        click.echo(f"Note: {warning}", err=True)
+    return receipt
 
 
 def _detached(order: Order, command: Callable[[str], str], as_json: bool) -> ExitCode:

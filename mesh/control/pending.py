@@ -257,7 +257,7 @@ class PendingJobs:
         self._host.say(
             "job-begun", f"{prepared.name} has all its files and begins as {short(started)}", started
         )
-        for warning in prepared.warnings:
+        for warning in (*prepared.warnings, *prepared.warnings_of(build)):
             self._host.say("scene-warning", f"{prepared.name}: {warning}", started)
         self._host.touch()
         return ""

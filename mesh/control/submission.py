@@ -23,6 +23,7 @@ from mesh.engines.options import pack
 from mesh.engines.registry import engine_for
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.model.status import MeshStatus, NodeState
+from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.scenes.pack import SceneNames, gather
 
@@ -79,7 +80,7 @@ class Prepared:
             files=files,
             entry=self.files[0].tree_path,
             frames=plan.frames,
-            picture=plan.picture,
+            picture=picture_for(self.engine, plan.options, plan.picture, build),
             engine=self.engine.name,
             build=build,
             options=pack(plan.options),
@@ -87,6 +88,20 @@ class Prepared:
             needs=plan.needs,
             terms=self.terms,
         )
+
+    def warnings_of(self, build: str) -> tuple[str, ...]:
+        """Those that are known only once a build is chosen."""
+        plan = self.plan
+        why = self.engine.kept_whole_by(plan.options, build)
+        is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1
+        return (f"one node renders all of this frame, because of {why}",) if why and is_cut_still else ()
+
+
+def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str) -> Picture:
+    """A scene is looked at before it is known which build renders it, and that one may not cut it so."""
+    if planned.has_last_step and engine.kept_whole_by(options, build):
+        return Picture(planned.width, planned.height, files=planned.files)
+    return planned
 
 
 def engine_of(scene: Path) -> Engine[Any]:
@@ -201,14 +216,17 @@ def submit(
     prepared: Prepared,
     sent: Callable[[int], None] = lambda _bytes: None,
     submits: Callable[[], None] = lambda: None,
+    warn: Callable[[str], None] = lambda _warning: None,
 ) -> SubmitReceipt:
     """Store every file with the node that it has not yet, then submit; `sent` hears of the bytes of each file that went, and
-    `submits` is called when there may be a job from then on.
+    `submits` is called when there may be a job from then on. `warn` hears what comes of the choice of a build.
 
     Raises NoBuild, UnreadableSceneFile, and what the node raises, such as DiskFull.
     """
     client.check(CheckRequest(prepared.terms))
     build = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
+    for warning in prepared.warnings_of(build):
+        warn(warning)
     files: list[SceneFile] = []
     marks = tuple(mark_of(file.local) for file in prepared.files)
     known = client.known_blobs(marks)

@@ -289,6 +289,11 @@ class Engine(ABC, Generic[Options]):
             raise NoBuild(engine=self.name, which="", hint="`mesh nodes` lists what there is.")
         return builds[0]
 
+    def kept_whole_by(self, options: Options, build: str) -> str:  # noqa: ARG002 - most builds cut alike
+        """What keeps the chosen build from rendering the pieces of a picture that `has_last_step`, as a continuation of
+        `because of `: its frames are rendered whole then. Nothing where it can."""
+        return ""
+
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
         """What to do where no node has all that a job `needs`."""
         return "`mesh engines` lists what each has."

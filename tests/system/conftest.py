@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tools.processes import running_mesh
 from tools.system_blender import set_up
 
 
@@ -23,3 +25,13 @@ def programs(request: pytest.FixtureRequest) -> None:
 def blender() -> Path:
     """The Python of a Blender 4.5."""
     return set_up()
+
+
+@pytest.fixture(scope="module")
+def node(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """The home of a node that has this Blender."""
+    folder = tmp_path_factory.mktemp("mesh")
+    (folder / "ada").mkdir()
+    (folder / "ada" / "mesh.toml").write_text(f'[engines.blender]\nprograms = ["{blender}"]\n')
+    with running_mesh(folder, ("ada",)):
+        yield folder / "ada"

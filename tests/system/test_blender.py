@@ -247,30 +247,6 @@ def test_cycles_gets_the_cards_asked_for_or_there_is_an_error(blender: Path) -> 
 # --- files that people have ----------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    ("name", "frame"),
-    [
-        ("principled/01_principled_material_280.blend", 1),
-        ("driver/12_anim_range_driver.blend", 5),
-        ("earth/blend/earth.blend", 10),
-        ("particles/particle.blend", 5),
-        ("udim/v01_UDIM_BAT_debugging.blend", 1),
-        ("sequence/image_sequencer.blend", 5),
-    ],
-)
-def test_real_files_are_rendered(blender: Path, tmp_path: Path, name: str, frame: int) -> None:
-    file = shared_scene(f"blend/{name}")
-    options = Options(renderer=Renderer.CYCLES, samples=2)
-    session = opened(blender, file, tmp_path / "work", options, (96, 54))
-    files = render(session, frame)
-    session.close()
-
-    (picture,) = (path for called, path in files.items() if called.startswith("*."))
-    (part, *_) = pixels(picture)
-    assert part.shape[:2] == (54, 96)
-    assert part.std() > 1, "nothing is to be seen"
-
-
 def planned(blender: Path, scene: Path, options: Options | None = None, **wishes: Any) -> Plan[Options]:
     return Blender().plan(Wish(scene, options or Options(), settings={"programs": [str(blender)]}, **wishes))
 

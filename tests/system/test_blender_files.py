@@ -6,7 +6,6 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-from collections.abc import Iterator
 from pathlib import Path
 
 import psutil
@@ -15,7 +14,6 @@ import pytest
 from mesh.engines.blender.program import is_module
 from tests.system.test_blender import planned, same
 from tests.test_mesh_commands import mesh_command
-from tools.processes import running_mesh
 
 SCRIPT = Path(__file__).with_name("blender_kinds.py")
 FRAMES = (1, 2, 3)
@@ -46,16 +44,6 @@ def scenes(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("kinds")
     make(blender, folder, *KINDS, "zone_packed")
     return folder
-
-
-@pytest.fixture(scope="module")
-def node(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """The home of a node that has this Blender."""
-    folder = tmp_path_factory.mktemp("mesh")
-    (folder / "ada").mkdir()
-    (folder / "ada" / "mesh.toml").write_text(f'[engines.blender]\nprograms = ["{blender}"]\n')
-    with running_mesh(folder, ("ada",)):
-        yield folder / "ada"
 
 
 def submit(node: Path, scene: Path, output: Path, version: str = "4.5") -> None:

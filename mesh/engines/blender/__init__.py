@@ -5,9 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
-from mesh.engines.blender.settings import Device, Options
+from mesh.engines.blender.settings import Device, FileFormat, Options
 from mesh.engines.contract import Build, Engine, Plan, Scene, Session, Wish
+from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Traits
+
+
+class NoRoomForPasses(MeshError):
+    """Files of --file-format {format} hold no passes. Leave out either that or --pass."""
+
+    exit_code = ExitCode.USAGE
 
 
 class Blender(Engine[Options]):
@@ -45,6 +52,12 @@ class Blender(Engine[Options]):
 
         return plan(wish)
 
+    def check(self, wish: Wish[Options]) -> tuple[MeshError, ...]:
+        options = wish.options
+        if options.passes and options.file_format not in (None, FileFormat.LAYERS):
+            return (NoRoomForPasses(format=options.file_format.value),)
+        return ()
+
     def glance(self, wish: Wish[Options]) -> Options | None:
         from mesh.engines.blender.header import saved_by
 
@@ -55,6 +68,11 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.versions import choose
 
         return choose(options, builds)
+
+    def kept_whole_by(self, options: Options, build: str) -> str:
+        from mesh.engines.blender.versions import other_than_looked
+
+        return other_than_looked(options, build)
 
     def without(self, options: Options, needs: Sequence[str]) -> str:
         from mesh.engines.blender.builds import FLOWS

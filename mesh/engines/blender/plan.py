@@ -34,6 +34,8 @@ _SIDES = (64, 128, 256)
 """Of buckets."""
 _MANY = 600
 """Buckets of a frame, beyond which smaller ones gain nothing."""
+_CUTS_SINCE = (4, 2)
+"""The first version that renders pieces."""
 _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
 """Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
 
@@ -57,6 +59,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     facts = _look(Place.read(build.place).program, scene, wish)
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
+    options = replace(options, looked_by=numbers(build.name)[:2])
     there = {Path(file): Path(file).is_file() for file in facts["files"]}
     missing = [str(file) for file, is_there in there.items() if not is_there]
     colors = config_files()
@@ -71,7 +74,10 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
     notes = list(_notes(facts, scene, missing))
-    is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options, build.name))
+    is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
+    if is_linear and (options.view or options.look or options.exposure is not None):
+        notes.append("these frames hold the light as it is: --view, --look and --exposure do not change them")
+    is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
     if whole and len(frames) == 1 and not is_small:
         notes.append(f"one node renders all of this frame, because of {listed(whole)}")
     problems = [*_problems(facts, options), *(() if wish.allow_missing else _lacking(missing))]
@@ -106,18 +112,16 @@ def _build_for(scene: Path, wish: Wish[Options]) -> Build:
     if not able:
         raise OlderBlenderHere(file=scene.name, version=dotted(version), newest=builds[0].name, hint=hint)
     renders = numbers(wish.options.blender)[:2] or version
-    return next((build for build in able if numbers(build.name)[:2] == renders), able[0])
+    versions = [numbers(build.name)[:2] for build in able]
+    likely = (one for one in versions if one == renders or one >= max(renders, _CUTS_SINCE))
+    return able[versions.index(min(likely, default=versions[0]))]
 
 
-def _kept_whole_by(facts: Any, options: Options, here: str) -> Iterator[str]:
-    """Frames are cut where their pieces add up to the same picture, as they do on processors and not on all cards; and where it
-    is the version `here` that renders them, for others may have other passes."""
+def _kept_whole_by(facts: Any, options: Options) -> Iterator[str]:
+    """Frames are cut where their pieces add up to the same picture, as they do on processors and not on all cards."""
     yield from facts["whole"]
     if options.device not in (None, Device.CPU):
         yield "graphics cards (--device cpu takes processors)"
-    renders, looks = (numbers(options.blender) or options.saved_by)[:2], numbers(here)[:2]
-    if renders != looks:
-        yield f"Blender {dotted(renders)} where this machine has {dotted(looks)} (--blender {dotted(looks)} takes that)"
 
 
 def _picture(facts: Any, *, whole: bool) -> Picture:

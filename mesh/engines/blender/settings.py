@@ -8,6 +8,7 @@ from typing import Annotated
 
 from mesh.engines.options import option
 from mesh.model.bounds import Range
+from mesh.model.look import MOST_STOPS
 
 
 class Device(Enum):
@@ -57,11 +58,28 @@ class Options:
     device: Device | None = option(None, "What Cycles renders on. Default: as the scene says.")
     samples: Annotated[int, Range(0, 1 << 20)] | None = option(None, "Per pixel. Default: as the scene says.")
     file_format: FileFormat | None = option(None, "Of the files. Default: as the scene says.")
+    passes: tuple[str, ...] = option(
+        (),
+        "One more pass, such as depth, normal or cryptomatte-object; may be given again. Frames are EXRs with layers then.",
+        flag="pass",
+        metavar="NAME",
+    )
+    view: str = option(
+        "", "View transform, such as agx, filmic or standard. Default: as the scene says.", metavar="NAME"
+    )
+    look: str = option(
+        "", "Of that view, such as high-contrast or none. Default: as the scene says.", metavar="NAME"
+    )
+    exposure: Annotated[float, Range(-MOST_STOPS, MOST_STOPS)] | None = option(
+        None, "Of the colour management. Default: as the scene says.", metavar="STOPS"
+    )
     allow_scripts: bool = option(False, "Run the scripts and drivers in the file, for this job.")
     simulates: bool = False
     """Something moves by a simulation that is not baked."""
     saved_by: tuple[int, ...] = ()
     """The version that saved the file, such as (4, 5)."""
+    looked_by: tuple[int, ...] = ()
+    """And the one that looked through it at submit."""
     colors: str = ""
     """The OpenColorIO configuration among the job's files; none for Blender's own."""
     home: str = ""
@@ -79,4 +97,8 @@ class Options:
             "samples": self.samples,
             "file_format": self.file_format and self.file_format.value,
             "size": size,
+            "passes": self.passes,
+            "view": self.view,
+            "look": self.look,
+            "exposure": self.exposure,
         }

@@ -42,6 +42,14 @@ def choose(options: Options, builds: Sequence[str]) -> str:
     return fitting[0]
 
 
+def other_than_looked(options: Options, build: str) -> str:
+    """In words, where it is of another version than the one that said which passes pieces have: it may have others."""
+    renders, looked = dotted(numbers(build)[:2]), dotted(options.looked_by)
+    if renders == looked:
+        return ""
+    return f"Blender {renders} where {looked} has looked through the file (--blender {looked} takes that)"
+
+
 def _which(options: Options, wanted: tuple[int, ...]) -> str:
     if not wanted:
         return ""

@@ -6,6 +6,8 @@ from typing import Any
 
 import bpy
 
+from .appearance import add_passes, set_colors
+
 _RENDERERS = {"cycles": "CYCLES", "workbench": "BLENDER_WORKBENCH"}
 _FORMATS = {
     "png": "PNG",
@@ -29,6 +31,7 @@ def open_file(path: str, *, scripts: bool) -> None:
 
 
 def settle(
+    *,
     scene: str = "",
     camera: str = "",
     view_layers: tuple[str, ...] = (),
@@ -36,6 +39,10 @@ def settle(
     samples: int | None = None,
     file_format: str | None = None,
     size: tuple[int, int] | None = None,
+    passes: tuple[str, ...] = (),
+    view: str = "",
+    look: str = "",
+    exposure: float | None = None,
 ) -> Any:
     """The scene to be rendered, with these choices made in it. Raises RuntimeError for one that the file does not offer."""
     chosen = scene_called(scene)
@@ -55,10 +62,14 @@ def settle(
     if size and tuple(size) != size_of(chosen):
         chosen.render.resolution_x, chosen.render.resolution_y = size
         chosen.render.resolution_percentage = 100
+    add_passes(chosen, passes)
+    if passes and chosen.render.image_settings.file_format != _FORMATS["exr-layers"]:
+        file_format = "exr-layers"  # no other holds them
     if file_format:
         _write_as(chosen, _FORMATS[file_format])
     if file_format == "exr-layers":  # for whoever goes on with them: nothing of the passes may be lost
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
+    set_colors(chosen, view, look, exposure)
     return chosen
 
 

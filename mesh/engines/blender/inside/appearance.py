@@ -1,0 +1,85 @@
+"""Passes and colour management that somebody asked for, by names that are easy to type."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import bpy
+
+_OF_BOTH = (
+    *("depth", "mist", "normal", "emission", "environment", "ambient-occlusion"),
+    *("diffuse-direct", "diffuse-color", "glossy-direct", "glossy-color"),
+    *("cryptomatte-object", "cryptomatte-material", "cryptomatte-asset"),
+)
+_OF_CYCLES = (
+    *("position", "vector", "uv", "object-index", "material-index", "diffuse-indirect", "glossy-indirect"),
+    *("transmission-direct", "transmission-indirect", "transmission-color"),
+    *("volume-direct", "volume-indirect", "shadow-catcher", "denoising-data"),
+)
+_SWITCHES = {"depth": "use_pass_z", "emission": "use_pass_emit", "denoising-data": "denoising_store_passes"}
+"""Those that are not called after their pass."""
+
+
+def add_passes(scene: Any, names: Sequence[str]) -> None:
+    """To every view layer. Raises RuntimeError for one that its renderer has not."""
+    for said in names:
+        name = _meant(said, _passes_of(scene.render.engine), "pass of this renderer")
+        switch = _SWITCHES.get(name, f"use_pass_{name.replace('-', '_')}")
+        for layer in scene.view_layers:
+            setattr(layer if hasattr(layer, switch) else layer.cycles, switch, True)
+
+
+def _passes_of(renderer: str) -> tuple[str, ...]:
+    """A view layer has switches for all, and a renderer says nothing of those that it leaves out."""
+    if renderer == "CYCLES":
+        return (*_OF_BOTH, *_OF_CYCLES)
+    if "EEVEE" in renderer:
+        return (*_OF_BOTH, "shadow", *(("position", "vector") if bpy.app.version >= (4, 2) else ()))
+    return ("depth",)
+
+
+def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None:
+    """Raises RuntimeError for a name that the OpenColorIO configuration has not."""
+    output = scene.render.image_settings
+    settings = (output if getattr(output, "color_management", "") == "OVERRIDE" else scene).view_settings
+    if view:  # first, for each has looks of its own
+        settings.view_transform = _meant(view, _choices(settings, "view_transform"), "view")
+    if look:
+        settings.look = _meant(look, _choices(settings, "look"), f"look of {settings.view_transform}")
+    if exposure is not None:
+        for curve in _curves(scene):
+            if curve.data_path.endswith("view_settings.exposure"):
+                curve.mute = True  # it would have the last word
+        settings.exposure = exposure
+
+
+def _choices(settings: Any, field: str) -> list[str]:
+    """Blender lists those of a configuration nowhere but in its refusal of another."""
+    try:
+        setattr(settings, field, "?")
+    except TypeError as error:
+        return re.findall(r"'(.*?)'[,)]", str(error))
+    return []
+
+
+def _meant(said: str, names: Sequence[str], what: str) -> str:
+    """`high-contrast` means `AgX - High Contrast`. Raises RuntimeError."""
+    for name in names:
+        if _plain(said) in (_plain(name), _plain(name.rpartition(" - ")[2])):
+            return name
+    raise RuntimeError(f"{said!r} is no {what}. Choose among {', '.join(names)}.")
+
+
+def _plain(name: str) -> str:
+    return re.sub(r"[-_ ]", "", name.lower())
+
+
+def _curves(scene: Any) -> Iterator[Any]:
+    """Its drivers and keys. Since 4.4 these lie in layers."""
+    if animation := scene.animation_data:
+        yield from animation.drivers
+        yield from getattr(animation.action, "fcurves", ())
+        for layer in getattr(animation.action, "layers", ()):
+            yield from (curve for strip in layer.strips for bag in strip.channelbags for curve in bag.fcurves)

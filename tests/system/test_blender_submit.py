@@ -1,0 +1,197 @@
+"""`mesh submit shot.blend` as people type it, with a real Blender: its flags, its refusals, and files that others have made."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.blender.program import Program
+from tests.shared_scenes import shared_scene
+from tests.system.test_blender import pixels, same
+from tests.test_mesh_commands import mesh_command
+
+GRADED = ("--view", "filmic", "--look", "high-contrast", "--exposure", "-1.5")
+
+
+@pytest.fixture(scope="module")
+def scenes(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("flags")
+    subprocess.run([blender, "-I", Path(__file__).with_name("blender_flags.py"), folder], check=True)
+    return folder
+
+
+def submit(node: Path, scene: Path, output: Path, *flags: str) -> str:
+    """Its notes."""
+    done = mesh_command(node, "submit", str(scene), "-o", str(output), *flags)
+    assert done.returncode == 0, done.stderr
+    return done.stderr
+
+
+def refusal(node: Path, scene: Path, *flags: str) -> str:
+    done = mesh_command(node, "submit", str(scene), "--detach", *flags)
+    assert done.returncode != 0
+    return done.stderr
+
+
+def passes_in(file: Path) -> set[str]:
+    import OpenImageIO
+
+    return {name.rpartition(".")[0] for name in OpenImageIO.ImageBuf(str(file)).spec().channelnames}
+
+
+def as_saved_by(version: bytes, scene: Path, copy: Path) -> Path:
+    copy.write_bytes(b"BLENDER-v" + version + scene.read_bytes().removeprefix(b"BLENDER-v405"))
+    return copy
+
+
+@pytest.mark.parametrize("name", ["keyed", "overridden"])
+def test_colors_are_as_if_they_had_been_set_in_blender_whatever_the_file_says(
+    node: Path, scenes: Path, tmp_path: Path, name: str
+) -> None:
+    submit(node, scenes / f"{name}.blend", tmp_path, *GRADED)
+
+    assert same(tmp_path / f"{name}.0001.png", scenes / "graded.png")
+    assert not same(scenes / "plain.png", scenes / "graded.png")
+
+
+def test_every_pass_that_is_proposed_is_added_to_the_view_layer_asked_for(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    scene = scenes / "layers.blend"
+    proposed = re.findall(r"[a-z-]+", refusal(node, scene, "--pass", "beauty").partition("Choose among")[2])
+    flags = [f"--pass={name}" for name in proposed if name != "mist"]  # which the file has
+
+    notes = submit(node, scene, tmp_path, "--view-layer", "Second", "--exposure", "1", *flags)
+
+    found = passes_in(tmp_path / "layers.0001.exr")
+    assert {name.partition(".")[0] for name in found} == {"Second"}
+    assert found > {"Second.Combined", "Second.Mist", "Second.Depth", "Second.CryptoObject00"}
+    assert len(found) == 1 + len(proposed) + 4 * 2, "each cryptomatte is three passes, as denoising data are"
+    assert "--exposure do not change them" in notes
+
+
+def test_eevee_renders_without_a_display(node: Path, scenes: Path, tmp_path: Path) -> None:
+    submit(node, scenes / "plain.blend", tmp_path, "--renderer", "eevee", "--samples", "1")
+
+    (eevee,), (cycles,) = pixels(tmp_path / "plain.0001.png"), pixels(scenes / "plain.png")
+    assert 0 < abs(eevee.astype(float) - cycles).mean() < 3
+    assert eevee[..., 0].std() > 10
+
+
+@pytest.mark.parametrize(
+    ("name", "flags", "words"),
+    [
+        (
+            "plain",
+            "--view nice --pass depth --file-format png",
+            "hold no passes.*'nice' is no view.*AgX, Filmic",
+        ),
+        ("absolute", "", "'/etc/mask', which may lie outside"),
+        ("above", "", "'a/../../mask', which may lie outside"),
+        ("drive", "", "'C:.*mask', which may lie outside"),
+    ],
+)
+def test_what_cannot_be_had_is_refused(node: Path, scenes: Path, name: str, flags: str, words: str) -> None:
+    assert re.search(words, refusal(node, scenes / f"{name}.blend", *flags.split()), re.DOTALL)
+
+
+def test_a_file_that_is_too_new_is_refused_for_this_machine_and_for_the_mesh(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    told = refusal(node, as_saved_by(b"909", scenes / "plain.blend", tmp_path / "new.blend"))
+
+    assert "saved by Blender 9.9, and the newest on this machine" in told
+    assert "No node has the renderer blender 9.9" in told
+
+
+def test_an_older_file_is_cut_by_the_newer_blender_that_has_looked_through_it(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    scene = as_saved_by(b"404", scenes / "plain.blend", tmp_path / "older.blend")
+
+    notes = submit(node, scene, tmp_path, "--resolution", "320x64")
+
+    attempts = json.loads(mesh_command(node, "logs", "older", "1", "--json").stdout)
+    assert {attempt["of_buckets"] for attempt in attempts} == {3}
+    assert "one node renders" not in notes
+
+
+@pytest.mark.needs("blender")
+def test_an_older_blender_renders_it_whole_and_the_flag_that_is_proposed_helps(
+    node: Path, tmp_path: Path
+) -> None:
+    scene = shared_scene("blend/principled/01_principled_material_280.blend")
+    quickly = ("--frames", "1", "--samples", "1", "--resolution", "320x16")
+
+    (proposed,) = re.findall(
+        r"Blender 3.4 where .*\((.*) takes that", submit(node, scene, tmp_path, *quickly)
+    )
+
+    assert "one node renders" not in submit(node, scene, tmp_path / "cut", *quickly, *proposed.split())
+
+
+def test_strips_that_ask_for_another_picture_of_the_scene_keep_it_whole(
+    blender: Path, scenes: Path, tmp_path: Path
+) -> None:
+    """Each scene is called by words of its reason."""
+    with Program(str(blender), "inspect", tmp_path) as program:
+        for scene in ("plain", "speed", "camera", "size", "exactly one"):
+            facts = program.ask("look", file=str(scenes / "strips.blend"), wishes={"scene": scene})
+
+            assert [scene in why for why in facts["whole"]] == ([] if scene == "plain" else [True])
+
+
+def test_paths_with_drive_letters_are_read_without_them(node: Path, scenes: Path, tmp_path: Path) -> None:
+    submit(node, scenes / "windows.blend", tmp_path)
+
+    assert same(tmp_path / "windows.0001.png", scenes / "windows.png")
+    assert (tmp_path / "masks" / "Image0001.png").is_file()
+
+
+def test_an_abort_costs_one_attempt_and_leaves_its_last_words(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    submit(node, scenes / "aborts.blend", tmp_path, "--frames", "1-2", "--allow-scripts")
+
+    (failed,) = json.loads(mesh_command(node, "logs", "aborts", "--json").stdout)
+    assert "the smoke is too thick" in failed["failure"]
+    assert "the smoke is too thick" in failed["text"]
+    assert all(same(tmp_path / f"aborts.000{frame}.png", scenes / "plain.png") for frame in (1, 2))
+
+
+def test_listings_say_what_a_blender_has_and_a_card_that_none_has_is_refused(
+    node: Path, scenes: Path
+) -> None:
+    told = refusal(node, scenes / "plain.blend", "--device", "metal")  # waits until the node has looked
+
+    assert re.search("with metal.*--device cpu", told)
+    assert re.search(
+        r"this machine +blender +4\.5\.\S+ .*denoiser eevee", mesh_command(node, "engines").stdout
+    )
+    assert re.search(r"ada \*.*denoiser eevee", mesh_command(node, "nodes").stdout)
+
+
+@pytest.mark.parametrize(
+    ("name", "flags"),
+    [
+        ("principled/01_principled_material_280.blend", "--frames 1"),
+        ("driver/12_anim_range_driver.blend", "--frames 5"),
+        ("earth/blend/earth.blend", "--frames 10"),
+        ("particles/particle.blend", "--frames 5"),
+        ("udim/v01_UDIM_BAT_debugging.blend", "--frames 1"),
+        ("sequence/image_sequencer.blend", "--frames 5 --allow-missing"),
+    ],
+)
+def test_real_files_are_rendered(node: Path, tmp_path: Path, name: str, flags: str) -> None:
+    quickly = "--blender 4.5 --renderer cycles --samples 2 --resolution 96x54"
+
+    submit(node, shared_scene(f"blend/{name}"), tmp_path, *f"{quickly} {flags}".split())
+
+    (picture,) = tmp_path.glob(f"{Path(name).stem}.*")
+    (part, *_) = pixels(picture)
+    assert part.shape[:2] == (54, 96)
+    assert part[..., 0].std() > 1, "nothing is to be seen"
