@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 import click
 
 from mesh.cli.numbers import Finite
+from mesh.cli.printed import look_words
 from mesh.engines.writer_client import WriterClient
 from mesh.model.look import MOST_STOPS, DenoiserMissing, Depth, Look, Metering, OcioView, View
 
@@ -100,5 +101,5 @@ def check_look(look: Look, files: Sequence[str]) -> None:
     if files and look != Look():
         endings = " and ".join(file.removeprefix("*") for file in files)
         raise click.UsageError(
-            f"--view, --exposure, --denoise, --ocio and --exr-bits are for pixels; here the renderer writes {endings} itself"
+            f"{' '.join(look_words(look))} is for pixels; here the renderer writes {endings} itself"
         )

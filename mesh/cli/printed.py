@@ -22,7 +22,7 @@ def collect_command(
         words += ["-o", output]
     if formats:
         words += ["--format", ",".join(formats)]
-    words += _look_words(look)
+    words += look_words(look)
     if resumed:
         words.append("--skip-existing")
     return shlex.join(words)
@@ -33,7 +33,7 @@ def steering_command(action: str, job: JobStatus) -> str:
     return f"mesh {action} {job.short}" + (f" (on {job.steered_on})" if job.steered_on else "")
 
 
-def _look_words(look: Look) -> Iterator[str]:
+def look_words(look: Look) -> Iterator[str]:
     if look.ocio is not None:
         yield from ("--ocio", look.ocio.config)
         if look.ocio.display:
