@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
+from mesh.model.policy import JobPolicy
 from tools.sim.farm import LIMIT, Farm, begin, farm, manifest, see_through
 from tools.sim.log import Log
 
@@ -49,6 +50,25 @@ def needed_after_all(seed: int, nodes: int, log: Log | None, check_every: int) -
     return {"seconds": seconds}
 
 
+def crumbs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """A job for another site is shorter than a steal from there: what the submitter holds is fetched all the same."""
+    made = farm(
+        seed,
+        nodes,
+        bucket_seconds=lambda _host, _job, _frame: 0.004,
+        sites=lambda index: f"home{index}",
+        log=log,
+        check_every=check_every,
+    )
+    made.simulation.network.site_delay = 0.045
+    begin(made)
+    of = manifest(frames=3, buckets=16)
+    job = made.submit(0, of, JobPolicy(site=f"home{1 + seed % (nodes - 1)}"))
+    seconds = made.run_until_done(job, 10.0)
+    made.check_results(job, of)
+    return {"seconds": seconds}
+
+
 def _submitted(
     seed: int, nodes: int, log: Log | None, check_every: int, transfer: float
 ) -> tuple[Farm, JobId, Manifest]:
@@ -76,6 +96,7 @@ def _left_out(made: Farm, job: JobId) -> list[str]:
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "farm-link-too-slow": (10, too_slow),
     "farm-link-in-time": (10, in_time),
+    "farm-link-crumbs": (5, crumbs),
     "farm-link-needed": (10, needed_after_all),
 }
 """By name: the number of nodes by default, and the story."""

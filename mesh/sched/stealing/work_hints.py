@@ -127,7 +127,14 @@ class WorkHints:
         return spare * pace < seconds and all(left < seconds for _, left in under_way(job, claim, now))
 
     def _pays(self, hint: Hint, speed: float, cost: float) -> bool:
-        return worth_asking(hint.spare, hint.speed, speed, cost, self._core.config.grain_factor)
+        factor = self._core.config.grain_factor
+        return worth_asking(hint.spare, hint.speed, speed, cost, factor) or self._lies_about(hint)
+
+    def _lies_about(self, hint: Hint) -> bool:
+        """Whether it is work of a node that may not render it: however little and however far, somebody has to fetch that."""
+        core = self._core
+        job, info = core.jobs.get(hint.job), core.peers.get(hint.node)
+        return hint.spare > 0 and job is not None and info is not None and not core.can_render(job, info)
 
     # --- what is believed ---------------------------------------------------------------------------
 
@@ -158,7 +165,7 @@ class WorkHints:
         """What is probably left of what was said so long ago: the node works on, and others were sent there too."""
         speed = hint.speed or speed_of(job, self._core.me, self._core.now)
         left = self._left(job, hint.spare, age, speed)
-        return replace(hint, spare=int(left * 0.5 ** (age / _HALF_SECONDS)))
+        return replace(hint, spare=int(left * 0.5 ** (age / _HALF_SECONDS)) or int(self._lies_about(hint)))
 
     def _left(self, job: Job, spare: int, age: float, speed: float) -> int:
         """What a node has at least left of `spare`, for it works on: all of it where nobody can tell how long
