@@ -209,6 +209,17 @@ def test_a_job_says_why_it_waits_and_what_to_do(policy: JobPolicy, expected: str
     assert bool(expected) == bool(sentence(bench, bench.submit(manifest("other", frames=4), policy)))
 
 
+def test_a_job_for_a_mistyped_site_names_those_that_there_are() -> None:
+    bench = desk()
+    bench.tell(PeerUp(FIT))
+    job = bench.submit(manifest(), JobPolicy(site="berlni"))
+    view = bench.machine.views.job(job)
+    assert view is not None
+    reasons = Reasons(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
+    assert reasons.why(view).endswith("for a site that there is: berlin, paris")
+    assert sentence(bench, job).endswith("submit it anew without --site")
+
+
 def test_a_job_on_a_desk_alone_says_that_nobody_renders() -> None:
     bench = desk()
     assert "1 does not render with the engine" in sentence(bench, bench.submit(manifest()))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from mesh.config.settings import RelayDuty
-from mesh.sites.fitness import ALWAYS, NEVER, STEP, fitness, to_tell
+from mesh.sites.fitness import ALWAYS, NEVER, STEP, fitness, in_words, merits, to_tell
 
 ORDINARY = {
     "is_open": False,
@@ -50,3 +50,27 @@ def test_small_changes_are_not_told() -> None:
     assert to_tell(100, 100 + STEP - 1) == 100
     assert to_tell(100, 100 + STEP) == 100 + STEP
     assert to_tell(5, NEVER) == NEVER
+
+
+@pytest.mark.parametrize(
+    ("told", "good", "words"),
+    [
+        (
+            merits(uptime=1e5, rate=1e7, round_trip=0.02, load=0.1),
+            True,
+            "can be dialled, up for over a day, fast network, near other sites, has time, in office",
+        ),
+        (
+            merits(uptime=4000, rate=1e6, round_trip=0.2, load=0.9),
+            False,
+            "cannot be dialled, up for over an hour, little traffic seen, far from other sites, busy",
+        ),
+        (
+            merits(uptime=5, rate=0, round_trip=None, load=0),
+            False,
+            "cannot be dialled, up for less than an hour, little traffic seen, has time",
+        ),
+    ],
+)
+def test_what_it_is_made_of_is_said_in_words(told: int, good: bool, words: str) -> None:
+    assert ", ".join(in_words(told, is_open=good, in_office=good)) == words

@@ -75,6 +75,15 @@ def test_the_tree_begins_where_this_node_stands() -> None:
     ]
 
 
+def test_why_a_node_is_a_relay_is_never_cut_short() -> None:
+    factors = ("can be dialled", "up for over a day", "fast network", "near other sites", "has time")
+    lab = replace(LAB, nodes=(site_node("lab1", Office.RELAY, factors=factors),))
+    assert text(render_sites(SitesStatus((BERLIN, lab), (), (), ())), 60)[-2:] == [
+        "         can be dialled, up for over a day, fast network,",
+        "         near other sites, has time",
+    ]
+
+
 def test_a_site_alone_has_no_relays() -> None:
     lines = text(render_sites(SitesStatus((LAB,), (), (), ())), 80)
     assert lines[1:] == [" ● lab1", " There are no others, so nothing has to be carried between them."]

@@ -51,6 +51,11 @@ class Directory:
         member = self._membership.view(node)
         return member is None or bool(member.meta.slots)
 
+    def sites(self) -> list[str]:
+        """The paths of those at which somebody lives."""
+        members = map(self._membership.view, self._membership.alive())
+        return sorted({member.meta.site for member in members if member and member.meta.site})
+
     def root_keys(self) -> frozenset[NodeId]:
         """Members whose disks have the root key, by their own last words. Of a node that is known no more it is supposed
         where it founded the mesh."""

@@ -93,7 +93,8 @@ class Presence:
         after = self.meta()
         # A load that wavers by a few percent is no news.
         told, now = (
-            (one.doing, one.buckets_done, one.stage, one.fitness, one.root_key) for one in (before, after)
+            (one.doing, one.buckets_done, one.stage, one.fitness, one.merits, one.root_key)
+            for one in (before, after)
         )
         return told != now or abs(after.load - before.load) > 16
 
@@ -116,4 +117,5 @@ class Presence:
             via=tuple(map(handle_of, self._reach.via)),
             fitness=self._stamina.told,
             root_key=self._root_key,
+            merits=self._stamina.merits,
         )

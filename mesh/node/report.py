@@ -177,7 +177,9 @@ def _activity(node: Node, view: ActivityView) -> ActivityStatus:
 def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) -> Reasons:
     """`job` looks up jobs, where somebody has looked at all of them already."""
     look_up = job or node.core.scheduler.views.job
-    return Reasons(node.directory.node_name, look_up, node.directory.renders, node.rights.steers)
+    return Reasons(
+        node.directory.node_name, look_up, node.directory.renders, node.rights.steers, node.directory.sites
+    )
 
 
 def job_status(node: Node, view: JobView, told: Reasons | None = None) -> JobStatus:

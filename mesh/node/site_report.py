@@ -22,7 +22,7 @@ from mesh.model.sites import MESH, groups_of, site_group
 from mesh.model.status import NodeState
 from mesh.node.runtime import Node
 from mesh.sites.events import NOWHERE
-from mesh.sites.fitness import ALWAYS, NEVER
+from mesh.sites.fitness import ALWAYS, NEVER, in_words
 
 _HERE = (NodeState.ALIVE, NodeState.SUSPECT)
 
@@ -80,6 +80,7 @@ def _site(
 def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> SiteNode:
     meta = member.meta
     via = (node.core.membership.node_of(handle) for handle in meta.via)
+    factors = in_words(meta.merits, is_open=meta.outside != NOWHERE, in_office=office is Office.RELAY)
     return SiteNode(
         node=member.node.hex(),
         name=member.name,
@@ -90,6 +91,7 @@ def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> Sit
         fitness=meta.fitness,
         outside="" if meta.outside == NOWHERE else write_endpoint(meta.outside),
         via=tuple(node.directory.node_name(relay) for relay in via if relay is not None),
+        factors=factors if needs_relays and NEVER < meta.fitness < ALWAYS else (),
     )
 
 

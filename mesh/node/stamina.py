@@ -7,7 +7,7 @@ import time
 import psutil
 
 from mesh.config.settings import RelayDuty
-from mesh.sites.fitness import fitness, to_tell
+from mesh.sites.fitness import fitness, merits, to_tell
 
 _FADE = 0.999
 """Of the highest rate seen, so much is left after a second: what the network carried an hour ago says little."""
@@ -25,6 +25,7 @@ class Stamina:
         self._load = 0.0
         self.told = 0
         """What others are to know."""
+        self.merits = 0
 
     def look(self, load: float, *, is_open: bool, round_trip: float | None, in_office: bool) -> None:
         """To be called about once a second, with the busy share of the machine."""
@@ -43,6 +44,9 @@ class Stamina:
             in_office=in_office,
         )
         self.told = to_tell(self.told, number)
+        self.merits = merits(
+            uptime=now - self._started, rate=self._rate, round_trip=round_trip, load=self._load
+        )
 
 
 def _bytes_moved() -> int:

@@ -25,6 +25,8 @@ class Reasons:
     """Whether a node has any engine."""
     steers: Callable[[NodeId], bool] = lambda _submitter: True
     """Whether this node may steer the jobs of a submitter."""
+    sites: Callable[[], Iterable[str]] = tuple
+    """The paths of those that there are."""
 
     def why(self, view: JobView) -> str:
         """Empty where nothing keeps the job from going on."""
@@ -161,7 +163,10 @@ class Reasons:
             if one in kept_out:
                 return f", or: {self.command(view, name, options)}"
         if Obstacle.SITE in kept_out:
-            return ", or submit it anew for one of those that `mesh sites` lists"
+            others = ", ".join(site for site in self.sites() if site != view.policy.site)
+            return ", or submit it anew " + (
+                f"for a site that there is: {others}" if others else "without --site"
+            )
         return f", or: mesh resubmit {short(view.job)}" if Obstacle.BUILD in kept_out else ""
 
     def _obstacles(self, view: JobView) -> str:

@@ -8,6 +8,7 @@ it has time. It changes rarely, and whoever is a relay has a bonus, so that elec
 from __future__ import annotations
 
 import math
+from enum import IntFlag
 
 from mesh.config.settings import RelayDuty
 
@@ -43,6 +44,39 @@ def fitness(
     points += RATE * _share(rate, *RATES)
     points += NEAR * (0.5 if round_trip is None else _share(round_trip, *ROUND_TRIPS))
     return round(points)
+
+
+class Merit(IntFlag):
+    """Roughly what a fitness is made of, beside what a claim says anyway. For people: no election looks at it."""
+
+    HOURS = 1
+    DAYS = 2
+    FAST = 4
+    NEAR = 8
+    FAR = 16
+    BUSY = 32
+
+
+def merits(*, uptime: float, rate: float, round_trip: float | None, load: float) -> int:
+    """Of what `fitness` is given. Fast, near and idle is what earns half of its points or more."""
+    found = Merit.HOURS * (uptime >= 3600) | Merit.DAYS * (uptime >= 86_400)
+    if round_trip is not None:
+        found |= Merit.NEAR.value if _share(round_trip, *ROUND_TRIPS) >= 0.5 else Merit.FAR.value
+    return found | Merit.FAST * (_share(rate, *RATES) >= 0.5) | Merit.BUSY * (load > 0.5)
+
+
+def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[str, ...]:
+    """What speaks for and against a node with these merits."""
+    up = "over a day" if told & Merit.DAYS else "over an hour" if told & Merit.HOURS else "less than an hour"
+    words = (
+        "can be dialled" if is_open else "cannot be dialled",
+        f"up for {up}",
+        "fast network" if told & Merit.FAST else "little traffic seen",
+        "near other sites" if told & Merit.NEAR else "far from other sites" if told & Merit.FAR else "",
+        "busy" if told & Merit.BUSY else "has time",
+        "in office" if in_office else "",
+    )
+    return tuple(filter(None, words))
 
 
 def _share(value: float, nothing: float, everything: float) -> float:

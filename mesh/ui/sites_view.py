@@ -78,15 +78,20 @@ def _site(site: SiteStatus, indent: int, most: int | None, *, alone: bool) -> li
     if site.rate and not site.is_here:
         facts.append((f"{size(site.rate)}/s", ""))
     table = Table.grid(padding=(0, 2, 0, 0), expand=True)
-    for share in (None, None, 1):
-        table.add_column(no_wrap=True, overflow="ellipsis", ratio=share)
+    table.add_column(no_wrap=True)
+    table.add_column(ratio=1)
+    widest = max((len(_office(node)) for node in site.nodes[:most]), default=0)
     for node in site.nodes[:most]:
         name = Text.assemble(
             " " * (indent + 1), node_dot(node.state), " ", (node.name, "bold" if node.is_me else "")
         )
         if node.is_me:
             name.append(" here", QUIET)
-        table.add_row(name, *(() if alone else (_office(node), _reached(node))))
+        office = _office(node)
+        office.align("left", widest + 2)
+        table.add_row(name, "" if alone else Text.assemble(office, _reached(node), no_wrap=True))
+        if node.factors:
+            table.add_row("", Text(", ".join(node.factors), QUIET))
     parts: list[RenderableType] = [_heading(indent, site.path, facts), table]
     if most is not None and len(site.nodes) > most:
         parts.append(Text(f"{' ' * (indent + 3)}and {plural(len(site.nodes) - most, 'more node')}", QUIET))

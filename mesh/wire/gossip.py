@@ -109,6 +109,8 @@ class Meta:
     """As a relay: marks of the groups (`mesh/model/sites.py`) of which it reaches no relay."""
     root_key: bool = False
     """The key that makes admins is on its disk: so nobody throws out the last one."""
+    merits: Byte = 0
+    """What its fitness is made of, for people (`mesh/sites/fitness.py`)."""
 
 
 @dataclass(frozen=True, slots=True)
