@@ -119,3 +119,22 @@ def test_a_node_is_dialled_back_in_the_way_that_it_would_be_dialled(tmp_path: Pa
 def test_an_address_that_is_none_is_a_way_that_fails(host: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as proxy, pytest.raises(Broken, match="no address"):
         trio.run(dial, (host, 1), Proxy(*proxy.getsockname()))
+
+
+@pytest.mark.parametrize(
+    ("named", "host", "ways"),
+    [
+        ("http://127.0.0.1:1", "paris", (None, DEAD)),
+        ("127.0.0.1:1", "paris", (None, DEAD)),
+        ("http://127.0.0.1:1", "render.inside", (None,)),
+        ("socks5://127.0.0.1:1", "paris", (None,)),
+    ],
+)
+def test_without_links_the_proxy_of_other_programs_is_tried(
+    named: str, host: str, ways: tuple[Proxy | None, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("https_proxy", named)
+    monkeypatch.setenv("no_proxy", ".inside")
+    assert SiteConfig().proxies_to((host, 7401)) == ways
+    assert SiteConfig().proxies_to((host, 443)) == ways[::-1]
+    assert SiteConfig(links=(LinkConfig((host, 443)),)).proxies_to((host, 443)) == (None,)

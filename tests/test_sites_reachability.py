@@ -134,6 +134,23 @@ def test_a_node_behind_a_port_that_a_router_forwards_learns_of_it_from_who_used_
     assert node.told == [ReachChanged("", ("render.example.com", 7401), ())]
 
 
+@pytest.mark.parametrize(("used", "believed"), [(("render.example.com", 443), True), (HOME, False)])
+def test_a_forwarded_port_is_learnt_of_once_who_used_it_turns_out_to_be_elsewhere(
+    used: Address, believed: bool
+) -> None:
+    node = Driver()
+    node.feed(peer(ANN, HOME), ReachedAt(ANN, used))
+    assert not node.told
+    node.feed(peer(ANN, HOME, "behind-a-router"))
+    assert [told.outside for told in node.told] == [used] * believed
+
+
+def test_who_could_be_asked_only_through_a_relay_is_not_taken_for_one() -> None:
+    node = Driver()
+    node.feed(peer(ANN, HOME, "hotel"), peer(BOB, CLOUD, "paris", CLOUD), Seen(ANN, "", NOWHERE, math.inf))
+    assert node.machine.via == (BOB,)
+
+
 def test_a_relay_that_dies_is_replaced_and_the_other_stays() -> None:
     node = Driver(site="home")
     node.feed(

@@ -5,6 +5,7 @@ A reader turns what somebody wrote into the field's type, or raises ValueError w
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -179,6 +180,23 @@ def read_proxy(value: object) -> Proxy:
     if match is None:
         raise ValueError("the address of an HTTP proxy, such as http://proxy.example.com:3128")
     return Proxy(*read_endpoint(match[2]), unquote(match[1] or ""))
+
+
+def usual_proxies(address: tuple[str, int] | None) -> Proxies:
+    """Straight, and through the proxy that the environment names for all programs, unless `no_proxy` excepts the address.
+    The proxy comes first for port 443, which is the only one that most of them connect to."""
+    named = os.environ.get("https_proxy") or os.environ.get("HTTPS_PROXY")
+    if not named or address is None:
+        return NO_PROXY
+    from urllib.request import proxy_bypass  # slow to load, and few machines have a proxy
+
+    try:
+        proxy = read_proxy(named if "://" in named else f"http://{named}")
+    except ValueError:  # of another kind, and meant for other programs
+        return NO_PROXY
+    if proxy_bypass(address[0]):
+        return NO_PROXY
+    return (proxy, None) if address[1] == 443 else (None, proxy)
 
 
 def read_endpoint(value: object) -> tuple[str, int]:

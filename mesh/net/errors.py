@@ -22,7 +22,7 @@ class NoSuchAddress(MeshError):
 
 class CannotReach(MeshError):
     """{where} could not be reached: {reason}. Check that a node runs there, and that a firewall lets TCP
-    and UDP through to its port."""
+    through to its port; where only a proxy leads out, name it in the variable https_proxy."""
 
     exit_code = ExitCode.NO_MESH
 

@@ -98,7 +98,7 @@ async def _join_somewhere(
             return await _join_at(folder, code, key, node_name, door, proxy)
         except (CannotReach, DoorBusy, NoIssuerInReach) as error:
             failures.append(error)
-    raise failures[-1]
+    raise failures[-len(proxies)]  # of the last door, by the likeliest way
 
 
 async def _hear_doors(code: InviteCode, discovery: DiscoveryConfig) -> list[Address]:

@@ -69,13 +69,13 @@ class Ways:
         """A stream to `node` over `hops` relays at most, its certificate (DER), and the first of these, if any. Raises Refused
         where its machine answers that nobody listens, else Broken."""
         tries = [partial(self._secured, each, node, context) for each in self._to(node, hops)]
-        stream, certificate, relay = await _first(tries, _close)
+        stream, certificate, relay = await first_of(tries, _close)
         with closing(stream):
             yield stream, certificate, relay
 
     async def open(self, node: NodeId, hops: int) -> trio.SocketStream:
         """A stream without TLS to where `node` should be, over `hops` relays at most. Raises Broken."""
-        return await _first(
+        return await first_of(
             [each.open for each in self._to(node, hops)], lambda stream: stream.socket.close()
         )
 
@@ -125,7 +125,7 @@ class Ways:
         Raises Broken."""
         tries = [partial(_shown, each, call) for each in self._to(relay, hops)]
         try:
-            stream = await _first(tries, lambda stream: stream.socket.close())
+            stream = await first_of(tries, lambda stream: stream.socket.close())
         except Refused as error:  # says nothing of who is behind it
             raise Broken(f"the relay does not answer: {error}") from None
         try:
@@ -159,7 +159,7 @@ def _close(reached: tuple[TlsStream, bytes, NodeId | None]) -> None:
     reached[0].close()
 
 
-async def _first(tries: Sequence[Callable[[], Awaitable[T]]], dispose: Callable[[T], None]) -> T:
+async def first_of(tries: Sequence[Callable[[], Awaitable[T]]], dispose: Callable[[T], None]) -> T:
     """What the first of `tries` to succeed returns; what others return is disposed of. Where all fail, raises Refused if that
     is why all did, else what the first one raised."""
     if len(tries) == 1:

@@ -5,18 +5,19 @@ from __future__ import annotations
 import logging
 import math
 from collections.abc import Callable
+from functools import partial
 from itertools import product
 
 import trio
 
-from mesh.config.values import Proxies, write_endpoint
+from mesh.config.values import Proxies, Proxy, write_endpoint
 from mesh.gossip import events as gossip
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId, short
 from mesh.net import mirror
 from mesh.net.desk import Talk
 from mesh.net.tls import check_peer, connected
-from mesh.net.ways import Routes
+from mesh.net.ways import Routes, first_of
 from mesh.net.websocket import Broken
 from mesh.node.journal import Journal
 from mesh.sites.events import NOWHERE, AskToDial, Met, ReachChanged, ReachedAt, Seen, Unseen
@@ -101,15 +102,18 @@ class Outlook:
         if routes is None:
             return Unseen(node)
         places = (*([] if self._advertised is None else [self._advertised]), *wanted.places)
-        for address, proxy in product(routes.addresses, routes.proxies):
-            try:
-                context = self._identity().client_context()
-                sight, round_trip = await mirror.look(node, address, context, self._port, places, proxy)
-            except Broken as error:
-                logger.debug("Node %s does not say how it sees this one: %s.", short(node), error)
-                continue
+
+        async def straight(address: Address, proxy: Proxy | None) -> Seen:
+            context = self._identity().client_context()
+            sight, round_trip = await mirror.look(node, address, context, self._port, places, proxy)
             self._feed(Met(node, address))
             return Seen(node, sight.host, sight.dialled, round_trip)
+
+        if ways := [partial(straight, *way) for way in product(routes.addresses, routes.proxies)]:
+            try:
+                return await first_of(ways, lambda _seen: None)
+            except Broken as error:
+                logger.debug("Node %s does not say how it sees this one: %s.", short(node), error)
         try:
             sight = await mirror.look_from_afar(node, self._talk, places)
         except Broken as error:

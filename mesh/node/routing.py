@@ -33,7 +33,12 @@ class Routing:
             return None if met is None else Routes((met,), proxies=self._site.proxies_to(met))
         relays = self._nodes(member.meta.via)
         if member.meta.site == me.meta.site:
-            return Routes((member.address,), relays)
+            if me.meta.site or not self._reach.seems_outside(node):
+                return Routes((member.address,), relays)
+            # That neither knows of a site yet does not make neighbours of us: the way that has led there may be the only one.
+            met = self._reach.address_of(node) or member.address
+            proxies = dict.fromkeys((None, *self._site.proxies_to(met)))
+            return Routes(tuple(dict.fromkeys((member.address, met))), relays, tuple(proxies))
         # Where our own relays get, we get.
         relays += tuple(relay for relay in self._nodes(me.meta.via) if relay not in relays)
         address = member.meta.outside

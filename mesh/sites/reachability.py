@@ -82,6 +82,8 @@ class Reachability:
         self._owner_says = ""
         self._peers: dict[NodeId, PeerSeen] = {}
         self._met: dict[NodeId, Address] = {}
+        self._came_by: dict[NodeId, Address] = {}
+        """Where those have dialled us who seem to be neighbours. A newcomer learns only from our answer that it is none."""
         self._seen: dict[NodeId, Seen] = {}
         """What others have said since this machine's network is what it is, the newest last."""
         self._neighbour: Seen | None = None
@@ -109,6 +111,7 @@ class Reachability:
                 self._told = ReachChanged(site, NOWHERE, ())
             case Moved(address=address):
                 self._address = address
+                self._came_by.clear()
                 self._seen.clear()
                 self._neighbour = None
                 self._dialled(None, NOWHERE)
@@ -118,18 +121,20 @@ class Reachability:
                 if node == self._me or self._peers.get(node) == event:
                     return []  # most claims are news of work, which comes from everybody all the time
                 self._peers[node] = event
+                self._believe(node)
             case PeerGone(node=node):
                 # What it has said of us holds without it.
                 self._peers.pop(node, None)
                 self._met.pop(node, None)
+                self._came_by.pop(node, None)
                 if self._neighbour is not None and self._neighbour.by == node:
                     self._neighbour = None
             case Met(node=node, address=address) if not is_on_link(address[0]):
                 self._met[node] = address
-            case ReachedAt(by=by, address=address):
-                fits = self._doubted or self._outside in (NOWHERE, address)
-                if fits and by in self._peers and self._is_outside(self._peers[by]):
-                    self._dialled(by, address)
+            case ReachedAt(by=by, address=address) if by in self._peers:
+                if address != self._address or not is_private(address[0]) or self.seems_outside(by):
+                    self._came_by[by] = address  # else by a true neighbour, who may be carried home tonight
+                    self._believe(by)
             case Seen(by=by) if (peer := self._peers.get(by)) is not None and not self._is_outside(peer):
                 self._neighbour = event
             case Seen():
@@ -155,6 +160,10 @@ class Reachability:
     def address_of(self, node: NodeId) -> Address | None:
         """Where we have dialled it, whatever its claim says."""
         return self._met.get(node)
+
+    def seems_outside(self, node: NodeId) -> bool:
+        """Whether a router stands between us, by all that is known."""
+        return node in self._peers and self._is_outside(self._peers[node])
 
     def found_at(self, address: Address) -> NodeId | None:
         """Whom we have dialled there."""
@@ -194,6 +203,13 @@ class Reachability:
             self._dialled(seen.by, seen.dialled)
         else:
             self._doubted = self._outside != NOWHERE
+
+    def _believe(self, node: NodeId) -> None:
+        """Where one from outside has dialled us, others can."""
+        if node in self._came_by and self.seems_outside(node):
+            address = self._came_by.pop(node)
+            if self._doubted or self._outside in (NOWHERE, address):
+                self._dialled(node, address)
 
     def _dialled(self, by: NodeId | None, address: Address) -> None:
         self._outside, self._voucher, self._doubted = address, by, False
@@ -235,8 +251,8 @@ class Reachability:
         return peer is not None and peer.fitness > 0 and (peer.outside != NOWHERE or self._was_asked(node))
 
     def _was_asked(self, node: NodeId) -> bool:
-        """We have dialled it, from behind our router or firewall."""
-        return node in self._seen or (self._neighbour is not None and self._neighbour.by == node)
+        """We have dialled it, from behind our router or firewall. Who was asked through a relay has seen no host."""
+        return any(seen and seen.by == node and seen.host for seen in (self._seen.get(node), self._neighbour))
 
     def _merit(self, node: NodeId) -> tuple[bool, int, int]:
         """One of our own site knows a short way to us; among equals chance decides, so that the load is spread."""

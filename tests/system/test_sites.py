@@ -26,7 +26,7 @@ from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.jobs import engine_parts
 from tools.processes import NodeProcess
 from tools.sites.__main__ import find_keeper
-from tools.sites.network import Inbound, Site, Sites
+from tools.sites.network import Inbound, Outbound, Site, Sites
 from tools.sites.nodes import joined, unseen
 
 pytestmark = [
@@ -121,7 +121,7 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         assert not unseen(nodes, PATIENCE)
         # and a job of home's, of which berlin renders a part
         with nodes["home/1"].connect() as home, nodes["berlin/1"].connect() as berlin:
-            job = _submit(home, tmp_path, 100, Options(100, last_step=1))
+            job = _submit(home, tmp_path, 6_000_000, Options(100, last_step=1))
             status = wait_for(berlin, lambda status: _is_at_work(status, "berlin-2", job))
             assert next(node for node in status.nodes if node.name == "home-1").through == "paris-1"
             # when the line of home is dead in the middle of it
@@ -140,6 +140,46 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         assert "Others reach it through paris-1" in said
         assert "The site paris answers directly" in said
         assert "The site home does not answer" in said
+
+
+def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out(tmp_path: Path) -> None:
+    # given a studio of which TCP port 443 is all that can be reached, and the same private addresses everywhere
+    described = [
+        Site("studio", 2, Inbound.WEB),
+        Site("home", 1),
+        Site("hotel", 1, outbound=Outbound.WEB),
+        Site("firm", 1, outbound=Outbound.PROXY),
+    ]
+    # when they join, and nobody says where he stands
+    with Sites(described, rtt=RTT) as made, joined(made, tmp_path, named=False) as nodes:
+        assert call(made, "firm/1", made.outside("studio/1"), 443) is None
+        # then each laptop is a site, which the others reach through the studio
+        for laptop in made.machines[2:]:
+            with nodes[laptop].connect() as client:
+                wait_for(
+                    client,
+                    lambda status: (
+                        sum(one.through == "studio-1" and not one.is_me for one in status.nodes) == 3
+                    ),
+                )
+        home, listed = nodes["home/1"], _mesh(nodes["home/1"], "nodes")
+        assert listed.count("through studio-1") == 3
+        assert "cannot be dialled, up for less than an hour" in _mesh(home, "sites")
+        # and each renders what another one submits for its site
+        scene = tmp_path / "scene"
+        scene.write_bytes(random.Random(1).randbytes(500_000))
+        submit = ("submit", str(scene), "--engine", "sleep", "--last-step", "1", "--frames", "1-2")
+        for giver, taker in (("home", "firm"), ("firm", "hotel"), ("hotel", "home")):
+            node, site = nodes[f"{giver}/1"], f"behind-{made.outside(f'{taker}/1')}"
+            _mesh(
+                node, *submit, "--name", taker, "--site", site, "-o", str(tmp_path / "out" / f"{taker}.####")
+            )
+            assert (tmp_path / "out" / f"{taker}.0002.txt").exists()
+            with node.connect() as client:
+                job = next(one for one in client.status().jobs if one.name == taker)
+            assert [share.name for share in job.shares] == [f"{taker}-1"]
+        # and who mistypes a site is told which there are
+        assert site in _mesh(home, *submit, "--site", "hotle", "--detach", "--json")
 
 
 def test_a_site_behind_a_slow_link_is_left_out(tmp_path: Path) -> None:

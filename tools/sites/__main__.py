@@ -5,7 +5,8 @@
     down
 
 A site is PATH:NODES, and is entered by nobody from outside, as at home. With :forwarded its router hands ports 7401, 7402 ...
-on to its nodes; with :open these have addresses that all others reach. Where none says either, the first is forwarded.
+on to its nodes; with :web only TCP port 443, to the first; with :open they have addresses that all others reach.
+Where none says any of this, the first is forwarded.
 
 All of it lives in namespaces of one process (`tools/sites/keeper.py`) and in memory, so that nothing is left once that has
 ended, whatever ended it. Needs root, iproute2 and nftables.

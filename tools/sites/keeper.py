@@ -60,6 +60,8 @@ def _tell(network: Sites) -> None:
         machines = [one for one in network.machines if network.site_of(one) == site]
         inside = f"{machines[0]} to {site.nodes}" if site.nodes > 1 else machines[0]
         ports = f" on ports {network.port(machines[0])} and up" if site.inbound is Inbound.FORWARDED else ""
+        if site.inbound is Inbound.WEB:
+            ports = " on port 443"
         reached = (
             "nobody gets in from outside"
             if site.inbound is Inbound.CLOSED

@@ -16,7 +16,7 @@ from pathlib import Path
 from types import TracebackType
 
 from tools.namespaces import BURST, Machine, connect
-from tools.sites import cable
+from tools.sites import cable, proxy
 
 FIRST_PORT = 7401
 """Of the first node of each site; the next has the next."""
@@ -29,8 +29,27 @@ class Inbound(StrEnum):
     """Nobody, as at home: the router translates addresses, and lets in what answers."""
     FORWARDED = "forwarded"
     """The same, but the router hands connections to its own port 7401 on to the first node, to 7402 to the second ..."""
+    WEB = "web"
+    """The router hands on TCP port 443 to the first node, and nothing else."""
     OPEN = "open"
     """Everybody: each node has an address that is known outside, as in a cloud or with a VPN between sites."""
+
+
+class Outbound(StrEnum):
+    """What a router that translates addresses lets out. The rest it drops without a word."""
+
+    ALL = "all"
+    WEB = "web"
+    """TCP to port 443, as in a hotel."""
+    PROXY = "proxy"
+    """Nothing, but it is an HTTP proxy."""
+
+
+_LET_OUT = {
+    Outbound.ALL: "accept",
+    Outbound.WEB: f"tcp dport {proxy.WEB_PORT} accept",
+    Outbound.PROXY: "drop",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +60,7 @@ class Site:
     inbound: Inbound = Inbound.CLOSED
     rate: str = ""
     """Of its line, both ways, as `tc` writes it; empty for that of all sites."""
+    outbound: Outbound = Outbound.ALL
 
 
 class Sites:
@@ -63,6 +83,8 @@ class Sites:
                 router = self._machine(stack)
                 self._build_inside(site, router, stack)
                 ends.append(self._build_line(site, router))
+                if site.outbound is Outbound.PROXY:
+                    stack.enter_context(proxy.serving(router))
             stack.enter_context(cable.lay([(one, other, self._rtt / 4) for one, other in ends]))
             self._stack = stack.pop_all()
         return self
@@ -91,6 +113,18 @@ class Sites:
         """Where machines of other sites reach it, if they can."""
         site = self.site_of(machine)
         return self.address(machine) if site.inbound is Inbound.OPEN else self._public(site)
+
+    def door(self, machine: str) -> str:
+        """What machines of other sites say after `--at`."""
+        port = proxy.WEB_PORT if self.site_of(machine).inbound is Inbound.WEB else self.port(machine)
+        return f"{self.outside(machine)}:{port}"
+
+    def environment(self, machine: str) -> dict[str, str]:
+        """What all programs there are told of their network."""
+        site = self.site_of(machine)
+        if site.outbound is not Outbound.PROXY:
+            return {}
+        return {"https_proxy": f"http://{self._network(site)}.254:{proxy.PORT}"}
 
     def within(self, machine: str) -> tuple[str, ...]:
         """What to put before a command that is to run on a machine; the process stays the same one."""
@@ -168,6 +202,8 @@ class Sites:
             for name in forwarded
             for protocol in ("tcp", "udp")
         )
+        if site.inbound is Inbound.WEB:
+            ways = f'iifname "line" tcp dport {proxy.WEB_PORT} dnat to {self._network(site)}.1:{FIRST_PORT}'
         return f"""
             table ip router {{
                 chain out {{
@@ -180,7 +216,7 @@ class Sites:
                 }}
                 chain through {{
                     type filter hook forward priority filter; policy drop;
-                    iifname "lan" accept
+                    iifname "lan" {_LET_OUT[site.outbound]}
                     ct state established,related accept
                     ct status dnat accept
                 }}

@@ -32,9 +32,11 @@ def joined(
     *arguments: str,
     environment: Mapping[str, str] | None = None,
     program: str = "mesh.cli",
+    named: bool = True,
 ) -> Iterator[dict[str, NodeProcess]]:
     """A node for each machine, by its name, with a data folder of its own; `arguments` are more of `mesh join`, and `program`
-    is the module that is that command. All have an invite and may still be joining. Raises NobodyCanEnter."""
+    is the module that is that command. Unless `named`, nodes are told neither their site nor a port. All have an invite and may
+    still be joining. Raises NobodyCanEnter."""
     founder = next((one for one in sites.machines if sites.site_of(one).inbound is not Inbound.CLOSED), None)
     if founder is None:
         if len(sites.sites) > 1:
@@ -42,13 +44,13 @@ def joined(
         founder = sites.machines[0]
 
     def start(machine: str, *more: str, code: str | None = None) -> NodeProcess:
-        site = sites.site_of(machine).path
+        place = ("--site", sites.site_of(machine).path, "--port", str(sites.port(machine))) if named else ()
         nodes[machine] = start_node(
             name_of(machine),
             folder / machine,
-            *("--site", site, "--port", str(sites.port(machine)), *more, *arguments),
+            *(*place, *more, *arguments),
             code=code,
-            environment=environment,
+            environment={**sites.environment(machine), **(environment or {})},
             program=program,
             within=sites.within(machine),
         )
@@ -62,8 +64,8 @@ def joined(
         for machine in sites.machines:
             if machine != founder:
                 near = sites.site_of(machine) == sites.site_of(founder)
-                address = sites.address(founder) if near else sites.outside(founder)
-                start(machine, "--at", f"{address}:{sites.port(founder)}", code=code)
+                door = f"{sites.address(founder)}:{sites.port(founder)}" if near else sites.door(founder)
+                start(machine, "--at", door, code=code)
         yield nodes
 
 
