@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.blocks.fellows import other_sites
+from mesh.blocks.fellows import is_only_way, other_sites
 from mesh.blocks.neighbours import Neighbours
 from mesh.blocks.wants import Blob
 from mesh.model.ids import Digest
@@ -29,3 +29,5 @@ def test_whom_a_node_behind_a_router_trades_with(holders: list[int], sites: tupl
     blob = Blob(Digest(bytes(32)), dict.fromkeys(map(node, holders)), dict.fromkeys(SITES))
 
     assert other_sites(neighbours, blob) == sites
+    assert is_only_way(neighbours, blob, node(1)) == (not sites)
+    assert not is_only_way(neighbours, blob, node(5))

@@ -23,6 +23,14 @@ def test_the_story_of_sites_ends_well(story: str) -> None:
     play(story, seed=1)
 
 
+def test_a_site_comes_back_after_an_hour() -> None:
+    play("cut-for-an-hour", seed=1, nodes=6, check_every=100)
+
+
+def test_all_levels_settle_on_their_relays_after_deaths_and_returns_that_overlap() -> None:
+    assert play("elections-in-churn", seed=1, check_every=20)["usually"] <= 5.0
+
+
 @pytest.mark.parametrize("story", ["join", "crash", "loss", "partition", "grey", "churn"])
 def test_what_holds_in_one_site_holds_across_three(story: str) -> None:
     play(f"{story}-in-sites", seed=1)

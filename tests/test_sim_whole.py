@@ -25,3 +25,12 @@ def test_a_node_in_quarantine_gets_no_new_work_until_it_was_calm(seed: int) -> N
 @pytest.mark.parametrize("seed", range(1, 7))
 def test_no_frame_is_lost_to_kills_rebirths_and_partitions(seed: int) -> None:
     play("mesh-chaos", seed, nodes=8, check_every=5)
+
+
+@pytest.mark.parametrize("story", ["cut-for-a-minute", "cut-for-good"])
+def test_three_sites_all_go_on_with_a_job(story: str) -> None:
+    play(f"mesh-{story}", seed=1, check_every=20)
+
+
+def test_other_sites_have_the_scene_of_a_dead_submitter_before_they_know_that_it_is_dead() -> None:
+    assert play("mesh-submitter-dies", seed=1, check_every=20)["scene"] < 30.0

@@ -90,6 +90,7 @@ class Patience:
         peer.strikes += 1
         peer.window = max(1, peer.window // 2)
         peer.rest_until = now + self._config.rest_first * 2.0 ** (peer.strikes - 1)
+        self._swarm.turn_to_mates_of(node)
         if peer.strikes >= self._config.strikes_most:
             self._swarm.lose(node)
 

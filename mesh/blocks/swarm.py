@@ -11,7 +11,7 @@ from itertools import chain
 
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.fellows import regroup, rivals
-from mesh.blocks.neighbours import Neighbours
+from mesh.blocks.neighbours import NEAR, Neighbours
 from mesh.blocks.recipe import Part
 from mesh.blocks.wants import Blob, BlobState, Lot, Peer, Want, WantState
 from mesh.model.ids import Digest, NodeId
@@ -210,6 +210,16 @@ class Swarm:
         if fresh:
             regroup(blob)
             self.place_again(blob.open)
+
+    def turn_to_mates_of(self, node: NodeId) -> None:
+        """A far holder fails. Word of a death takes half a minute to count at other sites, so those that fetch beside it are
+        asked too from now on: they had the short way."""
+        if self.neighbours.distance(node) == NEAR:
+            return
+        site = self.neighbours.site
+        for blob in self.blobs.values():
+            if node in blob.holders:
+                self.add_holders(blob, [mate for mate in blob.fellows if site(mate) == site(node)])
 
     def saved(self, digest: Digest) -> None:
         sender, _ = self.saving.pop(digest, (None, None))

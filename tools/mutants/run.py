@@ -24,6 +24,7 @@ import pytest
 from tools.mutants import (
     blocks,
     copies,
+    distances,
     gossip,
     hostile,
     last_steps,
@@ -42,6 +43,7 @@ MUTANTS = (
     *gossip.MUTANTS,
     *membership.MUTANTS,
     *sites.MUTANTS,
+    *distances.MUTANTS,
     *stealing.MUTANTS,
     *last_steps.MUTANTS,
     *copies.MUTANTS,

@@ -17,11 +17,13 @@ from tools.sim import (
     gossip_scenarios,
     hostile_scenarios,
     mistake_scenarios,
+    site_churn,
     site_scenarios,
     sleep_scenarios,
     slow_scenarios,
     steering_scenarios,
     whole_scenarios,
+    whole_sites,
 )
 from tools.sim.host import dealt_out
 from tools.sim.log import Log
@@ -49,11 +51,13 @@ SCENARIOS: dict[str, Scenario] = {
         finish_scenarios.STORIES,
         hostile_scenarios.STORIES,
         mistake_scenarios.STORIES,
+        site_churn.STORIES,
         site_scenarios.STORIES,
         sleep_scenarios.STORIES,
         slow_scenarios.STORIES,
         steering_scenarios.STORIES,
         whole_scenarios.STORIES,
+        whole_sites.STORIES,
     )
     for name, (nodes, story) in stories.items()
 }

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from mesh.blocks import events as blocks
 from mesh.blocks.config import FetchConfig
@@ -43,8 +43,14 @@ DISK_SECONDS = 0.002
 DIAL_SECONDS = 0.1
 
 
+@dataclass
 class WholeWorld(FarmWorld):
-    """A farm's world whose blobs travel block by block: each blob here is one block."""
+    """A farm's world whose blobs travel block by block: each blob here is one block, unless it has a recipe."""
+
+    recipes: dict[Digest, tuple[Part, ...]] = field(default_factory=dict)
+
+    def _lacking(self, disk: Disk, root: Digest) -> tuple[Part, ...]:
+        return tuple(part for part in self.recipes.get(root, ()) if part.digest not in disk.blobs)
 
     def perform(
         self,
@@ -55,10 +61,10 @@ class WholeWorld(FarmWorld):
         disk = self.disk(host)
         match effect:
             case blocks.AskLocal(root):
-                missing = () if root in disk.blobs else (Part(root),)
+                missing = self._lacking(disk, root) if root in disk.blobs else (Part(root),)
                 simulation.deliver(host, blocks.LocalAnswer(root, missing), DISK_SECONDS)
             case blocks.SaveBlock(part):
-                answer: object = blocks.BlockStored(part.digest)
+                answer: object = blocks.BlockStored(part.digest, self._lacking(disk, part.digest))
                 if disk.full:
                     answer = blocks.BlockUnusable(part.digest, "the disk is full")
                 else:
@@ -205,7 +211,7 @@ def whole(
         doors = tuple(other.address for other in places[:3] if other.index != at.index)
         events = (
             sched.Restore(world.records(host)),
-            sched.SetCapacity(1, (ENGINE,)),
+            sched.SetCapacity(1, (ENGINE,), site=at.site),
             sites.Start(at.address, meta.site),
             gossip.Start(),
             sched.Start(others=bool(doors)),

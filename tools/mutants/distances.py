@@ -1,0 +1,96 @@
+"""Bugs of the ways between sites: relays that join the wrong ends, and work and blocks that go as if nothing were far."""
+
+from __future__ import annotations
+
+from tools.mutants.mutant import Mutant
+
+_CALLS = "tests/test_net_relay.py"
+_COSTS = "tests/test_sched_costs.py"
+_BOUND = "tests/test_sched_constraints.py -k every_constraint"
+_FELLOWS = "tests/test_blocks_fellows.py"
+
+MUTANTS = (
+    Mutant("far-steals-cost-nothing", "sched/state/costs", "if site == other else", "if True else", _COSTS),
+    Mutant(
+        "steals-faster-than-the-link", "sched/state/costs", "max(known, node.rtt or 0.0)", "known", _COSTS
+    ),
+    Mutant("slow-steals-teach-nothing", "sched/state/costs", "if victim is not None:", "if False:", _COSTS),
+    Mutant(
+        "crumbs-for-far-thieves",
+        "sched/stealing/victim",
+        "grain_of(pace, core.cost(thief),",
+        "grain_of(pace, core.config.steal_cost_seconds,",
+        _COSTS,
+    ),
+    Mutant("crumbs-lie-about", "sched/stealing/work_hints", " or self._lies_about(hint)", "", _COSTS),
+    Mutant(
+        "relays-that-nobody-can-dial",
+        "sites/reachability",
+        "== node and seen.host",
+        "== node",
+        "tests/test_sites_reachability.py",
+    ),
+    Mutant(
+        "relays-go-no-further",
+        "net/relay",
+        "if self._has_dialled_us(wanted.to):",
+        "if True:",
+        f"{_CALLS} -k no_further",
+    ),
+    Mutant(
+        "relayed-one-way",
+        "net/relay",
+        "nursery.start_soon(copy, other, one)",
+        "pass",
+        f"{_CALLS} -k through_a_third",
+    ),
+    Mutant(
+        "flows-uncounted", "net/relay", "flow.passed += len(data)", "pass", f"{_CALLS} -k through_a_third"
+    ),
+    Mutant(
+        "rendered-at-any-site", "sched/state/constraints", "if not may_have(job, peer):", "if False:", _BOUND
+    ),
+    Mutant(
+        "floors-are-not-of-their-site",
+        "sched/state/constraints",
+        "is_in(job.policy.site, peer.site)",
+        "job.policy.site == peer.site",
+        _BOUND,
+    ),
+    Mutant(
+        "office-counts-for-nothing",
+        "sites/fitness",
+        " + OFFICE * in_office",
+        "",
+        "tests/test_sites_fitness.py",
+    ),
+    Mutant(
+        "a-handshake-is-a-hello",
+        "net/frames",
+        "if await frames._read(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):",
+        "if True:",
+        "tests/test_net_links.py -k by_mistake",
+    ),
+    Mutant("trade-with-the-holder-s-site", "blocks/fellows", " if site not in served))", "))", _FELLOWS),
+    Mutant("trade-beyond-the-holder", "blocks/fellows", " <= nearest)", ")", _FELLOWS),
+    Mutant(
+        "a-neighbour-is-the-only-way", "blocks/fellows", "neighbours.distance(node) > NEAR and ", "", _FELLOWS
+    ),
+    Mutant(
+        "every-link-is-the-only-way", "blocks/fellows", " and not other_sites(neighbours, blob)", "", _FELLOWS
+    ),
+    Mutant(
+        "false-blocks-handed-on",
+        "node/exchange",
+        "compress(batch, good)",
+        "batch",
+        "tests/test_node_exchange.py",
+    ),
+    Mutant(
+        "scenes-only-from-the-submitter",
+        "blocks/patience",
+        "self._swarm.turn_to_mates_of(node)",
+        "pass",
+        "tests/test_sim_whole.py -k dead_submitter",
+    ),
+)

@@ -1,0 +1,79 @@
+"""Elections while relays of all levels die and come back faster than anybody can follow."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from mesh.model.sites import groups_of, is_in
+from tools.sim.gossip import GossipMesh, gossip_mesh
+from tools.sim.gossip_scenarios import Figures
+from tools.sim.log import Log
+from tools.sim.site_scenarios import fitness_of, keep_presence
+
+SITES = ("europe/paris/floor1", "europe/paris/floor2", "europe/berlin", "asia/tokyo")
+GROUPS = tuple(dict.fromkeys(group for site in SITES for group in groups_of(site)))
+_CALM = 20.0
+"""Seconds between two storms."""
+
+
+def _agrees(mesh: GossipMesh, group: str) -> bool:
+    """Whether all who run in a group name the same active relays for it, and those run."""
+    there = [host.place for host in mesh.hosts if host.running and is_in(group, host.place.site)]
+    named = {frozenset(mesh.machine(one.index).relays(group).active) for one in there}
+    return len(named) == 1 and named.pop() <= {one.node for one in there}
+
+
+def _has_quarantine(mesh: GossipMesh, group: str) -> bool:
+    """Whether one that runs there has died so often that some pass it over. Those that were off meanwhile do not, nor does it."""
+    there = [host.place for host in mesh.hosts if host.running and is_in(group, host.place.site)]
+    views = (mesh.machine(one.index).view(other.node) for one in there for other in there)
+    return any(view is not None and view.quarantined for view in views)
+
+
+def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """Storms of six blows, about a second apart: each kills a relay of some level, or starts a dead one again. Soon after the
+    last one every group agrees on who speaks for it, and goes on agreeing. Now and then it takes longer: a node that has
+    missed a rumour differs until it next compares members."""
+    mesh = gossip_mesh(
+        seed,
+        nodes,
+        sites=lambda index: SITES[index % len(SITES)],
+        log=log,
+        check_every=check_every,
+        fitness=fitness_of,
+    )
+    simulation, rng = mesh.simulation, mesh.simulation.rng("churn")
+    simulation.network.site_delay, simulation.network.datagrams_between_sites = 0.02, False
+    mesh.start_warm()
+    keep_presence(mesh)
+    simulation.run(10.0)
+    dead: list[int] = []
+    took = [0.0] * 3
+    for storm in range(len(took)):
+        for _blow in range(6):
+            simulation.run(simulation.now + rng.uniform(0.0, 2.0))
+            if len(dead) >= rng.randint(1, 3):
+                simulation.boot(dead.pop(rng.randrange(len(dead))))
+                continue
+            # Who holds more offices is hit more often.
+            running = [host.place.index for host in mesh.hosts if host.running]
+            dead.append(rng.choice([index for index in running for _ in mesh.machine(index).offices()]))
+            simulation.kill(dead[-1])
+        last = simulation.now
+        while simulation.now < last + _CALM:
+            simulation.run(simulation.now + 0.25)
+            for group in GROUPS:
+                if not _agrees(mesh, group) and not _has_quarantine(mesh, group):
+                    took[storm] = simulation.now - last
+    while not all(_agrees(mesh, group) for group in GROUPS):
+        assert simulation.now < last + 120.0, "they differ though every quarantine is over"
+        simulation.run(simulation.now + 1.0)
+    _, usually, worst = sorted(took)
+    assert usually <= _CALM / 2, f"two storms of three took {usually:.1f} s or more to settle"
+    return {"usually": usually, "settled": worst}
+
+
+STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
+    "elections-in-churn": (20, churn)
+}
+"""By name: the number of nodes by default, and the story."""

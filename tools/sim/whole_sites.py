@@ -1,0 +1,95 @@
+"""Stories of whole nodes at three sites while a job renders: a site is cut off, or the submitter dies while the scene travels."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Callable
+from functools import partial
+
+from mesh.blocks.recipe import Part
+from mesh.model.ids import Digest
+from mesh.sched.notifications import JobDurable
+from tools.sim.farm import manifest
+from tools.sim.host import place
+from tools.sim.log import Log
+from tools.sim.whole import Whole, whole
+from tools.sim.whole_scenarios import LIMIT, Figures, start_all
+
+SITES = ("paris", "berlin", "rome")
+
+
+def _three_sites(seed: int, nodes: int, log: Log | None, check_every: int, bucket_seconds: float) -> Whole:
+    cast = [place(index, SITES[index % 3]) for index in range(nodes)]
+    mesh = whole(seed, nodes, bucket_seconds=bucket_seconds, log=log, check_every=check_every, cast=cast)
+    mesh.simulation.network.site_delay = 0.1
+    start_all(mesh, nodes)
+    return mesh
+
+
+def _sites_at_work(mesh: Whole, since: float) -> set[str]:
+    return {mesh.hosts[index].place.site for at, index, _ in mesh.world.started if at >= since}
+
+
+def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """The submitter is switched off once the job is called safe, while most of the scene has not left its site: the other
+    sites get the rest from its neighbours, and render."""
+    mesh = _three_sites(seed, nodes, log, check_every, 12.0)
+    simulation, of = mesh.simulation, manifest(frames=4 * nodes, buckets=1)
+    blocks = [Digest(hashlib.sha256(b"block %d" % number).digest()) for number in range(200)]
+    mesh.world.recipes[of.scene_root] = tuple(Part(block, 0, 1 << 16) for block in blocks)
+    mesh.world.disk(mesh.hosts[0]).blobs.update(dict.fromkeys(blocks))
+    far = [mesh.world.disk(host) for host in mesh.hosts if host.place.site != SITES[0]]
+    told: set[type] = set()
+    simulation.on_notify.append(lambda _host, event, _now: told.add(type(event)))
+
+    def crossed() -> float:
+        return sum(any(block in disk.blobs for disk in far) for block in blocks) / len(blocks)
+
+    job, began = mesh.submit(0, of), simulation.now
+    while JobDurable not in told or not crossed():
+        assert simulation.now < began + 30.0, "the scene does not travel"
+        simulation.run(simulation.now + 0.01)
+    share = crossed()
+    assert share < 0.9, f"{share:.0%} of the scene has crossed already: make it larger"
+    simulation.kill(0)
+    mesh.run_until(
+        lambda: all(block in disk.blobs for disk in far for block in blocks),
+        45.0,
+        "a site is cut off from the scene",
+    )
+    stalled = simulation.now - began
+    mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "the job is not done")
+    mesh.check_results(job, of)
+    assert _sites_at_work(mesh, began) == set(SITES), "a site has not rendered"
+    return {"crossed": share, "scene": stalled}
+
+
+def cut_off(
+    seed: int, nodes: int, log: Log | None, check_every: int, *, seconds: float, returns: bool = True
+) -> Figures:
+    """A site is cut off for so long, in a job that takes half as long again: all go on, nobody is taken for dead, and the job
+    ends with or without that site."""
+    mesh = _three_sites(seed, nodes, log, check_every, seconds / 20)
+    simulation, of = mesh.simulation, manifest(frames=15 * nodes, buckets=2)
+    job = mesh.submit(0, of)
+    mesh.run_until(lambda: _sites_at_work(mesh, 0.0) == set(SITES), 30.0, "a site does not render")
+    inside = range(1, nodes, 3)
+    simulation.network.partition([[], inside])
+    simulation.run(simulation.now + seconds)
+    assert _sites_at_work(mesh, simulation.now - seconds / 4) == set(SITES), "a site has stopped"
+    assert not mesh.done_on(job), "the job is over already: make it longer"
+    if returns:
+        simulation.network.heal()
+    mesh.run_until(lambda: 0 in mesh.done_on(job), 3 * seconds, "the job is not done")
+    mesh.check_results(job, of)
+    assert not mesh.downs, "who was out of reach was taken for dead"
+    return {"redone": mesh.world.rendered / (30 * nodes) - 1}
+
+
+STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
+    "mesh-submitter-dies": (7, submitter_dies),
+    "mesh-cut-for-a-minute": (6, partial(cut_off, seconds=60.0)),
+    "mesh-cut-for-an-hour": (6, partial(cut_off, seconds=3900.0)),
+    "mesh-cut-for-good": (6, partial(cut_off, seconds=60.0, returns=False)),
+}
+"""By name: the number of nodes by default, and the story."""
