@@ -71,6 +71,8 @@ class Courier:
         self._lately: dict[Handle, tuple[float, News]] = {}
         """What was new within the last seconds, oldest first."""
         self._relays: tuple[object, ...] = ()
+        self._theirs: dict[str, tuple[Handle, ...]] = {}
+        """The relay that is told first, of each group that we tell."""
 
     def turned(self, now: float) -> None:
         """Relays may be others than before. What was new of late may have gone with whoever failed: it is told once more."""
@@ -81,6 +83,21 @@ class Courier:
         if relays != self._relays:
             self._relays = relays
             self._share_out({handle: news for handle, (_, news) in self._lately.items()}, None, now)
+        before, self._theirs = (
+            self._theirs,
+            {group: self._elections.relays(group).active[:1] for group in sorted(watched)},
+        )
+        for group, first in self._theirs.items():
+            if before.get(group) != first:
+                self._retell(group, now)
+
+    def _retell(self, to: str, now: float) -> None:
+        """One end of this link is new. Urgent news of third groups, too, may have gone with who held it before."""
+        for handle, (at, news) in self._lately.items():
+            known = self._table.get(handle)
+            fresh = News.URGENT in news and now - at < self._config.retell
+            if fresh and known is not None and not is_in(to, known.site):
+                self._put(to, handle, news, now)
 
     def hand_on(self, news: dict[Handle, News], via: str | None, now: float) -> None:
         """Something is new of some members; word of it came from the site `via`, where that is not ours."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from mesh.gossip.awareness import Awareness
 from mesh.gossip.config import GossipConfig
+from mesh.gossip.election import Elected
 from mesh.gossip.events import (
     Clock,
     DownReason,
@@ -59,6 +60,13 @@ class Detector:
         target = self._table.neighbour(1) if self._at_neighbour else self._table.next_in_ring()
         if target is not None:
             self._prober.probe(target, self.buddy(target.handle), now)
+
+    def watch_relays(self, elected: Elected, now: float) -> None:
+        """The relays of a site and their reserve probe the active ones in every round: all its news waits for one that is dead."""
+        if self._table.me in (*elected.active, *elected.reserve):
+            for handle in elected.active:
+                if handle != self._table.me and not self._prober.awaits(handle):
+                    self._prober.probe(self._table[handle], self.buddy(handle), now)
 
     def buddy(self, handle: Handle) -> list[Message]:
         """Lifeguard's buddy system: what is held against a member, to tell it first."""

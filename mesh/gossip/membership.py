@@ -50,6 +50,7 @@ from mesh.gossip.syncing import Syncer
 from mesh.gossip.table import Table
 from mesh.gossip.timers import Firing, Timers
 from mesh.model.ids import Boot, NodeId
+from mesh.model.sites import site_group
 from mesh.wire.base import Message
 from mesh.wire.effects import (
     Address,
@@ -183,7 +184,7 @@ class Membership:
             self._merger,
         )
         self._on_timer: dict[Clock, Callable[[GossipTimer, Firing, float], None]] = {
-            Clock.PROBE: self._detector.tick,
+            Clock.PROBE: self._probe_tick,
             Clock.DIRECT: lambda t, firing, now: self._prober.silent(number_of(t), firing, now),
             Clock.RETRY: lambda t, _, now: self._prober.again(number_of(t), now),
             Clock.VERDICT: self._detector.verdict,
@@ -362,6 +363,11 @@ class Membership:
             sender = self._table.get(handle_of(event.sender)) if isinstance(event, MessageReceived) else None
             via = None if sender is None or sender.site == self._table.own.site else sender.site
             self._courier.hand_on(news, via, now)
+
+    def _probe_tick(self, token: GossipTimer, firing: Firing, now: float) -> None:
+        self._detector.tick(token, firing, now)
+        if self._spread:
+            self._detector.watch_relays(self._elections.relays(site_group(self._table.own.site)), now)
 
     def _left(self, _token: GossipTimer, _firing: Firing, _now: float) -> None:
         self._gone = True

@@ -98,6 +98,9 @@ class Prober:
     def forget(self, handle: Handle) -> None:
         self._rtt.pop(handle, None)
 
+    def awaits(self, handle: Handle) -> bool:
+        return any(probe.target == handle for probe in self._probes.values())
+
     def abandon(self) -> None:
         """No probe under way may be blamed on its target."""
         for probe in list(self._probes):

@@ -32,8 +32,7 @@ def _has_quarantine(mesh: GossipMesh, group: str) -> bool:
 
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """Storms of six blows, about a second apart: each kills a relay of some level, or starts a dead one again. Soon after the
-    last one every group agrees on who speaks for it, and goes on agreeing. Now and then it takes longer: a node that has
-    missed a rumour differs until it next compares members."""
+    last one every group agrees on who speaks for it, and goes on agreeing."""
     mesh = gossip_mesh(
         seed,
         nodes,
@@ -69,7 +68,7 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         assert simulation.now < last + 120.0, "they differ though every quarantine is over"
         simulation.run(simulation.now + 1.0)
     _, usually, worst = sorted(took)
-    assert usually <= _CALM / 2, f"two storms of three took {usually:.1f} s or more to settle"
+    assert worst <= 5.0, f"a storm took {worst:.1f} s to settle"
     return {"usually": usually, "settled": worst}
 
 
