@@ -42,14 +42,15 @@ def redirect(scene: Any, folder: str) -> None:
 
 
 def written(folder: str) -> list[tuple[str, str]]:
-    """What is there below `folder`: the name of each file below the user's folder, and its path."""
+    """What is there below `folder`: the name of each file below the user's folder, and its path. The picture comes first:
+    that is what somebody gets who asks for the frame and names no file."""
     found = []
     for place, _, names in os.walk(folder):
         for name in sorted(names):
             path = os.path.join(place, name)
             kind, _, inside = os.path.relpath(path, folder).replace(os.sep, "/").partition("/")
             found.append((re.sub(r"^frame-?\d*", "*", inside) if kind == _PICTURE else inside, path))
-    return found
+    return sorted(found, key=lambda file: (not file[0].startswith("*"), file))
 
 
 def file_outputs(scene: Any) -> Iterator[Any]:
