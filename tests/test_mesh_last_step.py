@@ -1,4 +1,4 @@
-"""Real nodes render one frame that has a last step, and one of them is killed in the middle."""
+"""Real nodes render one frame that has a last step: one of them is killed in the middle, and people are told of that step."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
+from mesh.ui.progress_view import render_progress
 from tests.real_nodes import is_done, wait_for
+from tests.terminal_text import text
+from tests.test_mesh_commands import mesh_command
 from tools.jobs import Patient, engine_parts
 from tools.processes import running_mesh
 
@@ -66,3 +69,23 @@ def test_a_still_is_finished_of_pieces_though_a_node_dies_over_it(tmp_path: Path
         assert frame.read_bytes() == rendered_alone(tmp_path)
         assert len(pieces.read_text().split()) > 1
         assert {entry.node for entry in page.entries} >= {"ada", "grace"}
+
+
+def at_last_step(status: MeshStatus) -> list[str]:
+    return [node.name for node in status.nodes for one in node.activities if one.buckets == (64, 65)]
+
+
+def test_progress_and_show_tell_who_is_at_the_last_step(tmp_path: Path) -> None:
+    with running_mesh(tmp_path, ("ada", "grace")) as nodes, nodes["ada"].connect() as client:
+        # given a still whose pieces are rendered, and whose last step outlasts the test
+        job = submit_still(client, tmp_path, Options(3000, last_step=3_600_000))
+        status = wait_for(client, lambda status: bool(at_last_step(status)))
+        (name,) = at_last_step(status)
+        # then it is not called done, and everybody who looks is told why
+        assert status.jobs[0].fraction < 1
+        progress = text(render_progress(status.jobs[0], status, (), 0, "still.txt", 120), 120)
+        assert any(name in line and "frame 1, its last step" in line for line in progress)
+        home = nodes["ada"].home
+        assert f"{name} is at frame 1, its last step" in mesh_command(home, "show", job).stdout
+        assert "last step" in mesh_command(home, "show", job, "--frames").stdout
+        assert mesh_command(home, "cancel", job).returncode == 0

@@ -40,14 +40,14 @@ def show(job: str, each: bool, as_json: bool) -> None:
     with connect() as client:
         detail = client.job(job)
         frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
-        nodes = client.nodes() if each else ()
+        nodes = () if as_json else client.nodes()
     if as_json:
         print_json({**to_json(detail), "frames": frames})
     elif each:
         rows = frame_rows(detail.status.job, frames, nodes)
         print_table(("frames", "state", "done", "by"), rows, right=("frames", "done"))
     else:
-        _print_job(detail)
+        _print_job(detail, nodes)
 
 
 def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStatus]) -> list[tuple[str, ...]]:
@@ -71,10 +71,12 @@ def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> t
     )
     names = dict.fromkeys((*frame.nodes, *(name for name, _ in doing)))
     state = "rendering" if doing else "begun" if frame.nodes else "waiting"
+    if any(one.is_last_step for _, one in doing):
+        state = "last step"
     return number, state, percent(min(0.99, frame.fraction + under_way)), " and ".join(names)
 
 
-def _print_job(detail: JobDetail) -> None:
+def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
     job = detail.status
     submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
     facts = {
@@ -93,6 +95,13 @@ def _print_job(detail: JobDetail) -> None:
     }
     if job.usage > 0:
         facts["nodes"] = f"{job.usage:.1f} at work, in the mean over ten seconds"
+    if last_steps := [
+        f"{node.name} is at {one.what}"
+        for node in nodes
+        for one in node.activities
+        if one.job == job.job and one.is_last_step
+    ]:
+        facts["now"] = "; ".join(last_steps)
     if job.checked:
         facts["checked"] = f"{plural(job.checked, 'bucket')} rendered again elsewhere"
     if job.left_out:

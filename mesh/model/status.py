@@ -59,6 +59,10 @@ class ActivityStatus:
     fraction: float
     what: str
 
+    @property
+    def is_last_step(self) -> bool:
+        return self.buckets[0] == self.of_buckets
+
 
 @dataclass(frozen=True, slots=True)
 class NodeStatus:
