@@ -162,7 +162,7 @@ def test_nobody_waits_for_a_node_or_a_job_that_is_gone_and_every_end_has_words(
 
     def trouble_after(**event: str) -> str:
         monkeypatch.setattr(farm.installation, "run", lambda _words, hear, *_: hear(event))
-        return ended(Sending(farm, "shot", [], 1, "x").begin()).trouble
+        return ended(Sending(farm, "shot", ["shot.blend"], 1, "x").begin()).trouble
 
     assert "has stopped" in trouble_after(event="submitted", job="7f3a")
     with serving(FakeService(), Paths.locate()):
@@ -235,6 +235,11 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     animation = ended(Sending(farm, "note", [*words, *output]).begin())
     assert (animation.trouble, animation.fraction) == ("", 1.0)
     assert {file.name for file in (tmp_path / "frames").iterdir()} == {"a.01.txt", "a.02.txt", "a.03.txt"}
+
+    # F12 may show its frames, until something else is written in their place.
+    (tmp_path / "frames" / "a.03.txt").write_text("of another job")
+    shown = [Path(animation.arrived.picture(frame)).name for frame in (2, 3, 4)]
+    assert shown == ["a.02.txt", "", ""]
 
     # What goes wrong is told as the program tells it, and as the renderer does.
     missing = ended(Sending(farm, "gone", [str(tmp_path / "gone.txt"), *words[1:]], 1, "x").begin())

@@ -1,73 +1,156 @@
-"""Runs inside a Blender with a window: presses the add-on's buttons while the node of this computer hangs, and lets that go on.
-Says as JSON what became of it, and keeps what was in the render window at the end, and what F12 renders.
+"""Runs inside a Blender with a window (see `addon_hands.py`): an artist's hour with the add-on, in a mesh of ada and grace."""
 
-blender --python addon_window.py -- ADDON.zip
-"""
-
-import json
 import os
 import signal
+import subprocess
 import sys
 import time
-from collections.abc import Iterator
 from contextlib import suppress
+from typing import Any
+from unittest.mock import patch
 
 import bpy
 
-archive = sys.argv[-1]
+sys.path.append(os.path.dirname(__file__))
+from addon_hands import FOLDER, Steps, button, install, is_idle, keep, key, play, until
+
+scene = bpy.context.scene
+facts: dict[str, Any] = {}
 
 
-def keep(name: str) -> None:
-    """The render result, beside the archive."""
-    scene = bpy.context.scene
-    form = scene.render.image_settings
-    form.file_format, form.color_depth = "OPEN_EXR_MULTILAYER", "32"
-    bpy.data.images["Render Result"].save_render(os.path.join(os.path.dirname(archive), name), scene=scene)
-
-
-def steps() -> Iterator[object]:
-    """Goes on as soon as what it yields is true."""
-    bpy.ops.preferences.addon_install(filepath=archive)
-    bpy.ops.preferences.addon_enable(module="render_mesh")
-    from render_mesh import node, session
-
-    node.ANSWERS = 3600  # a window that waited for the node would never get to let it go on
-    mesh, scene = session.session, bpy.context.scene
-    scene.render.resolution_x, scene.render.resolution_y = 96, 54
-    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 2, False
-    while not mesh.farm.status:
-        yield
+def while_the_node_hangs(mesh: Any) -> Steps:
     pid = mesh.farm.node.get("/v1/program")["pid"]
     os.kill(pid, signal.SIGSTOP)
-    with bpy.context.temp_override(window=bpy.context.window_manager.windows[0]):
-        bpy.ops.render_mesh.show()
-        bpy.ops.render_mesh.invite()
-        bpy.ops.render_mesh.frame("INVOKE_DEFAULT")
+    for operator in (bpy.ops.render_mesh.show, bpy.ops.render_mesh.invite, bpy.ops.render_mesh.frame):
+        yield from button(operator)
     hung = time.monotonic()
-    while time.monotonic() < hung + 3:
-        yield
-    waits = bpy.app.is_job_running("RENDER")
+    yield from until(lambda: time.monotonic() > hung + 3)
+    facts["waits"] = not is_idle()
     with suppress(RuntimeError):  # Blender renders already
         bpy.ops.render_mesh.frame()
     os.kill(pid, signal.SIGCONT)
-    while not mesh.sent[0].is_over or bpy.app.is_job_running("RENDER"):
-        yield
+    yield from until(lambda: mesh.sent[0].is_over and is_idle())
+    facts["troubles"] = [sending.trouble for sending in mesh.sent]
+    yield from f12("after the button")
     keep("window.exr")
     bpy.ops.render.render()
     keep("alone.exr")
-    facts = {"waits": waits, "troubles": [sending.trouble for sending in mesh.sent]}
-    sys.stdout.write(json.dumps(facts) + "\n")
 
 
-def tick(todo: Iterator[object] = steps()) -> float:  # noqa: B008 - there is one
-    try:
-        next(todo)
-    except BaseException as end:  # noqa: BLE001 - whatever it is, Blender would go on
-        if not isinstance(end, StopIteration):
-            sys.stdout.write(f"{type(end).__name__}: {end}\n")
-        sys.stdout.flush()
-        os._exit(0)
-    return 0.05
+def render_window() -> Any:
+    return bpy.context.window_manager.windows[-1].screen.areas[0]
 
 
-bpy.app.timers.register(tick, first_interval=1)
+def f12(when: str) -> Steps:
+    """Notes what the key shows, and whether Cycles has rendered here for that."""
+    from cycles import engine
+
+    with patch.object(engine, "render", wraps=engine.render) as render:
+        yield from key("F12")
+        yield from until(is_idle)
+    image = render_window().spaces.active.image
+    shown = os.path.basename(image.filepath) or image.name
+    facts.setdefault("f12", {})[when] = "rendered here" if render.called else shown
+
+
+def f12_in_an_animation(mesh: Any) -> Steps:
+    wood = bpy.data.images.new("wood", 4, 4)
+    wood.filepath_raw, wood.use_fake_user = str(FOLDER / "wood.png"), True
+    wood.save()
+    light = bpy.data.objects["Light"]
+    for frame in (1, 3):
+        light.location.x += 1
+        light.keyframe_insert("location", frame=frame)
+    scene.frame_end, scene.render.filepath, scene.render.image_settings.file_format = 2, "//out/", "PNG"
+    bpy.ops.wm.save_as_mainfile(filepath=str(FOLDER / "shot.blend"))
+    yield from button(bpy.ops.wm.window_close, window=-1)
+    yield from button(bpy.ops.render_mesh.animation)
+    yield from until(lambda: mesh.sent[0].is_over)
+    for when in ("first frame", "second frame", "beyond the end"):
+        yield from f12(when)
+        yield from key("RIGHT_ARROW")
+    while scene.frame_current > 1:
+        yield from key("LEFT_ARROW")
+    bpy.ops.wm.save_mainfile()
+    yield from button(bpy.ops.wm.window_close, window=-1)
+    assert len(bpy.context.window_manager.windows) == 1
+    yield from f12("saved, and the window closed")
+    scene.cycles.samples += 1
+    yield from f12("more samples")
+    scene.cycles.samples -= 1
+    (FOLDER / "wood.png").rename(FOLDER / "old.png")
+    (FOLDER / "wood.png").write_bytes(b"another")
+    yield from f12("another texture")
+    (FOLDER / "old.png").rename(FOLDER / "wood.png")
+    yield from f12("the old texture")
+    bpy.data.objects["Cube"].location.z += 1
+    yield from f12("something moved")
+
+
+def screenshot(name: str) -> Steps:
+    """Not by Blender's own operator, which has garbled the window when a timer called it."""
+    for _ in ("front buffer", "back buffer"):
+        render_window().tag_redraw()
+        yield
+    screen = ("-f", "x11grab", "-draw_mouse", "0", "-i", os.environ["DISPLAY"])
+    subprocess.run(
+        ["ffmpeg", "-nostdin", "-v", "error", *screen, "-frames:v", "1", FOLDER / name], check=True
+    )
+
+
+def pieces(mesh: Any) -> Steps:
+    """The window with all pieces in it, and with the finished frame. The nodes render with 4.5, for this Blender cannot cut."""
+    scene.render.resolution_x, scene.render.resolution_y = 384, 256
+    get, looks = mesh.farm.node.get, []
+
+    def never_done(path: str, **query: object) -> Any:
+        answer = get(path, **query)
+        if "done" in answer and answer["status"]["state"] == "done":
+            answer["status"]["state"] = "running"
+            looks.append(path)
+        return answer
+
+    with patch.object(mesh.farm.node, "get", never_done):
+        with patch.object(type(scene.render_mesh), "words", lambda _: ["--blender", "4.5"]):
+            yield from button(bpy.ops.render_mesh.frame)
+        # Between two looks it fetches what there is.
+        yield from until(lambda: len(looks) > 1 and mesh.sent[0].buckets.empty())
+        yield from screenshot("pieces.png")
+    yield from until(is_idle)
+    yield from screenshot("finished.png")
+
+
+def send(mesh: Any, name: str, operator: Any) -> Steps:
+    yield from button(operator)
+    sending = mesh.sent[0]
+    yield from until(lambda: sending.job or sending.is_over)
+    assert sending.job, sending.trouble
+    facts[name] = sending.job
+
+
+def cancelled_and_left(mesh: Any) -> Steps:
+    """These jobs ask for a tag that no node has, so that none of them ends by itself."""
+    scene.render.resolution_percentage, scene.render.filepath = 10, "//later/"
+    scene.cycles.device = "GPU"
+    settings = scene.render_mesh
+    settings.priority, settings.nodes, settings.device, settings.tags = 7, "grace", "cpu", "later"
+    facts["devices"] = settings.bl_rna.properties["device"].enum_items.keys()
+    for what in ("frame", "animation"):
+        yield from send(mesh, f"cancelled {what}", getattr(bpy.ops.render_mesh, what))
+        yield from button(bpy.ops.render_mesh.act, job=mesh.sent[0].job, action="cancel")
+        yield from until(lambda: mesh.sent[0].is_over and is_idle())
+    facts["after cancelling"] = [sending.trouble for sending in mesh.sent[:2]]
+    yield from send(mesh, "left animation", bpy.ops.render_mesh.animation)
+    yield from send(mesh, "left frame", bpy.ops.render_mesh.frame)
+
+
+def steps() -> Steps:
+    yield from install()
+    from render_mesh import node, session
+
+    node.ANSWERS = 3600  # a window that waited for the node would never get to let it go on
+    for part in (while_the_node_hangs, f12_in_an_animation, pieces, cancelled_and_left):
+        yield from part(session.session)
+
+
+play(steps(), facts)

@@ -5,22 +5,27 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import OpenImageIO
 import pytest
 
+from mesh.engines.blender.settings import Device
+from mesh.model.status import JobState
+from tests.real_nodes import is_done, wait_for
+from tests.system.test_blender_pieces import run as make_still
 from tests.test_mesh_commands import mesh_command
-from tools.processes import running_mesh
+from tools.processes import NodeProcess
+from tools.system_blender import blender_mesh
 
 HERE = Path(__file__).parent
 
 
-def addon(home: Path) -> Path:
-    """The archive, as the mesh in this folder writes it."""
-    archive = home.parent / "addon.zip"
+def addon(home: Path, folder: Path) -> Path:
+    """The archive, as the mesh in `home` writes it."""
+    archive = folder / "addon.zip"
     written = mesh_command(home, "addon", "-o", str(archive))
     assert written.returncode == 0, written.stderr
     return archive
@@ -40,7 +45,7 @@ def press(command: list[str | Path], folder: Path, environment: Mapping[str, str
         timeout=400,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == 0, done.stderr[-2000:]
     said = [line for line in done.stdout.splitlines() if line.startswith("{")]
     assert said, done.stdout[-2000:]
     return json.loads(said[-1])
@@ -60,7 +65,7 @@ def test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(
     (home / "engines").symlink_to(blender.parents[3])
     (home / "mesh.toml").write_text("[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n")
 
-    said = press([blender, HERE / "addon_press.py", addon(home), tmp_path], tmp_path, {})
+    said = press([blender, HERE / "addon_press.py", addon(home, tmp_path), tmp_path], tmp_path, {})
 
     assert said["frame"]["trouble"] == said["animation"]["trouble"] == ""
     alone, meshed = channels(tmp_path / "alone.exr"), channels(tmp_path / "meshed.exr")
@@ -75,13 +80,79 @@ def test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(
     assert "no frame 4" in namesake
 
 
-@pytest.mark.needs("blender", "xvfb-run")
-def test_the_window_goes_on_while_the_node_hangs_and_the_frame_comes_when_it_is_back(tmp_path: Path) -> None:
-    command = ["xvfb-run", "-a", "blender", "--factory-startup", "--python", HERE / "addon_window.py", "--"]
-    with running_mesh(tmp_path, ("ada",)) as nodes:
-        said = press([*command, addon(nodes["ada"].home)], tmp_path, {})
+@pytest.fixture(scope="module")
+def ada(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+    """The node of the artist's computer, in a mesh with grace."""
+    with blender_mesh(tmp_path_factory.mktemp("mesh"), blender, ("ada", "grace")) as nodes:
+        yield nodes["ada"]
+
+
+def test_a_frame_that_was_cut_comes_denoised_and_composited_with_the_passes_of_f12(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    scene = tmp_path / "still.blend"
+    make_still(blender, str(scene), str(tmp_path / "small"), "mattes")
+
+    said = press([blender, HERE / "addon_cut.py", scene, addon(ada.home, tmp_path)], tmp_path, {})
+
+    with ada.connect() as client:
+        assert not all(entry.finished for entry in client.results(said["job"], 0).entries), "it was not cut"
+    alone, meshed = channels(tmp_path / "alone.exr"), channels(tmp_path / "meshed.exr")
+    assert {"Composite.Combined.R", "ViewLayer.DiffDir.R", "ViewLayer.CryptoObject00.r"} <= alone.keys()
+    assert [name for name in alone | meshed if alone.get(name) != meshed.get(name)] == []
+
+
+@pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
+def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
+    screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]
+    window = [*screen, "blender", "--factory-startup", "--enable-event-simulate"]
+    said = press(
+        [*window, "--python", HERE / "addon_window.py", "--", addon(ada.home, tmp_path)], tmp_path, {}
+    )
+
+    # The window goes on while the node hangs, and the frame comes when that is back.
     assert said["waits"]
     assert said["troubles"] == [""], "one job, and none of the press that was refused"
     alone = channels(tmp_path / "alone.exr")
     assert "ViewLayer.Combined.R" in alone
     assert channels(tmp_path / "window.exr") == alone
+
+    # F12 shows the mesh's frame where that is of the scene as it is, and only there.
+    assert said["f12"] == {
+        "after the button": "Render Result",
+        "first frame": "0001.png",
+        "second frame": "0002.png",
+        "beyond the end": "rendered here",
+        "saved, and the window closed": "0001.png",
+        "more samples": "rendered here",
+        "another texture": "rendered here",
+        "the old texture": "0001.png",
+        "something moved": "rendered here",
+    }
+
+    # Pieces are drawn in the place and the colours of the finished frame.
+    pieces, finished = middle(tmp_path / "pieces.png"), middle(tmp_path / "finished.png")
+    assert finished.std() > 0.05, "there is a picture"
+    assert abs(pieces - finished).mean() < 0.01
+
+    with ada.connect() as client:
+        # Cancelling ends a job, and closing Blender does not.
+        for how in ("cancelled frame", "cancelled animation"):
+            assert client.job(said[how]).status.state is JobState.CANCELLED, how
+        assert said["after cancelling"] == ["", ""]
+        for left in (said["left animation"], said["left frame"]):
+            assert client.job(left).status.state is JobState.WAITING
+            assert mesh_command(ada.home, "edit", left, "--tags", "").returncode == 0
+            # It is rendered as the panel said: by processors, too, where the scene asks for cards.
+            wait_for(client, is_done(left))
+            job = client.job(left).status
+            assert (job.priority, job.on) == (7, ("grace",))
+        wait_for(client, lambda _: len(list((tmp_path / "later").glob("000?.png"))) == 2)
+    assert set(said["devices"]) == {"scene", *(device.value for device in Device)}
+
+
+def middle(screenshot: Path) -> Any:
+    """Of the screen, where the render window is: the frame, without the words above it."""
+    pixels = OpenImageIO.ImageBuf(str(screenshot)).get_pixels(OpenImageIO.FLOAT)
+    down, across = pixels.shape[0] // 2, pixels.shape[1] // 2
+    return pixels[down - 60 : down + 70, across - 100 : across + 100, :3]

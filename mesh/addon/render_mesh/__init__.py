@@ -19,9 +19,9 @@ bl_info = {
 
 def _parts():
     """In the order in which they need each other."""
-    from . import operators, panel, session, settings, window
+    from . import edits, operators, panel, session, settings, window
 
-    return settings, window, session, operators, panel
+    return edits, settings, window, session, operators, panel
 
 
 def register():

@@ -10,6 +10,7 @@ import threading
 import traceback
 from contextlib import suppress
 
+from .arrived import Arrived
 from .farm import NotStarted
 from .frames import buckets_of
 from .node import NoNode, Refused
@@ -73,7 +74,7 @@ class Sending(Errand):
     def __init__(
         self, farm, name, words, frame=None, picture="", code="", start=False, history=None, earlier=()
     ):
-        """`words` follow `mesh submit`. Of a single `frame` the file is saved as `picture`; where there is none, the command
+        """`words` follow `mesh submit`, the scene first. Of a single `frame` the file is saved as `picture`; where there is none, the command
         writes all frames itself, whether Blender runs or not. `start` allows for a node to be started here, with an invite
         `code` or without. The job is added to `history`. Where an `earlier` sending was of the very same, its picture is taken."""
         super().__init__(farm, name)
@@ -82,6 +83,7 @@ class Sending(Errand):
         """What people should know of the scene."""
         self.content = None
         """All that the picture of a single frame depends on, once that is known."""
+        self.arrived = Arrived(words[0])
         self._earlier = earlier
         self._words = words
         self._frame = frame
@@ -104,6 +106,8 @@ class Sending(Errand):
             if self.job:
                 self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
             return ""
+        if self.stage == "cancelled":  # the command calls that a failure, but somebody wanted it
+            return ""
         if trouble or not self._picture or self._take_earlier():
             return trouble
         return self._follow()
@@ -118,7 +122,7 @@ class Sending(Errand):
                 with suppress(Refused):  # it has ended already
                     self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
                 self.notes.append("nothing has changed, so this is the frame that was rendered before")
-                self.picture = other.picture
+                self._bring(self._frame, other.picture)
                 return True
         return False
 
@@ -127,12 +131,20 @@ class Sending(Errand):
             self.job, self.stage = event["job"], "waiting for a node"
             if self._history:
                 self._history.add(self.job)
+            with suppress(NoNode, Refused):  # F12 renders by itself then
+                self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
         elif event["event"] == "frame":
-            self.picture = event["files"][0]["path"]
+            self._bring(event["frame"], event["files"][0]["path"])
         elif event["event"] == "note":
             self.notes.append(event["text"])
         elif event["event"] == "progress":
             self._look(event["job"])
+        elif event["event"] == "closed" and event.get("state") == "cancelled":
+            self.stage = "cancelled"
+
+    def _bring(self, frame, picture):
+        self.arrived.add(frame, picture)
+        self.picture = picture
 
     def _note(self, line):
         if line.startswith("Note: "):
@@ -160,7 +172,7 @@ class Sending(Errand):
             self._farm.wait(1.0)
         self.stage = "fetching the picture"
         self._farm.node.save(f"/v1/jobs/{self.job}/frames/{self._frame}/file", self._picture, wait=COMING)
-        self.picture = self._picture
+        self._bring(self._frame, self._picture)
         return ""
 
     def _fetch_buckets(self, total, seen):
@@ -200,6 +212,14 @@ class Finding(Errand):
                 self.picture = self._picture
                 return ""
         return reason or f"The mesh has no frame {self._frame} of {self.name} that was sent from here."
+
+
+class Having(Errand):
+    """A picture that is here already."""
+
+    def __init__(self, picture):
+        super().__init__(None, picture)
+        self.picture, self.is_over = picture, True
 
 
 class Asking(Errand):

@@ -5,7 +5,7 @@ import os
 
 import bpy
 
-from . import session
+from . import edits, session
 from .frames import frame_set, output_pattern
 
 
@@ -24,7 +24,7 @@ def save():
         os.makedirs(os.path.dirname(copy), exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
         return copy
-    if bpy.data.is_dirty:
+    if not edits.is_saved(bpy.context.scene):
         bpy.ops.wm.save_mainfile()
     return bpy.data.filepath
 
@@ -108,6 +108,24 @@ class RENDER_MESH_OT_show(bpy.types.Operator):
         return {"FINISHED"}
 
 
+class RENDER_MESH_OT_f12(bpy.types.Operator):
+    """Show the mesh's frame if it is of the scene as it is now. Otherwise the key goes on to Blender"""
+
+    bl_idname = "render_mesh.f12"
+    bl_label = "Show the Mesh's Frame Instead of Rendering"
+    bl_options = {"INTERNAL"}
+
+    def execute(self, context):
+        # Over a viewport with a camera of its own, F12 looks through that.
+        if bpy.app.is_job_running("RENDER") or getattr(context.space_data, "use_local_camera", False):
+            return {"PASS_THROUGH"}
+        with session.session.telling():
+            if session.session.show_arrived(context.scene):
+                self.report({"INFO"}, "This frame is from the mesh. Render > Render Image renders it here")
+                return {"FINISHED"}
+        return {"PASS_THROUGH"}
+
+
 class RENDER_MESH_OT_act(bpy.types.Operator):
     bl_idname = "render_mesh.act"
     bl_label = "Steer a Job"
@@ -166,17 +184,25 @@ CLASSES = (
     RENDER_MESH_OT_frame,
     RENDER_MESH_OT_animation,
     RENDER_MESH_OT_show,
+    RENDER_MESH_OT_f12,
     RENDER_MESH_OT_act,
     RENDER_MESH_OT_invite,
     RENDER_MESH_OT_leave,
 )
+_keys = []
 
 
 def register():
     for each in CLASSES:
         bpy.utils.register_class(each)
+    if keys := bpy.context.window_manager.keyconfigs.addon:  # there may be none without a window
+        screen = keys.keymaps.new(name="Screen").keymap_items
+        _keys.append((screen, screen.new(RENDER_MESH_OT_f12.bl_idname, "F12", "PRESS")))
 
 
 def unregister():
+    while _keys:
+        screen, key = _keys.pop()
+        screen.remove(key)
     for each in reversed(CLASSES):
         bpy.utils.unregister_class(each)

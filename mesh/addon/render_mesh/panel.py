@@ -76,7 +76,8 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
     def _draw_job(self, context, job):
         column, state = self.layout.column(align=True), job["state"]
         row = column.row()
-        row.label(text=f"{job['name']}, {job['frames']}", icon=ICONS[state])
+        frames = "frame" if job["frames_total"] == 1 else "frames"
+        row.label(text=f"{job['name']}, {frames} {job['frames']}", icon=ICONS[state])
         for action, icon in _ACTIONS[state]:
             button = row.operator("render_mesh.act", text="", icon=icon, emboss=False)
             button.job, button.action = job["job"], action
@@ -114,6 +115,7 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
             column.prop(settings, name)
         column = self.layout.column()
         column.use_property_split = True
+        column.use_property_decorate = False  # nobody animates these
         for name in ("priority", "device", "nodes", "tags"):
             column.prop(settings, name)
         if session.session.farm.status:

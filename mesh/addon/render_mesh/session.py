@@ -9,8 +9,8 @@ from contextlib import contextmanager
 
 import bpy
 
-from . import window
-from .errands import Asking, Finding, Sending
+from . import edits, window
+from .errands import Asking, Finding, Having, Sending
 from .farm import Farm
 from .history import History
 from .program import Installation
@@ -26,6 +26,8 @@ class Session:
         """Newest first."""
         self.word = ""
         """What came of the last request, where that is worth a word."""
+        self._states = {}
+        """What the scene was at each sending: see `edits.state`."""
         self._awaited = []
         """Errands whose end is waited for, each with what is to be done then."""
         self._followed = None
@@ -50,7 +52,7 @@ class Session:
             earlier=self.sent[:],
             **start,
         ).begin()
-        self.sent.insert(0, sending)
+        self._remember(sending, scene)
         if as_result:
             try:
                 window.render(sending)
@@ -59,15 +61,34 @@ class Session:
                     self.cancel(sending)
                 raise
         elif scene.render_mesh.wait:
+            window.open_ahead()
             self._then(sending, lambda: sending.picture and window.show_image(sending.picture))
 
     def send_animation(self, name, words, scene, **start):
         """Have the mesh render all frames, which are written to the scene's output folder."""
         self.word = ""
         sending = Sending(self.farm, name, words, history=_history(scene), **start).begin()
-        self.sent.insert(0, sending)
+        self._remember(sending, scene)
         if scene.render_mesh.wait:
+            window.open_ahead()
             self._followed = sending, ""
+
+    def _remember(self, sending, scene):
+        self.sent.insert(0, sending)
+        # What was missing may be there later, and a script may read anything.
+        if not (scene.render_mesh.allow_missing or scene.render_mesh.allow_scripts):
+            self._states[sending] = edits.state(scene)
+
+    def show_arrived(self, scene):
+        """Show the current frame if it has come from the mesh, and is of the scene as it is now. Returns whether that is so.
+        Raises RuntimeError where Blender refuses."""
+        now = edits.state(scene)
+        for sending in self.sent:
+            if self._states.get(sending) == now and (picture := sending.arrived.picture(scene.frame_current)):
+                self._followed = None  # else the next frame that comes would take its place
+                _show(picture, scene)
+                return True
+        return False
 
     def find(self, name, scene):
         """Show the current frame, if the mesh has it."""
@@ -75,14 +96,7 @@ class Session:
         finding = Finding(
             self.farm, name, scene.frame_current, self._new_file("picture"), _history(scene)
         ).begin()
-
-        def show():
-            if window.has_layers(finding.picture) and window.holds_passes(scene):
-                window.render(finding)
-            else:
-                window.show_image(finding.picture)
-
-        self._then(finding, show)
+        self._then(finding, lambda: _show(finding.picture, scene))
 
     def ask(self, name, path, body=None, then=lambda _answer: None):
         """Have the node do something; `then` gets its answer."""
@@ -140,6 +154,13 @@ class Session:
     def _new_file(ending):
         """Where a picture may be put; it goes with this Blender."""
         return os.path.join(tempfile.mkdtemp(dir=bpy.app.tempdir), f"frame.{ending}")
+
+
+def _show(picture, scene):
+    if window.has_layers(picture) and window.holds_passes(scene):
+        window.render(Having(picture))
+    else:
+        window.show_image(picture)
 
 
 def _history(scene):

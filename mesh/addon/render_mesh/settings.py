@@ -13,6 +13,7 @@ DEVICES = (
     ("optix", "OptiX", "Render on NVIDIA cards, by OptiX"),
     ("hip", "HIP", "Render on AMD cards"),
     ("oneapi", "oneAPI", "Render on Intel cards"),
+    ("metal", "Metal", "Render on the graphics of Apple computers"),
 )
 
 

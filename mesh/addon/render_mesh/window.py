@@ -12,6 +12,8 @@ import time
 
 import bpy
 
+from . import edits
+
 LOOK = 0.05
 """Seconds between two looks at how far the mesh is."""
 _IMAGE = "Mesh Render"
@@ -108,7 +110,7 @@ def _compositing(scene):
     """The compositor's nodes."""
     tree = getattr(scene, "compositing_node_group", None)  # since 5.0
     if tree is None and getattr(scene, "use_nodes", False):
-        tree = scene.node_tree
+        tree = getattr(scene, "node_tree", None)  # gone with 5.0
     return tree.nodes if tree else ()
 
 
@@ -189,13 +191,15 @@ class _Sketch:
 
 
 def _in_window(operator):
-    """Call an operator as if by hand, also from a timer, which has no window."""
+    """Call an operator as if by hand, also from a timer, which has no window. That is the last resort: within
+    `temp_override`, Blender 3.4 may crash if another thread runs Python in the same moment."""
     if bpy.context.window is not None:
         return operator("INVOKE_DEFAULT")
     with bpy.context.temp_override(window=bpy.context.window_manager.windows[0]):
         return operator("INVOKE_DEFAULT")
 
 
+@edits.uncounted()
 def show_image(path, again=False):
     """In the render window; one that was closed is not opened `again`."""
     image = bpy.data.images.get(_IMAGE) or bpy.data.images.load(path)
@@ -203,11 +207,22 @@ def show_image(path, again=False):
     image.reload()
     if bpy.app.background or again:
         return
-    _in_window(bpy.ops.render.view_show)
-    for area in _image_editors():
-        shown = area.spaces.active.image
-        if shown is not None and shown.type == "RENDER_RESULT":
-            area.spaces.active.image = image
+    if bpy.context.window is not None or not _render_views():
+        _in_window(bpy.ops.render.view_show)
+    for view in _render_views():
+        view.image = image
+
+
+@edits.uncounted()
+def open_ahead():
+    """The render window, while a button is pressed, for an image that comes later: see `_in_window`."""
+    if not (bpy.app.background or _render_views()):
+        _in_window(bpy.ops.render.view_show)
+
+
+def _render_views():
+    views = [area.spaces.active for area in _image_editors() if area.spaces.active.image]
+    return [view for view in views if view.image.type == "RENDER_RESULT" or view.image.name == _IMAGE]
 
 
 def _image_editors():
@@ -222,17 +237,19 @@ def _leave_out(*_):
     if image is not None:
         places = [area for area in _image_editors() if area.spaces.active.image == image]
         _left_out.append((image.filepath, places))
-        bpy.data.images.remove(image)
+        with edits.uncounted():
+            bpy.data.images.remove(image)
 
 
 @bpy.app.handlers.persistent
 def _bring_back(*_):
     while _left_out:
         path, places = _left_out.pop()
-        image = bpy.data.images.load(path)
-        image.name = _IMAGE
-        for area in places:
-            area.spaces.active.image = image
+        with edits.uncounted():
+            image = bpy.data.images.load(path)
+            image.name = _IMAGE
+            for area in places:
+                area.spaces.active.image = image
 
 
 _left_out = []

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The frames of a job that are on this computer, for as long as the files stay what they were rendered of. Knows nothing of
+Blender, and asks no node: F12 must not wait for one."""
+
+import os
+import time
+
+
+class Arrived:
+    def __init__(self, scene):
+        """Of the file `scene`, which is about to be sent."""
+        self._scene = scene
+        self._sent = time.time()
+        self._used = None
+        """The stamps of what the scene uses, by path; None where they are not known."""
+        self._frames = {}
+
+    def take_plan(self, plan):
+        """Learn from the job's plan which files went with the scene."""
+        entry = plan["manifest"]["entry"]
+        home = os.path.abspath(self._scene).removesuffix(entry)
+        paths = [os.path.join(home, file["path"]) for file in plan["files"] if file["path"] != entry]
+        used = {path: _stamp(path) for path in paths}
+        # Of one that was written while the job was sent, nobody knows which version went.
+        if all(stamp and stamp[0] < self._sent for stamp in used.values()):
+            self._used = used
+
+    def add(self, frame, picture):
+        self._frames[frame] = picture, _stamp(picture)
+
+    def picture(self, frame):
+        """Its file; empty where there is none, or something was written since."""
+        picture, stamp = self._frames.get(frame, ("", None))
+        if stamp is None or self._used is None:
+            return ""
+        stamps = {picture: stamp, **self._used}
+        return picture if all(_stamp(path) == then for path, then in stamps.items()) else ""
+
+
+def _stamp(path):
+    """When a file was written, and its size; None where it is gone."""
+    try:
+        found = os.stat(path)
+    except OSError:
+        return None
+    return found.st_mtime, found.st_size

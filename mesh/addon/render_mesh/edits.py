@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Whether the open file is still what was sent. In doubt it is not: that costs a render, where the other mistake shows a false
+picture.
+
+Blender's own mark for a changed file is of no use here: going to another frame sets it, and a script's changes do not.
+"""
+
+from contextlib import contextmanager
+
+import bpy
+
+
+class _Seen:
+    changes = 0
+    """That Blender has told of."""
+    windows = 1
+    on_disk = None
+    """The state in which the file was opened or saved."""
+
+
+def state(scene):
+    """Equal to an earlier one where nothing has changed since, but for the current frame."""
+    _catch_up()
+    painted = [image.name for image in bpy.data.images if image.is_dirty and image.source != "VIEWER"]
+    # Of markers, and of settings that a script changes, Blender does not always tell.
+    markers = [(marker.frame, marker.camera and marker.camera.name) for marker in scene.timeline_markers]
+    cycles = [owner.cycles for owner in (scene, *scene.view_layers) if hasattr(owner, "cycles")]
+    settings = [_values(group) for group in (scene.render, scene.view_settings, *cycles)]
+    return _Seen.changes, scene.name, painted, markers, settings
+
+
+def is_saved(scene):
+    return not bpy.data.is_dirty and state(scene) == _Seen.on_disk
+
+
+@contextmanager
+def uncounted():
+    """For what the add-on itself does to show a picture."""
+    _catch_up()
+    before = _Seen.changes
+    yield
+    _catch_up()
+    _Seen.changes = before
+
+
+def _values(group):
+    values = (getattr(group, one.identifier) for one in group.bl_rna.properties if not one.is_readonly)
+    return [value for value in values if isinstance(value, (int, float, str))]
+
+
+def _catch_up():
+    """Have Blender tell now what it would tell before it draws the next time."""
+    bpy.context.view_layer.update()
+
+
+@bpy.app.handlers.persistent
+def _updated(_scene, depsgraph):
+    """Blender also calls this when the render window is opened or closed, which changes nothing."""
+    before, _Seen.windows = _Seen.windows, len(bpy.context.window_manager.windows)
+    if before == _Seen.windows or any(
+        one.is_updated_geometry or one.is_updated_transform or one.is_updated_shading
+        for one in depsgraph.updates
+    ):
+        _changed()
+
+
+@bpy.app.handlers.persistent
+def _changed(*_):
+    _Seen.changes += 1
+
+
+@bpy.app.handlers.persistent
+def _as_on_disk(*_):
+    _Seen.on_disk = state(bpy.context.scene)
+
+
+_HANDLERS = (
+    (bpy.app.handlers.depsgraph_update_post, _updated),
+    (bpy.app.handlers.undo_post, _changed),
+    (bpy.app.handlers.redo_post, _changed),
+    (bpy.app.handlers.load_post, _changed),
+    (bpy.app.handlers.load_post, _as_on_disk),
+    (bpy.app.handlers.save_post, _as_on_disk),
+)
+
+
+def register():
+    for handlers, handler in _HANDLERS:
+        handlers.append(handler)
+
+
+def unregister():
+    for handlers, handler in _HANDLERS:
+        handlers.remove(handler)

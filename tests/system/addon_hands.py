@@ -1,0 +1,98 @@
+"""What scripts share that work a Blender with a window, as `blender --enable-event-simulate --python SCRIPT -- ADDON.zip`.
+
+They are generators: at each `yield` Blender goes on for a moment.
+"""
+
+import json
+import os
+import sys
+import time
+import traceback
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import bpy
+
+ARCHIVE = Path(sys.argv[-1])
+FOLDER = ARCHIVE.parent
+PATIENCE = 120
+Steps = Iterator[None]
+
+
+def install() -> Steps:
+    """Until the add-on has found the mesh. The scene is a small one of Cycles."""
+    bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
+    bpy.ops.preferences.addon_enable(module="render_mesh")
+    from render_mesh import session
+
+    scene = bpy.context.scene
+    scene.render.resolution_x, scene.render.resolution_y = 96, 54
+    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 2, False
+    yield from until(lambda: session.session.farm.status)
+
+
+def until(wanted: Callable[[], object]) -> Steps:
+    deadline = time.monotonic() + PATIENCE
+    while not wanted():
+        assert time.monotonic() < deadline, "it never came to be"
+        yield
+
+
+def is_idle() -> bool:
+    return not bpy.app.is_job_running("RENDER")
+
+
+def button(operator: Any, window: int = 0, **properties: str) -> Steps:
+    """By a key, as near to a click as can be. `temp_override` would do too, but crashes Blender 3.4 beside other threads."""
+    keys = bpy.context.window_manager.keyconfigs.addon.keymaps.new(name="Screen").keymap_items
+    item = keys.new(operator.idname_py(), "F16", "PRESS")
+    for name, value in properties.items():
+        setattr(item.properties, name, value)
+    yield
+    yield from key("F16", window)
+    keys.remove(item)
+
+
+def key(name: str, window: int = 0) -> Steps:
+    """In the middle of the screen, where F12 then opens its window. Blender handles events before it calls a timer again."""
+    for event in (("MOUSEMOVE", "NOTHING"), (name, "PRESS"), (name, "RELEASE")):
+        bpy.context.window_manager.windows[window].event_simulate(*event, x=320, y=240)
+        yield
+
+
+def keep(name: str) -> None:
+    """The render result, with all that it has."""
+    scene = bpy.context.scene
+    form = scene.render.image_settings
+    if hasattr(form, "media_type"):  # since 5.0
+        form.media_type = "MULTI_LAYER_IMAGE"
+    form.file_format, form.color_depth = "OPEN_EXR_MULTILAYER", "32"
+    bpy.data.images["Render Result"].save_render(str(FOLDER / name), scene=scene)
+
+
+def play(steps: Steps, facts: dict[str, object]) -> None:
+    """Take the steps, say as JSON what they have put into `facts`, and close Blender as people do."""
+
+    def to_the_end() -> Steps:
+        yield from steps
+        sys.stdout.write(json.dumps(facts) + "\n")
+        sys.stdout.flush()
+        yield from button(bpy.ops.wm.quit_blender)
+        yield from until(lambda: False)
+
+    todo = to_the_end()
+
+    def tick() -> float:
+        try:
+            next(todo)
+        except Exception:  # noqa: BLE001 - whatever it is, Blender would go on
+            traceback.print_exc()
+            os._exit(1)
+        return 0.05
+
+    bpy.context.preferences.view.show_splash = bpy.context.preferences.view.use_save_prompt = False
+    for area in bpy.context.window_manager.windows[0].screen.areas:
+        if area.type == "VIEW_3D":  # which takes seconds to draw without a graphics card
+            area.type = "INFO"
+    bpy.app.timers.register(tick)
