@@ -51,10 +51,8 @@ def done() -> dict[str, object]:
 
 
 def show() -> str:
-    """What the panel says after that button. Without a window nobody else calls the timer."""
+    """What the panel says after that button."""
     bpy.ops.render_mesh.show()
-    while session.session._awaited:
-        time.sleep(session._tick())
     return session.session.word
 
 

@@ -101,6 +101,7 @@ def screenshot(name: str) -> Steps:
 def pieces(mesh: Any) -> Steps:
     """The window with all pieces in it, and with the finished frame. The nodes render with 4.5, for this Blender cannot cut."""
     scene.render.resolution_x, scene.render.resolution_y = 384, 256
+    bpy.context.view_layer.use_pass_normal = True
     get, looks = mesh.farm.node.get, []
 
     def never_done(path: str, **query: object) -> Any:
@@ -116,8 +117,18 @@ def pieces(mesh: Any) -> Steps:
         # Between two looks it fetches what there is.
         yield from until(lambda: len(looks) > 1 and mesh.sent[0].buckets.empty())
         yield from screenshot("pieces.png")
+        assert mesh.sent[0].shown_pass == "Combined"
+        with patch("render_mesh.window._shown_pass", return_value="Normal"):  # no script can choose it
+            render_window().tag_redraw()
+            yield from until(lambda: mesh.sent[0].shown_pass == "Normal")
+            looks.clear()
+            yield from until(lambda: len(looks) > 1 and mesh.sent[0].buckets.empty())
+            yield from screenshot("normals.png")
     yield from until(is_idle)
     yield from screenshot("finished.png")
+    yield from button(bpy.ops.wm.window_close, window=-1)
+    yield from button(bpy.ops.render_mesh.show)
+    yield from until(lambda: len(bpy.context.window_manager.windows) > 1 and is_idle())
 
 
 def send(mesh: Any, name: str, operator: Any) -> Steps:

@@ -134,6 +134,9 @@ def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProc
     pieces, finished = middle(tmp_path / "pieces.png"), middle(tmp_path / "finished.png")
     assert finished.std() > 0.05, "there is a picture"
     assert abs(pieces - finished).mean() < 0.01
+    assert middle(tmp_path / "normals.png").std(axis=2).mean() > 0.05 > pieces.std(axis=2).mean(), (
+        "normals have colours"
+    )
 
     with ada.connect() as client:
         # Cancelling ends a job, and closing Blender does not.

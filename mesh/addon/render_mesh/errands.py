@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from .arrived import Arrived
 from .farm import NotStarted
-from .frames import buckets_of
+from .frames import buckets_of, planes_of
 from .node import NoNode, Refused
 from .words import at_words, for_blender, unforeseen
 
@@ -34,6 +34,8 @@ class Errand:
         """What there is of the picture meanwhile, where somebody looks: see `frames.buckets_of`."""
         self.watched = False
         """Somebody does."""
+        self.shown_pass = "Combined"
+        """At which. All buckets come again where that changes."""
         self.is_over = False
         self._farm = farm
         self._unwanted = False
@@ -156,7 +158,7 @@ class Sending(Errand):
         self.stage, self.fraction = at_words(job), job["fraction"]
 
     def _follow(self):
-        seen = 0
+        seen, planes = 0, None
         while True:
             # The node itself is asked, so that it is an error where it or the job is gone.
             job = self._farm.node.get(f"/v1/jobs/{self.job}")["status"]
@@ -168,14 +170,15 @@ class Sending(Errand):
             if job["state"] == "failed":
                 return " ".join(job["failures"]) or "It has failed."
             if self.watched and job["buckets_total"] > 1:
-                seen = self._fetch_buckets(job["buckets_total"], seen)
+                before, planes = planes, planes_of(self.shown_pass, self.content["picture"]["planes"])
+                seen = self._fetch_buckets(job["buckets_total"], planes, seen if planes == before else 0)
             self._farm.wait(1.0)
         self.stage = "fetching the picture"
         self._farm.node.save(f"/v1/jobs/{self.job}/frames/{self._frame}/file", self._picture, wait=COMING)
         self._bring(self._frame, self._picture)
         return ""
 
-    def _fetch_buckets(self, total, seen):
+    def _fetch_buckets(self, total, planes, seen):
         """Those that are rendered since the last look, but for the finished frame."""
         path = f"/v1/jobs/{self.job}/results"
         while entries := (page := self._farm.node.get(path, after=seen))["entries"]:
@@ -183,7 +186,8 @@ class Sending(Errand):
             for entry in entries:
                 if entry["stop"] < total:
                     pixels = f"/v1/blobs/{entry['pixels']}/pixels"
-                    for bucket in buckets_of(self._farm.node.read(pixels, wait=COMING, job=self.job)):
+                    data = self._farm.node.read(pixels, wait=COMING, job=self.job, planes=",".join(planes))
+                    for bucket in buckets_of(data):
                         self.buckets.put(bucket)
         return seen
 

@@ -27,6 +27,13 @@ def output_pattern(path_of):
     return pattern if "#" in ending else name
 
 
+def planes_of(name, planes):
+    """Which of a job's `planes` show a pass, as red, green, blue and alpha. One that only the last step makes is shown as the
+    picture itself."""
+    own = [plane for plane in planes if plane.rpartition(".")[0] == name]
+    return [*(own * 3)[:3], "A"] if own else ["R", "G", "B", "A"]
+
+
 def buckets_of(data):
     """The pixels that a node gives of a result, as Blender draws them: each with its left, top, width and height, and its values
     by rows from the bottom."""

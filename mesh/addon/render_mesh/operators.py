@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the buttons do. None of them waits for the mesh."""
+"""What the buttons do. None of them keeps a window waiting for the mesh."""
 
 import os
+import time
 
 import bpy
 
 from . import edits, session
 from .frames import frame_set, output_pattern
+from .window import LOOK
 
 
 def file_name():
@@ -104,8 +106,26 @@ class RENDER_MESH_OT_show(bpy.types.Operator):
         return session.session.farm.status is not None
 
     def execute(self, context):
-        session.session.find(file_name(), context.scene)
+        self._finding = session.session.find(file_name(), context.scene)
+        if bpy.app.background:  # a script, which wants the picture when this returns
+            while not self._finding.is_over:
+                time.sleep(LOOK)
+            session.session.show_found(self._finding, context.scene)
+            return {"FINISHED"}
+        # It stays, since only an operator has a window to show the picture from.
+        self._timer = context.window_manager.event_timer_add(LOOK, window=context.window)
+        context.window_manager.modal_handler_add(self)
+        return {"RUNNING_MODAL"}
+
+    def modal(self, context, event):
+        if event.type != "TIMER" or not self._finding.is_over:
+            return {"PASS_THROUGH"}
+        self.cancel(context)
+        session.session.show_found(self._finding, context.scene)
         return {"FINISHED"}
+
+    def cancel(self, context):
+        context.window_manager.event_timer_remove(self._timer)
 
 
 class RENDER_MESH_OT_f12(bpy.types.Operator):

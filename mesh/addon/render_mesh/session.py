@@ -32,8 +32,8 @@ class Session:
         """Errands whose end is waited for, each with what is to be done then."""
         self._followed = None
         """The animation whose frames are shown as they come, and the frame that is shown."""
-        self._seen = (0, 0)
-        """Errands under way, and the farm's news, at the last look."""
+        self._seen = (0, 0, "")
+        """Errands under way, the farm's news and the word, at the last look."""
 
     def send_frame(self, name, words, scene, **start):
         """Have the mesh render the current frame, and show it where that is wanted. Raises RuntimeError where Blender refuses."""
@@ -91,12 +91,18 @@ class Session:
         return False
 
     def find(self, name, scene):
-        """Show the current frame, if the mesh has it."""
+        """Begin to look for the current frame in the mesh."""
         self.word = ""
-        finding = Finding(
+        return Finding(
             self.farm, name, scene.frame_current, self._new_file("picture"), _history(scene)
         ).begin()
-        self._then(finding, lambda: _show(finding.picture, scene))
+
+    def show_found(self, finding, scene):
+        """Or say why there is nothing to show."""
+        self.word = finding.trouble
+        if not finding.trouble:
+            with self.telling():
+                _show(finding.picture, scene)
 
     def ask(self, name, path, body=None, then=lambda _answer: None):
         """Have the node do something; `then` gets its answer."""
@@ -137,7 +143,7 @@ class Session:
         with self.telling():
             self._follow()
         busy = sum(not sending.is_over for sending in self.sent)
-        before, self._seen = self._seen, (busy, self.farm.news)
+        before, self._seen = self._seen, (busy, self.farm.news, self.word)
         return bool(over) or busy > 0 or self._seen != before
 
     def _follow(self):

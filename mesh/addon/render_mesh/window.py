@@ -49,6 +49,7 @@ class _Waiting:
             if engine.is_preview:
                 own["draw"](engine, context, depsgraph)
             else:
+                errand.shown_pass = _shown_pass(engine, context, depsgraph)
                 sketch.draw(engine.resolution_y)
 
         for method in (update, render, render_frame_finish, draw):
@@ -136,7 +137,7 @@ def render(errand):
     try:
         if bpy.app.background:
             bpy.ops.render.render()
-        elif "RUNNING_MODAL" in _in_window(bpy.ops.render.render):
+        elif "RUNNING_MODAL" in bpy.ops.render.render("INVOKE_DEFAULT"):
             return  # `_take_back` is called at its end
     except BaseException:
         _take_back()
@@ -163,12 +164,20 @@ def _fill(engine, layer, errand):
         engine.end_result(result)
 
 
+def _shown_pass(engine, context, depsgraph):
+    """The name of the one that is chosen in the render window."""
+    chosen = engine.pass_by_index_get(
+        depsgraph.view_layer.name, context.space_data.image_user.multilayer_pass
+    )
+    return chosen.name if chosen else ""
+
+
 class _Sketch:
     """What there is of a frame already, drawn into the render window: while Blender renders it asks the renderer to do that."""
 
     def __init__(self, buckets):
         self._buckets = buckets
-        self._drawn = []
+        self._drawn = {}
 
     def draw(self, height):
         """On an image of this height, in whose pixels Blender counts here."""
@@ -183,20 +192,11 @@ class _Sketch:
             places = ((left, bottom), (right, bottom), (left, above), (right, above))
             corners = {"pos": places, "texCoord": ((0, 0), (1, 0), (0, 1), (1, 1))}
             texture = gpu.types.GPUTexture((wide, high), format="RGBA16F", data=data)
-            self._drawn.append((texture, batch_for_shader(shader, "TRI_STRIP", corners)))
-        for texture, batch in self._drawn:
+            self._drawn[left, top] = texture, batch_for_shader(shader, "TRI_STRIP", corners)
+        for texture, batch in self._drawn.values():
             shader.bind()
             shader.uniform_sampler("image", texture)
             batch.draw(shader)
-
-
-def _in_window(operator):
-    """Call an operator as if by hand, also from a timer, which has no window. That is the last resort: within
-    `temp_override`, Blender 3.4 may crash if another thread runs Python in the same moment."""
-    if bpy.context.window is not None:
-        return operator("INVOKE_DEFAULT")
-    with bpy.context.temp_override(window=bpy.context.window_manager.windows[0]):
-        return operator("INVOKE_DEFAULT")
 
 
 @edits.uncounted()
@@ -207,17 +207,18 @@ def show_image(path, again=False):
     image.reload()
     if bpy.app.background or again:
         return
-    if bpy.context.window is not None or not _render_views():
-        _in_window(bpy.ops.render.view_show)
+    if bpy.context.window is not None:
+        bpy.ops.render.view_show("INVOKE_DEFAULT")
     for view in _render_views():
         view.image = image
 
 
 @edits.uncounted()
 def open_ahead():
-    """The render window, while a button is pressed, for an image that comes later: see `_in_window`."""
+    """The render window, while a button is pressed, for an image that comes later. A timer has no window to open it from, and
+    where it borrows one (`temp_override`), Blender 3.4 may crash if another thread runs Python in the same moment."""
     if not (bpy.app.background or _render_views()):
-        _in_window(bpy.ops.render.view_show)
+        bpy.ops.render.view_show("INVOKE_DEFAULT")
 
 
 def _render_views():
