@@ -315,7 +315,7 @@ def test_a_machine_renders_by_the_command_in_its_settings(tmp_path: Path, node: 
     assert "would be overwritten" in again.stderr
     # and nobody is led to believe that a look changes it
     dark = mesh_command(home, "submit", str(scene), *asked, "--exposure", "-1", "-o", str(tmp_path / "dark"))
-    assert "--exposure -1 is for pixels; here the renderer writes .txt itself" in dark.stderr
+    assert "--exposure -1 cannot change the .txt files that this renderer writes itself" in dark.stderr
 
 
 @pytest.mark.parametrize(

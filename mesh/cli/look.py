@@ -101,5 +101,6 @@ def check_look(look: Look, files: Sequence[str]) -> None:
     if files and look != Look():
         endings = " and ".join(file.removeprefix("*") for file in files)
         raise click.UsageError(
-            f"{' '.join(look_words(look))} is for pixels; here the renderer writes {endings} itself"
+            f"{' '.join(look_words(look))} cannot change the {endings} files that this renderer writes itself: "
+            "set that in the scene, or by an option that `mesh submit SCENE --help` lists, and submit it anew"
         )

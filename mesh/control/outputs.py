@@ -28,10 +28,11 @@ _FOREIGN = frozenset(
     )
 )
 """Endings of pictures and movies: who gives one means no folder of that name."""
+_OWN_FORMATS = " (`mesh submit SCENE --help` lists the renderer's own options, such as a file format)"
 
 
 class BadOutput(MeshError):
-    """The output {text!r} is not understood: {reason}. Give a folder, or a pattern such as renders/shot.####.exr."""
+    """The output {text!r} is not understood: {reason}. Give a folder, or a pattern such as renders/shot.#### for the files."""
 
     exit_code = ExitCode.USAGE
 
@@ -126,13 +127,16 @@ def parse_output(
     own = tuple(file[1:] for file in finished)
     if own and formats:
         raise BadOutput(
-            text=path, reason=f"the renderer writes {' and '.join(own)} itself, so --format does nothing"
+            text=str(path),
+            reason=f"the renderer writes {' and '.join(own)} itself, so --format does nothing{_OWN_FORMATS}",
         )
     chosen = own or tuple(f".{form.value}" for form in formats or Format)
     is_image = ending in (own or [f".{form.value}" for form in Format])
     if ending in _FOREIGN and not is_image:
         written = " and ".join(own) if own else "EXR and PNG"
-        raise BadOutput(text=text, reason=f"frames are written as {written}, not as {ending}")
+        raise BadOutput(
+            text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
+        )
     if "#" not in path.name and not is_image:
         return OutputPattern(path, f"{_file_name(name)}.####", chosen)
     if "#" in str(path.parent):

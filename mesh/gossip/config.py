@@ -114,6 +114,10 @@ class GossipConfig:
     max_members: int = 20_000
     max_rumours: int = 4096
 
+    def reap_lost(self, nodes: int) -> float:
+        """Seconds for which a site of so many nodes is remembered while it is out of reach."""
+        return self.reap_dead if nodes == 1 else self.reap_site
+
     def for_link(self, mine: str, theirs: str) -> LinkTiming:
         """The timing between two sites."""
         return self.lan if mine == theirs else self.wan

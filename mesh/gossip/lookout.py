@@ -158,6 +158,8 @@ class Lookout:
         """Draws the conclusions from what relays say by now."""
         severed, lost = self._routes.severed_sites(), self._table.out_of_reach
         for site in [site for site in lost if site not in severed]:
+            if site in self._table.sites and self._is_being_forgotten(site, now):
+                continue
             del lost[site]
             self._table.turn(site)
             if site in self._table.sites:
@@ -168,6 +170,11 @@ class Lookout:
                 self._table.turn(site)
                 self._detector.withdraw(site, now)
                 self._outbox.notify(SiteLost(site))
+
+    def _is_being_forgotten(self, site: str, now: float) -> bool:
+        """Relays that have forgotten it a moment before us no longer say that they miss it. That is no return."""
+        left = self._table.out_of_reach[site] + self._config.reap_lost(self._table.live_in(site)) - now
+        return left < 2 * self._config.silence
 
     def check(self) -> None:
         """Raises AssertionError where the parts contradict each other."""

@@ -43,7 +43,7 @@ class Merger:
         for record in batch.records:
             handle = handle_of(claims.node_of(record.public_key))
             state = self._table.state(handle)
-            self._registrar.learn(record, now, rumour=state is NodeState.ALIVE)
+            self._registrar.learn(record, now, rumour=state in (NodeState.ALIVE, NodeState.SUSPECT))
             strangers += state is None
             dead = state is NodeState.DEAD and self._table.state(handle) is NodeState.DEAD
             if dead and self._table.is_here(handle):

@@ -152,8 +152,7 @@ class Registrar:
             if now - since > (self._config.reap_left if left else self._config.reap_dead):
                 self._forget(handle, Fact.FORGOTTEN, now)
         for site, since in list(self._table.out_of_reach.items()):
-            alone = self._table.live_in(site) == 1
-            if now - since > (self._config.reap_dead if alone else self._config.reap_site):
+            if now - since > self._config.reap_lost(self._table.live_in(site)):
                 self._forget_site(site, now)
         for handle, (at, _) in list(self._forgotten.items()):
             if now - at > _REMEMBER_FORGOTTEN:

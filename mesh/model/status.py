@@ -44,6 +44,8 @@ class Stage(IntEnum):
     """Its disk takes nothing: it begins nothing until there is room."""
     EXPLORING = 5
     """It is finding out what renderers there are, and does what those do that it knows."""
+    OFF_HOURS = 6
+    """It lacks a scene, and no blocks may travel over a link of its site at this hour."""
 
 
 @dataclass(frozen=True, slots=True)

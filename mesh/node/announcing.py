@@ -29,6 +29,7 @@ class Announcing:
         seals: Seals,
         revision: Revision,
         feed: Callable[[object], None],
+        has_closed_link: Callable[[], bool],
     ) -> None:
         self._presence = presence
         self._core = core
@@ -38,6 +39,7 @@ class Announcing:
         self._seals = seals
         self._revision = revision
         self._feed = feed
+        self._has_closed_link = has_closed_link
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """These are the renderers from now on."""
@@ -78,6 +80,8 @@ class Announcing:
         stage = self._rendering.stage
         if stage is not Stage.READY:
             return stage
+        if not busy and self._has_closed_link() and self._core.scheduler.views.lacks_far_scene():
+            return Stage.OFF_HOURS
         if not busy and self._core.scheduler.views.fetches():
             return Stage.FETCHING
         return Stage.READY if self._exploring.done else Stage.EXPLORING

@@ -5,7 +5,7 @@ from __future__ import annotations
 from mesh.gossip.membership import Membership
 from mesh.identity.certificates import node_id_of
 from mesh.model.ids import JobId, NodeId, short
-from mesh.model.status import NodeState
+from mesh.model.status import NodeState, Stage
 from mesh.model.words import duration
 from mesh.node.trust import Trust
 from mesh.sched.views import Views
@@ -55,6 +55,11 @@ class Directory:
         """The paths of those at which somebody lives."""
         members = map(self._membership.view, self._membership.alive())
         return sorted({member.meta.site for member in members if member and member.meta.site})
+
+    def off_hours(self) -> list[str]:
+        """The sites at which somebody waits for the hours of a link."""
+        members = filter(None, map(self._membership.view, self._membership.alive()))
+        return sorted({member.meta.site for member in members if member.meta.stage == Stage.OFF_HOURS})
 
     def root_keys(self) -> frozenset[NodeId]:
         """Members whose disks have the root key, by their own last words. Of a node that is known no more it is supposed

@@ -38,6 +38,7 @@ SHOWN_EVENTS = 50
 _PREPARING: dict[int, str] = {
     Stage.READY: "",
     Stage.FETCHING: "fetching the scene",
+    Stage.OFF_HOURS: "waiting for the hours of its link",
     Stage.OPENING: "opening the scene",
     Stage.COMPILING: "compiling the renderer",
     Stage.FULL: "no room on its disk",
@@ -178,7 +179,12 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
     """`job` looks up jobs, where somebody has looked at all of them already."""
     look_up = job or node.core.scheduler.views.job
     return Reasons(
-        node.directory.node_name, look_up, node.directory.renders, node.rights.steers, node.directory.sites
+        node.directory.node_name,
+        look_up,
+        node.directory.renders,
+        node.rights.steers,
+        node.directory.sites,
+        node.directory.off_hours,
     )
 
 

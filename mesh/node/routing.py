@@ -59,6 +59,10 @@ class Routing:
                 return self._paces.get(link.url)
         return next(iter(self._paces.values()))
 
+    def has_closed_link(self) -> bool:
+        """At this hour."""
+        return not all(pace.is_open for pace in self._paces.values())
+
     def _nodes(self, handles: Iterable[Handle]) -> tuple[NodeId, ...]:
         """Those of them that are known."""
         return tuple(node for node in map(self._membership.node_of, handles) if node is not None)

@@ -193,6 +193,7 @@ class Node:
             self.seals,
             self.revision,
             self.feed,
+            routing.has_closed_link,
         )
         admitting = Admitting(
             lambda: self.identity,

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.sites import is_in
 from mesh.model.status import JobState
 from mesh.model.words import duration, percent
 from mesh.sched.view_types import JobView, Obstacle, QueueView
@@ -27,6 +28,8 @@ class Reasons:
     """Whether this node may steer the jobs of a submitter."""
     sites: Callable[[], Iterable[str]] = tuple
     """The paths of those that there are."""
+    off_hours: Callable[[], Iterable[str]] = tuple
+    """Those of them that wait for the hours of a link."""
 
     def why(self, view: JobView) -> str:
         """Empty where nothing keeps the job from going on."""
@@ -66,7 +69,11 @@ class Reasons:
             return f"no node that is here has its scene; bring {self.node_name(view.submitter)} back, which submitted it"
         if waits.behind != QueueView():
             return self._behind(view, waits.behind)
-        return ""
+        return self._off_hours(view) if view.state is JobState.WAITING else ""
+
+    def _off_hours(self, view: JobView) -> str:
+        sites = ", ".join(site for site in self.off_hours() if is_in(view.policy.site, site))
+        return sites and f"no scene may travel to {sites} at this hour; `mesh sites` there says from when"
 
     def command(self, view: JobView, name: str, options: str = "") -> str:
         """`mesh NAME JOB OPTIONS`, and where to run it, if not here."""

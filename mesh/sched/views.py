@@ -332,6 +332,16 @@ class Views:
         """Whether any job waits for other nodes to answer."""
         return any(not job.ended and self._core.leaves_to_others(job) for job in self._core.jobs.values())
 
+    def lacks_far_scene(self) -> bool:
+        """Whether this node would render a job of another site, if it had the scene."""
+        core = self._core
+        jobs = (
+            job for job in core.jobs.values() if not job.ended and job.stored.scene is not SceneState.HERE
+        )
+        return any(
+            core.site_of(job.submitter) != core.capacity.site and core.i_can_render(job) for job in jobs
+        )
+
     def fetches(self) -> bool:
         """Whether the scene of any job is on its way here."""
         return any(job.stored.scene is SceneState.FETCHING for job in self._core.jobs.values())

@@ -13,6 +13,13 @@ _CHURN = "tests/test_gossip_sites.py -k storms"
 
 MUTANTS = (
     Mutant(
+        "forgotten-sites-seem-back",
+        "gossip/lookout",
+        "left < 2 * self._config.silence",
+        "False",
+        "tests/test_gossip_sites.py -k cut-for-good",
+    ),
+    Mutant(
         "relays-probed-like-anybody",
         "gossip/detector",
         "for handle in elected.active:",

@@ -108,9 +108,9 @@ MUTANTS = (
     ),
     Mutant(
         "crashed-laptops-for-ever",
-        "gossip/registrar",
-        "self._config.reap_dead if alone else self._config.reap_site",
-        "self._config.reap_site",
+        "gossip/config",
+        "self.reap_dead if nodes == 1 else self.reap_site",
+        "self.reap_site",
         f"{_SITES} -k home-alone",
     ),
     Mutant(

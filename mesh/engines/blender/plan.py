@@ -142,11 +142,13 @@ def _bucket_side(about: Any, pixels: int) -> int:
 def movie_note(scene: str, rate: float) -> str:
     """What to do for a file that asks for a movie, with so many frames a second."""
     name = shlex.quote(f"{PurePosixPath(scene).stem}.mp4")
+    # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
+    frames = shlex.quote(re.sub(r"[^\w.+-]+", "?", PurePosixPath(scene).stem) + ".*.png")
     # Most players want even sides and this way of storing colours.
     even = "-vf 'pad=ceil(iw/2)*2:ceil(ih/2)*2' -pix_fmt yuv420p"
     return (
-        "the file asks for a movie, and images are rendered. Make them one in their folder with: "
-        f"ffmpeg -framerate {rate:g} -pattern_type glob -i '*.png' {even} {name}"
+        "the file asks for a movie, and images are rendered. If they have their usual names, make them one in their folder with: "
+        f"ffmpeg -framerate {rate:g} -pattern_type glob -i {frames} {even} {name}"
     )
 
 

@@ -18,6 +18,7 @@ _OF_CYCLES = (
     *("transmission-direct", "transmission-indirect", "transmission-color"),
     *("volume-direct", "volume-indirect", "shadow-catcher", "denoising-data"),
 )
+_SHORT = {"z": "depth", "ao": "ambient-occlusion"}
 _SWITCHES = {"depth": "use_pass_z", "emission": "use_pass_emit", "denoising-data": "denoising_store_passes"}
 """Those that are not called after their pass."""
 
@@ -25,7 +26,9 @@ _SWITCHES = {"depth": "use_pass_z", "emission": "use_pass_emit", "denoising-data
 def add_passes(scene: Any, names: Sequence[str]) -> None:
     """To every view layer. Raises RuntimeError for one that its renderer has not."""
     for said in names:
-        name = _meant(said, _passes_of(scene.render.engine), "pass of this renderer")
+        name = _meant(
+            _SHORT.get(said.lower(), said), _passes_of(scene.render.engine), "pass of this renderer"
+        )
         switch = _SWITCHES.get(name, f"use_pass_{name.replace('-', '_')}")
         for layer in scene.view_layers:
             setattr(layer if hasattr(layer, switch) else layer.cycles, switch, True)
