@@ -37,7 +37,7 @@ class FetchConfig:
     """Silence after which a peer is left alone for a while."""
     slowest_near: float = 1 << 20
     slowest_far: float = 64 << 10
-    """Bytes a second, within a site and from others. Silence begins when all that was asked for would have come at this rate."""
+    """Bytes a second, within a site and from others. Silence begins when `window_first` blocks would have come at this rate."""
     rest_first: float = 1.0
     """The first such while; doubled each time."""
     strikes_most: int = 4

@@ -8,6 +8,7 @@ arrived is asked for again and again, and the link carries nothing else.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import islice
 
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR
@@ -63,6 +64,7 @@ class Patience:
             for digest in peer.asked:
                 if self._swarm.wants[digest].state is WantState.ASKED:
                     self._swarm.requeue(self._swarm.wants[digest])
+            self._swarm.turn_to_mates_of(token.peer)
 
     def set_timer(self, node: NodeId, now: float) -> SetTimer | None:
         """Keeps the timer of a peer running while something is expected of it, or it is left alone."""
@@ -80,7 +82,10 @@ class Patience:
     def _allowed(self, node: NodeId) -> float:
         """How long a peer may be silent."""
         peer = self._swarm.peers[node]
-        size = sum(self._swarm.wants[digest].part.length or 0 for digest in peer.asked)
+        first = islice(
+            peer.asked, self._config.window_first
+        )  # who is asked for more has shown that it is fast
+        size = sum(self._swarm.wants[digest].part.length or 0 for digest in first)
         near = self._swarm.neighbours.distance(node) == NEAR
         slowest = self._config.slowest_near if near else self._config.slowest_far
         return self._config.patience + 2 * peer.wait + size / slowest

@@ -10,7 +10,6 @@ def main() -> None:
 
     # Looking for garbage while modules are loaded, and once more at the end, takes a sixth of a short command's time.
     gc.set_threshold(10_000)
-    atexit.register(gc.freeze)
     try:
         from mesh.cli.app import run
     except KeyboardInterrupt:  # while it is still being loaded, which takes a moment on a cold disk
@@ -18,4 +17,5 @@ def main() -> None:
 
         sys.stderr.write("\nmesh: Interrupted before anything was done.\n")
         raise SystemExit(130) from None
+    atexit.register(gc.freeze)
     run()

@@ -105,9 +105,9 @@ MUTANTS = (
     ),
     Mutant(
         "scenes-only-from-the-submitter",
-        "blocks/patience",
-        "self._swarm.turn_to_mates_of(node)",
-        "pass",
+        "blocks/swarm",
+        "if site(mate) == site(node)]",
+        "if False]",
         "tests/test_sim_whole.py -k dead_submitter",
     ),
 )
