@@ -57,11 +57,13 @@ def blend(blocks: Iterable[Written], header: bytes = OLD_LAYOUT) -> bytes:
     return bytes(file)
 
 
-def scene(session: int, moved: float = 0.0, added: int = 0, header: bytes = OLD_LAYOUT) -> bytes:
+def scene(
+    session: int, moved: float = 0.0, added: int = 0, header: bytes = OLD_LAYOUT, heap: int = 0x5500 << 32
+) -> bytes:
     """2000 objects and 8 meshes of 100 kB, written in this session of Blender: object 1000 stands at `moved`, and
-    `added` more come first."""
+    `added` more come first. Its memory begins somewhere after the address `heap`."""
     rng = random.Random(session)
-    at = rng.randrange(0x5500 << 32, 0x5600 << 32, 4096)
+    at = rng.randrange(heap, 2 * heap, 4096)
     count = 0
 
     def address() -> int:

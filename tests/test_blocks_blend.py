@@ -73,8 +73,13 @@ def test_moving_an_object_in_the_same_session_sends_its_surroundings(header: byt
 
 
 @LAYOUTS
-def test_moving_an_object_after_opening_the_file_anew_sends_the_addresses_and_no_mesh(header: bytes) -> None:
-    before, after = scene(1, header=header), scene(2, moved=7.5, header=header)
+@pytest.mark.parametrize(
+    "heap", [0x5500 << 32, 1 << 24], ids=["high addresses", "low ones, as in Debian's Python"]
+)
+def test_moving_an_object_after_opening_the_file_anew_sends_the_addresses_and_no_mesh(
+    header: bytes, heap: int
+) -> None:
+    before, after = scene(1, header=header, heap=heap), scene(2, moved=7.5, header=header, heap=heap)
     words = 2 * 4016 + 2 * 2 * 2008  # of addresses, and of what else is of the session, with its places
     assert 0 < sent(before, after) < 8 * words + 8_000
 
@@ -124,6 +129,8 @@ def test_a_compressed_file_is_kept_as_the_one_in_it(tmp_path: Path) -> None:
         scene(1).replace(b"SDNA", b"SDN?"),
         scene(1).replace(b"TLEN", b"TLE?"),
         scene(1).replace(b"STRC\3", b"STRC\xff"),
+        scene(1).replace(b"name[24]\0recalc", b"*n[99999999]\0rc"),
+        scene(1).replace(struct.pack("<4H", 4, 4, 0, 0), struct.pack("<4H", 4, 4, 4, 4)),
     ],
     ids=[
         "no .blend",
@@ -137,11 +144,14 @@ def test_a_compressed_file_is_kept_as_the_one_in_it(tmp_path: Path) -> None:
         "no DNA",
         "no lengths",
         "too many structs",
+        "a field without end",
+        "a struct within itself",
     ],
 )
 def test_what_cannot_be_parsed_is_kept_like_any_other_bytes(tmp_path: Path, file: bytes) -> None:
     with BlockStore(tmp_path, ROOMY) as store:
         root, size = store.put_blob([file])
+        assert open_recipe(store, Part(root)).kind is BlobKind.BYTES
         assert size == len(file)
         assert b"".join(store.read_blob(root)) == file
 

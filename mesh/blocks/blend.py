@@ -26,7 +26,7 @@ import numpy as np
 from blake3 import blake3
 from numpy.typing import NDArray
 
-from mesh.blocks.blend_file import FileBlock, Layout, SessionFields, layout_of, read_blocks, read_dna
+from mesh.blocks.blend_file import COUNTS, Dna, FileBlock, Layout, layout_of, read_blocks
 from mesh.blocks.formats import Grain, Segment, plan
 from mesh.blocks.stream import Stream
 
@@ -42,10 +42,9 @@ TABLE_MAX = 2 << 20
 _HEADER = struct.Struct("<4sIQQ")
 _MAGIC = b"MBF1"
 _WINDOW = 1 << 20
-_LEAST = 1 << 32
-"""What is less is no address: it could be any number."""
-_NEAR = np.uint64(40)
-"""Bits within which a word is taken for an address like others of the session, though nothing of the file was there."""
+_LEAST = 1 << 22
+"""What is less is no address: no system has memory there, and small numbers are all over a file."""
+_HINT_BITS = 22
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +61,7 @@ def take_apart(file: memoryview) -> Parts:
     blocks = list(islice(read_blocks(file, layout), TABLE_MAX + 1))
     if len(blocks) > TABLE_MAX:
         raise ValueError("more file blocks than a table has words")
-    skeleton = _Skeleton(file, layout, _fields(file, blocks))
+    skeleton = _Skeleton(file, layout, _dna(file, blocks))
     for block in blocks:
         skeleton.add(block)
     long = [block for block in blocks if block.length > SHORT]
@@ -92,12 +91,9 @@ def take_apart(file: memoryview) -> Parts:
     return Parts(tuple(_segments(sizes)), chunks())
 
 
-def _fields(file: memoryview, blocks: list[FileBlock]) -> SessionFields:
-    dna = [bytes(file[block.start : block.start + block.length]) for block in blocks if block.code == b"DNA1"]
-    try:
-        return read_dna(dna[-1])
-    except (IndexError, struct.error) as error:
-        raise ValueError("a file that does not describe its structs") from error
+def _dna(file: memoryview, blocks: list[FileBlock]) -> Dna:
+    described = (file[block.start : block.start + block.length] for block in blocks if block.code == b"DNA1")
+    return Dna(bytes(next(described, b"")))
 
 
 def _segments(sizes: Iterable[tuple[int, Grain]]) -> Iterator[Segment]:
@@ -118,7 +114,7 @@ class _Swap:
         self._others = np.concatenate([addresses, labels])[order]
         if (self._keys[1:] == self._keys[:-1]).any():
             raise ValueError("a label that stands for two things")
-        self._hints = np.zeros(1 << 20, np.bool_)
+        self._hints = np.zeros(1 << _HINT_BITS, np.bool_)
         self._hints[self._hint(keys)] = True
 
     def __call__(self, data: bytes | bytearray) -> bytes:
@@ -132,17 +128,17 @@ class _Swap:
 
     @staticmethod
     def _hint(words: Words) -> NDArray[np.intp]:
-        """Bits that few words have in common with an address, so that most need no search."""
-        return ((words >> np.uint64(24)) & np.uint64(0xFFFFF)).astype(np.intp)
+        """A hash that few words have in common with an address, so that most need no search (Knuth's multiplicative one)."""
+        return (words * np.uint64(0x9E3779B97F4A7C15) >> np.uint64(64 - _HINT_BITS)).view(np.intp)
 
 
 class _Skeleton:
     """Heads and short data, the labels of addresses, and which words are of the session."""
 
-    def __init__(self, file: memoryview, layout: Layout, fields: SessionFields) -> None:
+    def __init__(self, file: memoryview, layout: Layout, dna: Dna) -> None:
         self._file = file
         self._layout = layout
-        self._fields = fields
+        self._dna = dna
         self.data = bytearray(file[: layout.header])
         self._fill()
         self.labels: dict[int, int] = {}
@@ -150,7 +146,8 @@ class _Skeleton:
         self._owners: set[int] = set()
         """The first labels of data-blocks."""
         self._next = 0
-        self._loose: list[int] = []
+        self._starts: dict[tuple[int, int], list[int]] = {}
+        """The words at which short data begin, by their struct and length."""
 
     def add(self, block: FileBlock) -> None:
         """Raises ValueError where the whole becomes too long."""
@@ -163,9 +160,7 @@ class _Skeleton:
         self._next += 1
         self.data += self._file[block.start - self._layout.head.size : block.start]
         if block.length <= SHORT:
-            for offset in self._fields.offsets.get(block.struct, ()):
-                if offset < block.length:
-                    self._loose.append((len(self.data) + offset) // 8)
+            self._starts.setdefault((block.struct, block.length), []).append(len(self.data) // 8)
             self.data += self._file[block.start : block.start + block.length]
             self._fill()
 
@@ -174,8 +169,8 @@ class _Skeleton:
 
     def _first_label(self, block: FileBlock) -> int:
         name = b""
-        if block.struct in self._fields.named:
-            start = block.start + self._fields.name
+        if field := self._dna.fields(block.struct).get(b"id.name"):
+            start = block.start + field.offset
             name = bytes(self._file[start : start + 260]).partition(b"\0")[0]
         label = 0xB1 << 56 | int.from_bytes(blake3(block.code + name).digest(length=4)) << 24
         while label in self._owners:
@@ -187,18 +182,28 @@ class _Skeleton:
         """Takes out the words of the session: (places, words)."""
         words = np.frombuffer(self.data, "<u8")
         addresses = np.fromiter(self.labels, np.uint64)
-        nearby = np.unique(addresses >> _NEAR)
-        found = [np.array(self._loose, np.intp)]
-        for start in range(0, len(words), _WINDOW):
-            some = words[start : start + _WINDOW]
-            strays = np.flatnonzero(np.isin(some >> _NEAR, nearby) & (some & np.uint64(7) == 0))
-            found.append(start + strays[~np.isin(some[strays], addresses)])
-        places = np.unique(np.concatenate(found))
+        counts, pointers = [np.empty(0, np.intp)], [np.empty(0, np.intp)]
+        for (number, length), starts in self._starts.items():
+            fields = self._dna.fields(number)
+            offsets = [fields[name].offset for name in COUNTS & fields.keys()]
+            counts.append(self._places(starts, number, length, offsets))
+            pointers.append(self._places(starts, number, length, self._dna.pointers(number)))
+        pointing = np.concatenate(pointers)
+        # Addresses of what is not saved, such as caches.
+        strays = pointing[(words[pointing] >= _LEAST) & ~np.isin(words[pointing], addresses)]
+        places = np.unique(np.concatenate([*counts, strays]))
         if len(places) > TABLE_MAX:
             raise ValueError("too much of the session")
         loose = words[places]
         words[places] = 0
         return places.astype(np.uint64), loose
+
+    def _places(self, starts: list[int], number: int, length: int, offsets: list[int]) -> NDArray[np.intp]:
+        """The words at these offsets of a struct, in data of `length` bytes each that are rows of such structs."""
+        if not offsets:
+            return np.empty(0, np.intp)
+        within = np.add.outer(np.arange(0, length, max(8, self._dna.structs[number].size)), offsets)
+        return np.add.outer(starts, within[within < length] // 8).ravel()
 
 
 def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:

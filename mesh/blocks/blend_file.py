@@ -11,6 +11,7 @@ import re
 import struct
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from functools import cache
 from itertools import pairwise
 from mmap import mmap
 from typing import NamedTuple
@@ -93,29 +94,20 @@ def read_blocks(file: memoryview | mmap, layout: Layout) -> Iterator[FileBlock]:
         raise ValueError("data that are cut off")
 
 
-class SessionFields(NamedTuple):
-    """Where structs have what Blender counts for one session only, and where data-blocks have their names."""
-
-    offsets: Mapping[int, tuple[int, ...]]
-    """By the struct's number."""
-    named: frozenset[int]
-    """The structs that are data-blocks."""
-    name: int
-    """Offset of the name, which ends with a zero."""
-
-
-COUNTS = {b"changed_timestamp"}
-"""Fields that are others in each session, in any struct, and in what all data-blocks begin with."""
-COUNTS_OF_DATA_BLOCKS = {
-    b"tag",
-    b"us",
-    b"icon_id",
-    b"recalc",
-    b"recalc_up_to_undo_push",
-    b"recalc_after_undo_push",
-    b"session_uid",
-    b"session_uuid",
+COUNTS = {
+    b"changed_timestamp",
+    b"id.tag",
+    b"id.us",
+    b"id.icon_id",
+    b"id.recalc",
+    b"id.recalc_up_to_undo_push",
+    b"id.recalc_after_undo_push",
+    b"id.session_uid",
+    b"id.session_uuid",
 }
+"""Fields that Blender counts for one session only. All data-blocks begin with an `id`."""
+_EFFORT_MAX = 1 << 23
+"""Bytes of the fields that are looked at, and of their names. All structs of Blender 4.5 take an eighth of that."""
 
 
 class Field(NamedTuple):
@@ -135,8 +127,53 @@ class Struct(NamedTuple):
     fields: Mapping[bytes, Field]
 
 
-def read_structs(dna: bytes) -> list[Struct]:
-    """By the data of `DNA1`. Raises ValueError, IndexError and struct.error where they are something else."""
+class Dna:
+    """The structs of a file, by their numbers."""
+
+    def __init__(self, data: bytes) -> None:
+        """By the data of `DNA1`. Raises ValueError where they are something else."""
+        try:
+            self.structs = _read_structs(data)
+        except (IndexError, struct.error) as error:
+            raise ValueError("a file that does not describe its structs") from error
+        self._numbers = {one.name: number for number, one in enumerate(self.structs)}
+        self._effort = 0
+        self.fields, self.pointers = cache(self._fields), cache(self._pointers)
+
+    def _fields(self, number: int) -> dict[bytes, Field]:
+        """Of a struct and of those within it, such as `r.xsch`: all of its bytes. Data without a struct, whose number is 0, have
+        none. Raises ValueError where there is no end to them."""
+        found: dict[bytes, Field] = {}
+        waiting = list(self.structs[number].fields.items()) if 0 < number < len(self.structs) else []
+        for name, field in waiting:
+            self._spend(len(name) + field.size)
+            if field.is_pointer or field.kind not in self._numbers:
+                found[name] = field
+                continue
+            inner = self.structs[self._numbers[field.kind]]
+            starts = range(field.offset, field.offset + field.size, inner.size or 1)
+            self._spend(len(starts) * len(inner.fields) * (len(name) + 1))
+            for index, start in enumerate(starts):
+                outer = b"%s[%d]" % (name, index) if len(starts) > 1 else name
+                waiting += (
+                    (outer + b"." + called, one._replace(offset=start + one.offset))
+                    for called, one in inner.fields.items()
+                )
+        return found
+
+    def _spend(self, effort: int) -> None:
+        self._effort += effort
+        if self._effort > _EFFORT_MAX:
+            raise ValueError("structs without end")
+
+    def _pointers(self, number: int) -> list[int]:
+        """Where a struct has addresses. Raises as `fields` does."""
+        spans = (one.span for one in self.fields(number).values() if one.is_pointer)
+        return [at for span in spans for at in range(span.start, span.stop, 8)]
+
+
+def _read_structs(dna: bytes) -> list[Struct]:
+    _expect(dna, 0, b"SDNA")
     names, at = _words(dna, 4, b"NAME")
     types, at = _words(dna, at, b"TYPE")
     _expect(dna, at, b"TLEN")
@@ -157,24 +194,6 @@ def read_structs(dna: bytes) -> list[Struct]:
         structs.append(Struct(types[kind], offset, fields))
         at += 4 + 4 * members
     return structs
-
-
-def read_dna(dna: bytes) -> SessionFields:
-    """Raises as `read_structs` does."""
-    structs = read_structs(dna)
-    common = {one.name: one.fields for one in structs}.get(b"ID", {})
-    named, offsets = set(), {}
-    for number, (_, _, fields) in enumerate(structs):
-        found = [fields[field].offset for field in COUNTS & fields.keys()]
-        first = fields.get(b"id")
-        if first is not None and (first.kind, first.offset, first.is_pointer) == (b"ID", 0, False):
-            named.add(number)
-            found += [common[field].offset for field in COUNTS_OF_DATA_BLOCKS & common.keys()]
-        if found:
-            offsets[number] = tuple(sorted(found))
-    if b"name" not in common:
-        raise ValueError("data-blocks without names")
-    return SessionFields(offsets, frozenset(named), common[b"name"].offset)
 
 
 def _words(dna: bytes, at: int, tag: bytes) -> tuple[list[bytes], int]:

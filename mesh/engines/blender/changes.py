@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from mesh.blocks.blend_file import COUNTS, COUNTS_OF_DATA_BLOCKS, FileBlock
+from mesh.blocks.blend_file import COUNTS, FileBlock
 from mesh.engines.blender.saved import DataBlock, Saved
 
 _KINDS = {b"OB": "objects", b"CA": "cameras", b"SC": "scenes"}
@@ -44,7 +44,6 @@ _OF_CYCLES = {
 }
 """Its settings that may differ, and how they are written."""
 _NUMBERS = {b"float": "<f", b"int": "<i", b"short": "<h"}
-_OF_THE_SESSION = {*COUNTS, *(b"id." + name for name in COUNTS_OF_DATA_BLOCKS)}
 _COMPUTED = {(b"OB", b"Object", b"obmat"), (b"OB", b"Object", b"imat"), (b"SC", b"bNode", b"identifier")}
 """What Blender saves, and finds out anew before it renders; and what 5.0 makes up for older versions each time that it saves."""
 
@@ -102,16 +101,12 @@ def _between(old: Saved, new: Saved) -> Iterator[Change]:
 
 
 def _in_block(file: Saved, part: DataBlock, block: FileBlock, before: bytes, now: bytes) -> Iterator[Change]:
-    kind, fields = file.structs[block.struct], file.fields(block.struct)
+    kind, fields = file.dna.structs[block.struct], file.dna.fields(block.struct)
     if not block.struct or block.length != kind.size:
         raise MoreHasChanged(f"data of {part.name} have changed")
     for name, field in fields.items():
         value = now[field.span]
-        if (
-            before[field.span] == value
-            or name in _OF_THE_SESSION
-            or (part.head.code, kind.name, name) in _COMPUTED
-        ):
+        if before[field.span] == value or name in COUNTS or (part.head.code, kind.name, name) in _COMPUTED:
             continue
         if block is part.head and (kind.name, name) in _PROPERTIES:
             path, form = _PROPERTIES[kind.name, name], _NUMBERS[field.kind]

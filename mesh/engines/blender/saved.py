@@ -6,10 +6,10 @@ All of it raises ValueError, LookupError or struct.error for what is not as Blen
 from __future__ import annotations
 
 import struct
-from functools import cache, cached_property
+from functools import cached_property
 from mmap import mmap
 
-from mesh.blocks.blend_file import Field, FileBlock, layout_of, read_blocks, read_structs
+from mesh.blocks.blend_file import Dna, FileBlock, layout_of, read_blocks
 
 _OF_WINDOWS = (b"WM", b"WS", b"SR", b"SN", b"TEST")
 """The codes of windows, work spaces, screens and the thumbnail, none of which renderers load."""
@@ -30,37 +30,15 @@ class Saved:
                 parts[-1].blocks.append(block)
             else:
                 parts.append(DataBlock(self, block))
-        (self._dna,) = (part.as_saved() for part in parts if part.head.code == b"DNA1")
-        self.structs = read_structs(self._dna)
-        self._numbers = {one.name: number for number, one in enumerate(self.structs)}
-        self.fields, self.pointers = cache(self._fields), cache(self._pointers)
+        (self._described,) = (part.as_saved() for part in parts if part.head.code == b"DNA1")
+        self.dna = Dna(self._described)
         self.parts = [part for part in parts if not part.is_of_windows]
         self.places = {part.head.address: place for place, part in enumerate(self.parts)}
 
     def outline(self) -> object:
         """Equal for files of one version that have blocks of the same kinds and sizes, in the same order."""
         blocks = [(one.code, one.struct, one.length) for part in self.parts for one in part.blocks]
-        return self.data[: self._layout.header], self._dna, blocks
-
-    def _fields(self, number: int) -> dict[bytes, Field]:
-        """Of a struct and of those within it, such as `r.xsch`: all of its bytes."""
-        found: dict[bytes, Field] = {}
-        for name, field in self.structs[number].fields.items():
-            inner = self._numbers.get(field.kind)
-            if inner is None or field.is_pointer:
-                found[name] = field
-                continue
-            starts = range(field.offset, field.offset + field.size, self.structs[inner].size)
-            for index, start in enumerate(starts):
-                outer = b"%s[%d]" % (name, index) if len(starts) > 1 else name
-                for called, one in self.fields(inner).items():
-                    found[outer + b"." + called] = one._replace(offset=start + one.offset)
-        return found
-
-    def _pointers(self, number: int) -> list[int]:
-        """Where a struct has addresses."""
-        spans = (one.span for one in self.fields(number).values() if one.is_pointer)
-        return [at for span in spans for at in range(span.start, span.stop, _ADDRESS.size)]
+        return self.data[: self._layout.header], self._described, blocks
 
 
 class DataBlock:
@@ -88,8 +66,10 @@ class DataBlock:
         saved = self._file.data[block.start : block.start + block.length]
         places: list[int] = []
         if block.struct:
-            size = self._file.structs[block.struct].size
-            places = [at for one in self._file.pointers(block.struct) for at in range(one, len(saved), size)]
+            size = self._file.dna.structs[block.struct].size
+            places = [
+                at for one in self._file.dna.pointers(block.struct) for at in range(one, len(saved), size)
+            ]
         elif len(saved) <= _LONGEST_LIST and len(saved) % _ADDRESS.size == 0:
             words = enumerate(_ADDRESS.iter_unpack(saved))
             places = [place * _ADDRESS.size for place, (word,) in words if self._label(word)]
@@ -130,5 +110,5 @@ class DataBlock:
 
     def _value(self, block: FileBlock, name: bytes) -> bytes:
         """Nothing where there is no such field."""
-        field = self._file.fields(block.struct).get(name)
+        field = self._file.dna.fields(block.struct).get(name)
         return b"" if field is None else self._file.data[block.start : block.start + block.length][field.span]
