@@ -43,7 +43,7 @@ CHUNK = 4
 PROPS = int(os.environ.get("MESH_BENCH_PROPS", "6"))
 """Things of 63,000 triangles each that stand around what is animated, so that there is something to load, as in any real shot."""
 _NODES = ("ada", "grace")
-_LOOK_SECONDS = 0.1
+_LOOK_SECONDS = 2.0
 
 _SCRIPT = """
 import os, sys, time
@@ -159,12 +159,11 @@ def _still(folder: Path, work: float) -> list[Case]:
 
 
 def _until_done(client: Client, job: str) -> float:
-    """Seconds from when it was made."""
-    began = client.plan(job).manifest.submitted_ms / 1000
+    """Seconds from when it was made, by its submitter's own count: to ask often would take a part of what is measured."""
     while (status := client.job(job).status).state not in ENDED:
         time.sleep(_LOOK_SECONDS)
     assert status.state is JobState.DONE, status
-    return time.time() - began
+    return status.elapsed_seconds
 
 
 def _button(folder: Path, work: float) -> list[Case]:
