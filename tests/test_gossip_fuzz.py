@@ -125,19 +125,19 @@ def test_the_datagram_decoder_refuses_noise_and_bears_damage(noise: bytes, place
 def test_a_claim_of_whatever_size_goes_into_one_datagram() -> None:
     activity = Activity(node(1), 1, 0, 40, 7)  # type: ignore[arg-type]  # any digest will do
     engines = tuple(EngineBuild("e" * 24, "b" * 48) for _ in range(5))
-    greedy = Meta("s" * 96, ("t" * 32,) * 8, engines, 2**12, 255, (activity,) * 4, sketch=bytes(256))
+    greedy = Meta("s" * 96, ("t" * 32,) * 8, engines, 2**12, 255, (activity,) * 4)
     record = sign_claim(Claim("n" * 64, ("h" * 64, 1), Boot(1), 0, meta=greedy), keys_of(ME))
     assert len(encode(record)) + len(encode(Ping(2**32 - 1, handle(1), handle(2), Boot(2**62)))) <= 1170
     known = open_record(record, keys_of(ME))
     assert known is not None
     assert known.claim.meta.engines == engines
-    assert known.claim.meta.sketch == b""
+    assert known.claim.meta.doing == ()
 
 
 def test_no_datagram_ever_exceeds_the_packet() -> None:
     bench = lab(4, start=True)
     for number in range(5, 60):
-        bench.hear(record_of(number, meta=Meta(site="s" * 90, sketch=bytes(120))))
+        bench.hear(record_of(number, meta=Meta(site="s" * 90, tags=("t" * 30,) * 4)))
         bench.until(bench.now + 0.05)
     for effect in bench.effects:
         sent = getattr(effect, "messages", None)

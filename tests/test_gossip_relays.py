@@ -78,13 +78,13 @@ def test_a_member_is_told_of_once_however_often_it_changes_meanwhile() -> None:
     # Given that the budget of the link is spent
     bench = relay(GossipConfig(relay_rate=10.0))
     for number in range(10, 60):
-        bench.hear(record_of(number, meta=Meta(site="berlin", sketch=bytes(256))))
+        bench.hear(record_of(number, meta=Meta(site="berlin", tags=("t" * 32,) * 8)))
     bench.until(10.0)
     spent = sum(len(record.claim) for _, bulletin in bulletins(bench) for record in bulletin.records)
     assert spent <= 4096 + 10 * 10
     # When one that waits changes again and again, and there is room at last
     for incarnation in range(1, 20):
-        bench.hear(record_of(59, incarnation, meta=Meta(site="berlin", sketch=bytes(256))))
+        bench.hear(record_of(59, incarnation, meta=Meta(site="berlin", tags=("t" * 32,) * 8)))
     bench.until(3000.0)
     assert told_of(bulletins(bench)).count(handle(59)) <= 1
 

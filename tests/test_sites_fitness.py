@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from mesh.config.settings import RelayDuty
-from mesh.sites.fitness import ALWAYS, NEVER, STEP, fitness, in_words, merits, to_tell
+from mesh.model.sites import ALWAYS, NEVER
+from mesh.sites.fitness import STEP, fitness, in_words, merits, to_tell
 
 ORDINARY = {
     "is_open": False,
@@ -37,6 +38,10 @@ def test_whatever_is_better_makes_a_fitter_relay(name: str) -> None:
 def test_a_node_that_can_be_dialled_comes_before_all_that_cannot() -> None:
     worst = of(is_open=True, uptime=0.0, rate=0.0, round_trip=1.0, load=1.0)
     assert worst > of(uptime=0.0, rate=1e6, round_trip=0.05, load=1.0)
+
+
+def test_a_node_that_gets_out_however_far_comes_before_one_that_does_not() -> None:
+    assert of(round_trip=0.2) > of(round_trip=None)
 
 
 def test_owners_have_the_last_word() -> None:

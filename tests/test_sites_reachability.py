@@ -13,6 +13,7 @@ from mesh.sites.events import (
     AskToDial,
     Met,
     Moved,
+    PeerAway,
     PeerGone,
     PeerSeen,
     ReachChanged,
@@ -106,19 +107,19 @@ def test_a_laptop_behind_a_router_names_whom_it_could_dial_as_its_relay() -> Non
 
     node.feed(Seen(ANN, ROUTER, NOWHERE, 0.04))
 
-    assert node.told == [ReachChanged(f"behind-{ROUTER}", NOWHERE, (ANN,))]
+    assert node.told == [ReachChanged(f"behind-{ROUTER}", NOWHERE, (ANN,), gets_out=True)]
 
 
 def test_a_node_that_others_can_dial_says_where_and_needs_no_relay() -> None:
     node = Driver(site="paris")
     node.feed(peer(ANN, CLOUD, "berlin"), Seen(ANN, ROUTER, (ROUTER, 7401), 0.04))
-    assert node.told == [ReachChanged("paris", (ROUTER, 7401), ())]
+    assert node.told == [ReachChanged("paris", (ROUTER, 7401), (), gets_out=True)]
 
 
 def test_a_node_with_an_address_of_its_own_stays_at_the_site_without_a_name() -> None:
     node = Driver(CLOUD)
     node.feed(peer(ANN, HOME), Seen(ANN, CLOUD[0], CLOUD, 0.04))
-    assert node.told == [ReachChanged("", CLOUD, ())]
+    assert node.told == [ReachChanged("", CLOUD, (), gets_out=True)]
 
 
 def test_whoever_was_met_elsewhere_than_it_says_sees_us_from_outside() -> None:
@@ -185,7 +186,7 @@ def test_who_cannot_be_asked_is_followed_by_others_and_a_new_network_begins_anew
     node.feed(Moved(CLOUD))
     node.feed(Seen(node.until_asked(), CLOUD[0], CLOUD, 0.04))
 
-    assert node.told[-1] == ReachChanged("", CLOUD, ())
+    assert node.told[-1] == ReachChanged("", CLOUD, (), gets_out=True)
 
 
 def test_what_a_router_hands_on_to_a_neighbour_is_tried_for_us_too_by_whom_we_cannot_dial() -> None:
@@ -223,7 +224,7 @@ def test_a_port_is_given_up_for_relays_when_who_came_through_it_fails_too(
     node.feed(*(peer(each, CLOUD, "paris", CLOUD) for each in (ANN, BOB, CAT)), opened)
 
     node.feed(Seen(BOB, ROUTER, NOWHERE, 0.04))
-    assert node.told == [ReachChanged("home", FORWARDED, ())]
+    assert {(told.outside, told.via) for told in node.told} == {(FORWARDED, ())}
     assert (node.until_asked(), node.places) == (ANN, (FORWARDED,))
     assert node.now <= 1.5 * ReachConfig().retry
     node.feed(Seen(ANN, ROUTER, found, 0.04))
@@ -236,3 +237,33 @@ def test_who_is_to_be_no_relay_is_none_though_there_is_no_other() -> None:
     node = Driver(site="home")
     node.feed(peer(ANN, CLOUD, "paris", CLOUD, fitness=0), Seen(ANN, ROUTER, NOWHERE, 0.04))
     assert node.machine.via == ()
+
+
+def test_a_node_that_gets_out_to_nobody_keeps_to_a_neighbour_that_does_until_it_gets_out_itself() -> None:
+    node = Driver(site="berlin")
+    gateway = PeerSeen(BOB, "berlin", ("192.168.1.21", 7401), NOWHERE, 1, gets_out=True)
+    node.feed(peer(ANN, CLOUD, "paris", CLOUD, 200), gateway, peer(CAT, ("192.168.1.22", 7401), "berlin"))
+
+    node.feed(Unseen(node.until_asked()))
+    assert node.told == [ReachChanged("berlin", NOWHERE, (BOB,))]
+
+    node.feed(Seen(ANN, "", NOWHERE, math.inf))  # asked through that one
+    assert node.machine.via == (BOB,)
+
+    node.feed(Seen(ANN, ROUTER, NOWHERE, 0.04))
+    assert node.told[-1] == ReachChanged("berlin", NOWHERE, (ANN,), gets_out=True)
+
+
+def test_who_is_out_of_reach_is_no_relay_meanwhile_and_is_asked_where_there_is_nobody_else() -> None:
+    node, ann = Driver(site="home"), peer(ANN, CLOUD, "paris", CLOUD)
+    node.feed(ann, Seen(ANN, ROUTER, NOWHERE, 0.04), PeerAway(ANN))
+    assert (node.machine.via, node.until_asked()) == ((), ANN)
+    node.feed(ann)
+    assert node.machine.via == (ANN,)
+
+
+def test_a_neighbour_that_nobody_can_dial_either_is_no_relay() -> None:
+    node = Driver(site="home")
+    node.feed(peer(BOB, ("192.168.1.21", 7401), "home"), Seen(BOB, HOME[0], HOME, 0.001))
+    node.feed(peer(ANN, CLOUD, "paris", CLOUD), Seen(ANN, ROUTER, NOWHERE, 0.04))
+    assert node.machine.via == (ANN,)

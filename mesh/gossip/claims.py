@@ -13,7 +13,7 @@ from typing import Protocol
 
 from mesh.model.ids import Boot, NodeId
 from mesh.wire.codec import BadMessage, decode_record, encode_record
-from mesh.wire.gossip import HANDLE_SIZE, MAX_CLAIM, Accusation, Claim, Handle, Meta, Record, handle_of
+from mesh.wire.gossip import HANDLE_SIZE, MAX_CLAIM, Accusation, Claim, Handle, Record, handle_of
 
 
 class Keys(Protocol):
@@ -73,20 +73,9 @@ def node_of(public_key: bytes) -> NodeId:
 def sign_claim(claim: Claim, keys: Keys) -> Record:
     """The record of one's own claim, slimmed until it fits a datagram."""
     data = encode_record(claim)
-    for slim in (_without_sketch, _without_activities):
-        if len(data) > MAX_CLAIM:
-            claim = slim(claim)
-            data = encode_record(claim)
+    if len(data) > MAX_CLAIM:
+        data = encode_record(replace(claim, meta=replace(claim.meta, doing=())))
     return Record(data, keys.public_key, keys.warrant, keys.sign(b"claim" + data))
-
-
-def _without_sketch(claim: Claim) -> Claim:
-    return replace(claim, meta=replace(claim.meta, sketch=b""))
-
-
-def _without_activities(claim: Claim) -> Claim:
-    meta: Meta = replace(claim.meta, doing=())
-    return replace(claim, meta=meta)
 
 
 def open_record(record: Record, keys: Keys) -> Known | None:

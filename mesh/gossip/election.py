@@ -17,14 +17,11 @@ from itertools import pairwise
 
 from mesh.gossip.claims import Known
 from mesh.gossip.table import Table
-from mesh.model.sites import groups_of, site_group
+from mesh.model.sites import NEVER, groups_of, site_group
 from mesh.model.status import NodeState
 from mesh.wire.gossip import Handle
 
 ACTIVE = 2
-
-_NEVER = 0
-"""The fitness of who does not want to be a relay."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +37,7 @@ def elect(candidates: Iterable[Known]) -> Elected:
     """The fittest, and among equals those of the lowest handles. Where nobody wants to be a relay somebody has to be,
     since a group without relays would hear of nobody else."""
     candidates = list(candidates)
-    willing = [each for each in candidates if each.claim.meta.fitness != _NEVER] or candidates
+    willing = [each for each in candidates if each.claim.meta.fitness != NEVER] or candidates
     fittest = nsmallest(ACTIVE + 1, willing, key=lambda each: (-each.claim.meta.fitness, each.handle))
     handles = tuple(each.handle for each in fittest)
     return Elected(handles[:ACTIVE], handles[ACTIVE:])

@@ -16,6 +16,8 @@ from functools import lru_cache
 
 MESH = ""
 """The highest group."""
+NEVER, ALWAYS = 0, 255
+"""The fitness of a node whose owner does not want it to be a relay, and of one that is to be one."""
 
 
 def site_group(site: str) -> str:

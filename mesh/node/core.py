@@ -302,13 +302,15 @@ class NodeCore:
         dialled = meta.outside != sites.NOWHERE
         self._inbox.append((Room.BLOCKS, blocks.PeerAt(node, meta.site, dialled)))
         self._inbox.append((Room.SCHED, news(peer)))
-        seen = sites.PeerSeen(member.node, meta.site, member.address, meta.outside, meta.fitness)
+        seen = sites.PeerSeen(
+            member.node, meta.site, member.address, meta.outside, meta.fitness, meta.gets_out
+        )
         self._inbox.append((Room.SITES, seen))
 
-    def _forget(self, node: NodeId, news: type[sched.PeerDown | sched.PeerAway] = sched.PeerDown) -> None:
-        self._inbox.append((Room.SCHED, news(node)))
+    def _forget(self, node: NodeId, *, away: bool = False) -> None:
+        self._inbox.append((Room.SCHED, sched.PeerAway(node) if away else sched.PeerDown(node)))
         self._inbox.append((Room.BLOCKS, blocks.PeerDown(node)))
-        self._inbox.append((Room.SITES, sites.PeerGone(node)))
+        self._inbox.append((Room.SITES, sites.PeerAway(node) if away else sites.PeerGone(node)))
 
     def _pass_on(self, news: object) -> None:
         """Queues what one machine's news means to the others."""
@@ -329,7 +331,7 @@ class NodeCore:
                 self._forget(node)
             case gossip.SiteLost(site=site):
                 for node in self.membership.living_at(site):
-                    self._forget(node, sched.PeerAway)
+                    self._forget(node, away=True)
             case gossip.SiteBack(site=site):
                 for node in self.membership.living_at(site):
                     self._introduce(node, sched.PeerUp)

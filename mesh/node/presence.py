@@ -118,4 +118,5 @@ class Presence:
             fitness=self._stamina.told,
             root_key=self._root_key,
             merits=self._stamina.merits,
+            gets_out=self._reach.gets_out,
         )

@@ -18,11 +18,11 @@ from mesh.model.site_status import (
     SitesStatus,
     SiteStatus,
 )
-from mesh.model.sites import MESH, groups_of, site_group
+from mesh.model.sites import ALWAYS, MESH, NEVER, groups_of, site_group
 from mesh.model.status import NodeState
 from mesh.node.runtime import Node
 from mesh.sites.events import NOWHERE
-from mesh.sites.fitness import ALWAYS, NEVER, in_words
+from mesh.sites.fitness import in_words
 
 _HERE = (NodeState.ALIVE, NodeState.SUSPECT)
 

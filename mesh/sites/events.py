@@ -38,10 +38,18 @@ class PeerSeen:
     address: Address
     outside: Address
     fitness: int
+    gets_out: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class PeerGone:
+    node: NodeId
+
+
+@dataclass(frozen=True, slots=True)
+class PeerAway:
+    """Its site is out of reach, until it is seen again."""
+
     node: NodeId
 
 
@@ -98,3 +106,5 @@ class ReachChanged:
     site: str
     outside: Address
     via: tuple[NodeId, ...]
+    gets_out: bool = False
+    """It has dialled a node of another site without a relay."""

@@ -11,8 +11,8 @@ import math
 from enum import IntFlag
 
 from mesh.config.settings import RelayDuty
+from mesh.model.sites import ALWAYS, NEVER
 
-NEVER, ALWAYS = 0, 255
 OPEN, UPTIME, RATE, NEAR, IDLE, OFFICE = 96, 44, 40, 28, 20, 24
 """Points for each, at most; together with the first one they stay below ALWAYS."""
 FULL_UPTIME = 7 * 86_400.0
@@ -35,14 +35,14 @@ def fitness(
     load: float,
     in_office: bool,
 ) -> int:
-    """0 to 255. `uptime` and `round_trip` (to another site, where known) are in seconds, `rate` is the most that was seen to go
+    """0 to 255. `uptime` and `round_trip` (to another site; None where it gets to none) are in seconds, `rate` is the most that was seen to go
     over the network, in bytes a second, and `load` the busy share of the machine."""
     if duty is not RelayDuty.AUTO:
         return ALWAYS if duty is RelayDuty.ALWAYS else NEVER
     points = 1.0 + OPEN * is_open + OFFICE * in_office + IDLE * (1 - load)
     points += UPTIME * min(1.0, math.log1p(uptime / 60) / math.log1p(FULL_UPTIME / 60))
     points += RATE * _share(rate, *RATES)
-    points += NEAR * (0.5 if round_trip is None else _share(round_trip, *ROUND_TRIPS))
+    points += NEAR * (0.0 if round_trip is None else _share(round_trip, *ROUND_TRIPS))
     return round(points)
 
 

@@ -3,23 +3,25 @@
 Nobody can know that of himself: between two nodes may be a router that translates addresses, or a firewall. So others are asked
 to dial back (as AutoNAT of libp2p does): one neighbour, and nodes that see this one from outside. A node whose owner has not said
 where it stands, and that others see behind a router, is at the site of that router: so laptops at home need no setting, and two
-of them behind one router find each other there.
+of them behind one router find each other there. A node that gets out to nobody keeps to neighbours that do.
 """
 
 from __future__ import annotations
 
-import ipaddress
 import math
 import random
 from dataclasses import dataclass
 
 from mesh.model.ids import NodeId
+from mesh.model.sites import NEVER
 from mesh.model.weights import mixed
+from mesh.sites.addresses import is_on_link, is_private, site_behind
 from mesh.sites.events import (
     NOWHERE,
     AskToDial,
     Met,
     Moved,
+    PeerAway,
     PeerGone,
     PeerSeen,
     ReachChanged,
@@ -29,22 +31,6 @@ from mesh.sites.events import (
     Unseen,
 )
 from mesh.wire.effects import Address, Notify, SetTimer, TimerFired
-
-PRIVATE = tuple(
-    ipaddress.ip_network(network)
-    for network in [
-        "10.0.0.0/8",
-        "172.16.0.0/12",
-        "192.168.0.0/16",
-        "100.64.0.0/10",
-        "127.0.0.0/8",
-        "169.254.0.0/16",
-        "fc00::/7",
-        "fe80::/10",
-        "::1/128",
-    ]
-)
-"""Addresses that mean something on their own network only (RFC 1918, 6598, 4193, loopback, link-local)."""
 
 MOST_VIA = 2
 """Relays that a node keeps connections to: one may die."""
@@ -69,7 +55,7 @@ class ReachConfig:
     """So many questions all nodes together ask in a second, at most."""
 
 
-Event = Start | Moved | PeerSeen | PeerGone | Met | ReachedAt | Seen | Unseen | TimerFired
+Event = Start | Moved | PeerSeen | PeerAway | PeerGone | Met | ReachedAt | Seen | Unseen | TimerFired
 Effect = AskToDial | Notify | SetTimer
 
 
@@ -81,6 +67,8 @@ class Reachability:
         self._address: Address = NOWHERE
         self._owner_says = ""
         self._peers: dict[NodeId, PeerSeen] = {}
+        self._away: set[NodeId] = set()
+        """Those of them that are out of reach. They are still asked: that may be for want of a way out of here."""
         self._met: dict[NodeId, Address] = {}
         self._came_by: dict[NodeId, Address] = {}
         """Where those have dialled us who seem to be neighbours. A newcomer learns only from our answer that it is none."""
@@ -94,6 +82,8 @@ class Reachability:
         """Who has done so last."""
         self._doubted = False
         """Somebody has failed to since."""
+        self._unheard = False
+        """Somebody of another site could not be asked."""
         self._pause = 0.0
         """Seconds from the last answer to the next question."""
         self._via: tuple[NodeId, ...] = ()
@@ -114,17 +104,22 @@ class Reachability:
                 self._came_by.clear()
                 self._seen.clear()
                 self._neighbour = None
+                self._unheard = False
                 self._dialled(None, NOWHERE)
                 self._pause = 0.0
                 self._timer = 0
             case PeerSeen(node=node):
-                if node == self._me or self._peers.get(node) == event:
+                if node == self._me or (self._peers.get(node) == event and node not in self._away):
                     return []  # most claims are news of work, which comes from everybody all the time
                 self._peers[node] = event
+                self._away.discard(node)
                 self._believe(node)
+            case PeerAway(node=node) if node in self._peers:
+                self._away.add(node)
             case PeerGone(node=node):
                 # What it has said of us holds without it.
                 self._peers.pop(node, None)
+                self._away.discard(node)
                 self._met.pop(node, None)
                 self._came_by.pop(node, None)
                 if self._neighbour is not None and self._neighbour.by == node:
@@ -140,8 +135,9 @@ class Reachability:
             case Seen():
                 self._witnessed(event)
                 self._timer = 0  # it was set in case that no answer comes
-            case Unseen(by=by) if by == self._voucher:
-                self._voucher = None
+            case Unseen(by=by):
+                self._unheard |= self.seems_outside(by)
+                self._voucher = None if by == self._voucher else self._voucher
             case TimerFired(token=token) if token == self._timer:
                 self._timer = 0
                 effects += self.questions()
@@ -222,7 +218,7 @@ class Reachability:
         return "" if hosts[-1] == self._address[0] else site_behind(hosts[-1])
 
     def _tell(self) -> list[Effect]:
-        new = ReachChanged(self._site, self._outside, self._via)
+        new = ReachChanged(self._site, self._outside, self._via, self.round_trip is not None)
         if new == self._told:
             return []
         self._told = new
@@ -237,22 +233,37 @@ class Reachability:
 
     def _choose_relays(self) -> None:
         """None for whoever can be dialled. Those chosen once stay while they can be dialled themselves."""
-        if self._outside != NOWHERE or not (self._seen or self._is_shut):
+        walled_in = self.round_trip is None and (self._unheard or bool(self._seen))
+        by_gateways = walled_in and any(map(self._is_gateway, self._peers))
+        if self._outside != NOWHERE or not (by_gateways or self._seen or self._is_shut):
             self._via = ()
             return
-        stay = [node for node in self._via if self._can_relay(node)]
+        able = self._is_gateway if by_gateways else self._can_relay
+        stay = list(filter(able, self._via))
         if len(stay) < MOST_VIA:
-            others = [node for node in self._peers if node not in stay and self._can_relay(node)]
+            others = [node for node in self._peers if node not in stay and able(node)]
             stay += sorted(others, key=self._merit, reverse=True)[: MOST_VIA - len(stay)]
         self._via = tuple(stay)
 
-    def _can_relay(self, node: NodeId) -> bool:
+    def _willing(self, node: NodeId) -> PeerSeen | None:
         peer = self._peers.get(node)
-        return peer is not None and peer.fitness > 0 and (peer.outside != NOWHERE or self._was_asked(node))
+        return None if peer is None or node in self._away or peer.fitness == NEVER else peer
+
+    def _can_relay(self, node: NodeId) -> bool:
+        peer = self._willing(node)
+        return peer is not None and (peer.outside != NOWHERE or self._was_asked(node))
+
+    def _is_gateway(self, node: NodeId) -> bool:
+        """Of this site, and in touch with others without a relay."""
+        peer = self._willing(node)
+        return (
+            peer is not None and peer.site == self._told.site and (peer.gets_out or peer.outside != NOWHERE)
+        )
 
     def _was_asked(self, node: NodeId) -> bool:
         """We have dialled it, from behind our router or firewall. Who was asked through a relay has seen no host."""
-        return any(seen and seen.by == node and seen.host for seen in (self._seen.get(node), self._neighbour))
+        said = self._seen.get(node), self._neighbour if self._is_shut else None
+        return any(seen and seen.by == node and seen.host for seen in said)
 
     def _merit(self, node: NodeId) -> tuple[bool, int, int]:
         """One of our own site knows a short way to us; among equals chance decides, so that the load is spread."""
@@ -287,6 +298,7 @@ class Reachability:
         if not outside:
             near = list(self._peers) if self._neighbour is None else []
             return [AskToDial(self._rng.choice(near), (self._address,))] if near else []
+        outside = [peer for peer in outside if peer.node not in self._away] or outside
         asked = [peer for peer in outside if self._can_dial(peer)] or outside
         fresh = [peer for peer in asked if peer.node not in self._seen] or asked
         if self._doubted:
@@ -303,7 +315,7 @@ class Reachability:
         return peer.site != self._told.site or private or self._has_moved(peer)
 
     def _can_dial(self, peer: PeerSeen) -> bool:
-        return peer.outside != NOWHERE or self._has_moved(peer) or not is_private(peer.address[0])
+        return peer.outside != NOWHERE or peer.node in self._met or not is_private(peer.address[0])
 
     def _has_moved(self, peer: PeerSeen) -> bool:
         """We have dialled it elsewhere than it says: between us is a router."""
@@ -312,29 +324,8 @@ class Reachability:
     def check(self) -> None:
         """The invariants. Raises AssertionError."""
         assert self._me not in self._peers, "nobody is his own peer"
+        assert self._away <= self._peers.keys()
         assert len(self._seen) <= MOST_WITNESSES
         assert len(self._via) <= MOST_VIA
         assert self._told.via == self._via, "relays that nobody is told of"
         assert not self._via or self._outside == NOWHERE, "relays for a node that can be dialled"
-
-
-def is_private(host: str) -> bool:
-    """Whether it is one of those addresses. Names are for everybody."""
-    try:
-        address = ipaddress.ip_address(host.partition("%")[0])
-    except ValueError:
-        return False
-    return any(address in network for network in PRIVATE)
-
-
-def is_on_link(host: str) -> bool:
-    """Whether it is an address that no router passes on, so that whoever has it is a neighbour (RFC 3927, 4291)."""
-    try:
-        return ipaddress.ip_address(host.partition("%")[0]).is_link_local
-    except ValueError:
-        return False
-
-
-def site_behind(host: str) -> str:
-    """What a site is called by the address of its router."""
-    return "behind-" + host.replace(":", "-")

@@ -73,7 +73,7 @@ class Activity:
 @dataclass(frozen=True, slots=True)
 class Meta:
     """What a node offers and does. Rumoured to everyone, so small; where it outgrows a datagram, the
-    sketch and then the activities are left out."""
+    activities are left out."""
 
     site: Annotated[str, AtMost(96)] = ""
     tags: Annotated[tuple[Annotated[str, AtMost(32)], ...], AtMost(8)] = ()
@@ -83,14 +83,8 @@ class Meta:
     load: Byte = 0
     """Busy share of the machine, of 255."""
     doing: Annotated[tuple[Activity, ...], AtMost(4)] = ()
-    uplink: Count = 0
-    """kbit/s; 0 where unknown."""
     frames_done: Count = 0
     buckets_done: Count = 0
-    cache_free: Count = 0
-    """MiB."""
-    sketch: Annotated[bytes, AtMost(256)] = b""
-    """Which blobs its cache holds, roughly; `mesh/blocks` knows the format."""
     memory: Count = 0
     """MiB; 0 where unknown."""
     exclusive: bool = False
@@ -111,6 +105,8 @@ class Meta:
     """The key that makes admins is on its disk: so nobody throws out the last one."""
     merits: Byte = 0
     """What its fitness is made of, for people (`mesh/sites/fitness.py`)."""
+    gets_out: bool = False
+    """It has dialled a node of another site without a relay."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -182,6 +182,28 @@ def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out
         assert site in _mesh(home, *submit, "--site", "hotle", "--detach", "--json")
 
 
+def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> None:
+    # given a site that nobody can enter, and that only its first machine may leave
+    described = [
+        Site("paris", 1, Inbound.FORWARDED),
+        Site("berlin", 2, outbound=Outbound.GATEWAY),
+        Site("home", 1),
+    ]
+    with Sites(described, rtt=RTT) as made, joined(made, tmp_path) as nodes:
+        assert call(made, "berlin/2", made.outside("paris/1"), made.port("paris/1")) is None
+        assert not unseen(nodes, PATIENCE)
+        # when somebody at home submits for the other one
+        scene = tmp_path / "scene"
+        scene.write_bytes(random.Random(1).randbytes(500_000))
+        engine = ("--engine", "sleep", "--last-step", "1", "--frames", "1-2")
+        _mesh(
+            nodes["home/1"], "submit", str(scene), *engine, "--on", "berlin-2", "-o", f"{tmp_path}/nap.####"
+        )
+        # then that one renders
+        assert (tmp_path / "nap.0002.txt").exists()
+        assert "Others reach it through berlin-1" in _mesh(nodes["berlin/2"], "sites", "check")
+
+
 def test_a_site_behind_a_slow_link_is_left_out(tmp_path: Path) -> None:
     # given a site that can keep the copies of a submission itself, and a line that takes five minutes for the scene
     described = [Site("paris", 3, Inbound.FORWARDED), Site("home", 1, rate="2mbit")]

@@ -15,13 +15,14 @@ _FITNESS = "tests/test_sites_fitness.py"
 _PACE = "tests/test_net_pace.py"
 _PROXY = "tests/test_net_proxy.py"
 _BOUND = "tests/test_sched_constraints.py -k one_site"
+_ROUTERS = "tests/test_sim_whole.py -k behind-routers"
 _TRAFFIC = "tests/test_node_traffic.py"
 
 MUTANTS = (
     Mutant(
         "relays-against-their-will",
         "gossip/election",
-        "if each.claim.meta.fitness != _NEVER]",
+        "if each.claim.meta.fitness != NEVER]",
         "if True]",
         _ELECTION,
     ),
@@ -186,14 +187,21 @@ MUTANTS = (
         "if True:",
         _REACH,
     ),
-    Mutant("reached-through-the-unwilling", "sites/reachability", "peer.fitness > 0 and ", "", _REACH),
+    Mutant("reached-through-the-unwilling", "sites/reachability", " or peer.fitness == NEVER", "", _REACH),
     Mutant(
         "neighbours-can-always-dial",
         "sites/reachability",
-        "(self._seen or self._is_shut)",
-        "self._seen",
+        " or self._is_shut)",
+        ")",
         _REACH,
     ),
+    Mutant(
+        "the-walled-in-wait-for-ever", "sites/reachability", "|= self.seems_outside(by)", "= False", _ROUTERS
+    ),
+    Mutant("relays-out-of-reach", "sites/reachability", " or node in self._away or ", " or ", _REACH),
+    Mutant("any-neighbour-is-a-gateway", "sites/reachability", "(peer.gets_out or ", "(True or ", _REACH),
+    Mutant("relays-of-others-unused", "node/routing", "self._nodes(member.meta.via)", "()", _ROUTERS),
+    Mutant("own-relays-unused", "node/routing", " if relay not in relays)", " if False)", _ROUTERS),
     Mutant("as-fit-behind-a-router", "sites/fitness", "OPEN * is_open + ", "", _FITNESS),
     Mutant("fitness-wavers", "sites/fitness", ">= STEP", ">= 1", _FITNESS),
     Mutant("the-whole-rate-for-each", "net/pace", "max(1, self._sharers())", "1", _PACE),

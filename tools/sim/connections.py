@@ -23,6 +23,8 @@ class Connection:
     free_at: float = 0.0
     """When the last byte written so far will have arrived."""
     broken: bool = False
+    relays: tuple[int, ...] = ()
+    """The hosts that it goes through."""
 
 
 @dataclass(slots=True)
@@ -36,6 +38,19 @@ class Connections:
             if not connection.broken and (index, life) in zip((source, to), connection.lives, strict=True):
                 found[to if source == index else source] = None
         return list(found)
+
+    def standing(self, source: int, to: int, lives: tuple[int, int]) -> Connection | None:
+        """One between these two lives, whoever has dialled it."""
+        for pair, theirs in (((source, to), lives), ((to, source), lives[::-1])):
+            connection = self._open.get(pair)
+            if connection is not None and not connection.broken and connection.lives == theirs:
+                return connection
+        return None
+
+    def break_through(self, relay: int) -> None:
+        """That host's process has ended."""
+        for connection in self._open.values():
+            connection.broken |= relay in connection.relays
 
     def between(self, source: int, to: int, lives: tuple[int, int], now: float) -> tuple[Connection, bool]:
         """The connection from `source` to `to`, and whether it has to be dialled anew."""

@@ -36,7 +36,7 @@ from tools.sim.host import Birth, Host, Place, place
 from tools.sim.log import Log
 from tools.sim.simulation import Simulation
 
-USUAL_META = Meta(engines=(EngineBuild("builtin", "0.1.0+7f3a91c2"),), slots=8, uplink=100_000)
+USUAL_META = Meta(engines=(EngineBuild("builtin", "0.1.0+7f3a91c2"),), slots=8)
 
 
 @dataclass(frozen=True, slots=True)

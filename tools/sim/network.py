@@ -35,6 +35,10 @@ class Network:
     datagrams_between_sites: bool = True
     """False where there is nothing but TCP from one site to another."""
     sites: dict[int, str] = field(default_factory=dict)
+    closed: set[int] = field(default_factory=set)
+    """Nodes that nobody of another site can dial."""
+    walled_in: set[int] = field(default_factory=set)
+    """Nodes that can dial nobody of another site."""
     doubt: float = 0.0
     """Share of messages on connections that arrive although their sender is told that they did not: the
     connection breaks with the news of it."""
@@ -82,6 +86,11 @@ class Network:
     def connectable(self, source: int, to: int) -> bool:
         """Whether a reliable connection works: both ways open, and losing less than TCP can bear."""
         return min(self.survival(source, to), self.survival(to, source)) > 0.4
+
+    def dials(self, source: int, to: int) -> bool:
+        """Whether `source` can begin such a connection."""
+        barred = to in self.closed or source in self.walled_in
+        return self.connectable(source, to) and not (barred and self.sites[source] != self.sites[to])
 
     def segment(self, source: int, to: int) -> float:
         """The delay of one segment of a connection, with what its loss costs: a fifth of a second for

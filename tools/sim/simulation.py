@@ -87,6 +87,8 @@ class Simulation:
         """Called with the bytes of all that a host sends."""
         self.crossed: Counter[tuple[str, str]] = Counter()
         """Bytes that went from one site to another, by the names of both."""
+        self.way: Callable[[Host, Host], tuple[int, ...] | None] = lambda _source, _to: ()
+        """The relays through which one host would dial another; None where it finds no way (`routers.py`)."""
         self._factory = factory
         self._size_of = size_of
         self._log = log
@@ -132,6 +134,7 @@ class Simulation:
         """SIGKILL: no goodbye."""
         host = self.hosts[index]
         host.forget()
+        self._connections.break_through(index)
         self.world.killed(self, host)
 
     def dial(self, source: Host, address: Address) -> Host | None:
@@ -139,7 +142,7 @@ class Simulation:
         index = self._by_address.get(address)
         if index is None or index == source.place.index or not self.hosts[index].running:
             return None
-        return self.hosts[index] if self.network.connectable(source.place.index, index) else None
+        return self.hosts[index] if self.network.dials(source.place.index, index) else None
 
     def connected_with(self, index: int) -> list[Host]:
         """Those who notice when this host's process ends: its connections break."""
@@ -313,7 +316,13 @@ class Simulation:
         if not target.running:
             self.deliver(host, SendFailed(to_node, message), REFUSED)
             return
+        standing = self._connections.standing(source, to, (host.life, target.life))
+        relays = self.way(host, target) if standing is None else standing.relays
+        if relays is None:
+            self.deliver(host, SendFailed(to_node, message), TIMED_OUT)
+            return
         connection, dialled = self._connections.between(source, to, (host.life, target.life), self.now)
+        connection.relays = relays
         packets = 4 if dialled else 1
         arrival = self.now + sum(self.network.segment(source, to) for _ in range(packets))
         if self.network.bandwidth is not None:

@@ -65,7 +65,8 @@ def keep_presence(mesh: GossipMesh, *, busy: bool = False) -> None:
                 fit = fitness_of(index, in_office=bool(mesh.machine(index).offices()))
                 meta = replace(USUAL_META, site=host.place.site, fitness=fit)
                 if busy:
-                    meta = replace(meta, load=rng.randrange(256), sketch=rng.randbytes(256))
+                    tags = tuple(rng.randbytes(16).hex() for _ in range(8))  # as large as claims get
+                    meta = replace(meta, load=rng.randrange(256), tags=tags)
                 simulation.deliver(host, UpdateMeta(meta))
         simulation.at(simulation.now + 1.0, say)
 

@@ -6,6 +6,7 @@ their own protocols, over a network that loses, cuts and kills.
 
 from __future__ import annotations
 
+import math
 import random
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -71,11 +72,20 @@ class WholeWorld(FarmWorld):
                     disk.blobs[part.digest] = None
                 simulation.deliver(host, answer, DISK_SECONDS)
             case sites.AskToDial(node):
-                # No routers translate addresses here: everybody is seen as what he is.
-                mine = host.place.address
-                simulation.deliver(host, sites.Seen(node, mine[0], mine, DIAL_SECONDS), DIAL_SECONDS)
+                simulation.deliver(host, _sight(simulation, host, simulation.host_of(node)), DIAL_SECONDS)
             case _:
                 super().perform(simulation, host, effect)
+
+
+def _sight(simulation: Simulation, host: Host, witness: Host) -> sites.Seen | sites.Unseen:
+    """What `witness` says of `host`. Nothing translates addresses here: who is seen at all is seen as what he is."""
+    node, mine = witness.place.node, host.place.address
+    dialled = mine if simulation.dial(witness, mine) else sites.NOWHERE
+    if simulation.dial(host, witness.place.address):
+        return sites.Seen(node, mine[0], dialled, DIAL_SECONDS)
+    if witness.running and simulation.way(host, witness):
+        return sites.Seen(node, "", dialled, math.inf)
+    return sites.Unseen(node)
 
 
 FIRST_KEY = MeshKeyNews(1, bytes(32), bytes(64))

@@ -1,4 +1,5 @@
-"""Stories of whole nodes at three sites while a job renders: a site is cut off, or the submitter dies while the scene travels."""
+"""Stories of whole nodes at three sites while a job renders: a site is cut off, the submitter dies while the scene travels, or a
+relay between routers does."""
 
 from __future__ import annotations
 
@@ -7,11 +8,13 @@ from collections.abc import Callable
 from functools import partial
 
 from mesh.blocks.recipe import Part
+from mesh.gossip.events import MemberDown
 from mesh.model.ids import Digest
 from mesh.sched.notifications import JobDurable
 from tools.sim.farm import manifest
 from tools.sim.host import place
 from tools.sim.log import Log
+from tools.sim.routers import put_routers
 from tools.sim.whole import Whole, whole
 from tools.sim.whole_scenarios import LIMIT, Figures, start_all
 
@@ -86,8 +89,38 @@ def cut_off(
     return {"redone": mesh.world.rendered / (30 * nodes) - 1}
 
 
+def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """Only Paris can be dialled, and of Berlin only one node gets out. All render a job from Rome, which nobody can dial either, and
+    go on when the relay dies through which Rome reaches Berlin."""
+    cast = [place(index, SITES[index % 3]) for index in range(nodes)]
+    mesh = whole(seed, nodes, bucket_seconds=4.0, log=log, check_every=check_every, cast=cast)
+    simulation, paris = mesh.simulation, range(0, nodes, 3)
+    simulation.network.site_delay = 0.1
+    put_routers(mesh, closed=set(range(nodes)).difference(paris), walled_in=set(range(4, nodes, 3)))
+    start_all(mesh, nodes)
+    rome, far_end = mesh.hosts[2], mesh.hosts[4]
+    mesh.run_until(lambda: simulation.way(rome, far_end) is not None, 60.0, "who is walled in is not reached")
+
+    def at_work(since: float) -> set[int]:
+        return {index for at, index, _ in mesh.world.started if at >= since}
+
+    of = manifest(frames=20 * nodes, buckets=1)
+    job = mesh.submit(2, of)
+    mesh.run_until(lambda: len(at_work(0.0)) == nodes, 30.0, "a node does not render")
+    relay = next(index for index in simulation.way(rome, far_end) or () if index in paris)
+    simulation.kill(relay)
+    killed = simulation.now
+    mesh.run_until(lambda: 2 in mesh.done_on(job), LIMIT, "the job is not done")
+    mesh.check_results(job, of)
+    assert at_work(killed + 30.0) == set(mesh.running()), "a node has stopped"
+    dead = {news.node for _, _, news in mesh.downs if isinstance(news, MemberDown)}
+    assert dead == {cast[relay].node}, "the dead are not those who died"
+    return {"seconds": simulation.now - killed}
+
+
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "mesh-submitter-dies": (7, submitter_dies),
+    "mesh-behind-routers": (9, behind_routers),
     "mesh-cut-for-a-minute": (6, partial(cut_off, seconds=60.0)),
     "mesh-cut-for-an-hour": (6, partial(cut_off, seconds=3900.0)),
     "mesh-cut-for-good": (6, partial(cut_off, seconds=60.0, returns=False)),

@@ -41,6 +41,8 @@ class Outbound(StrEnum):
     ALL = "all"
     WEB = "web"
     """TCP to port 443, as in a hotel."""
+    GATEWAY = "gateway"
+    """What its first machine sends."""
     PROXY = "proxy"
     """Nothing, but it is an HTTP proxy."""
 
@@ -48,6 +50,7 @@ class Outbound(StrEnum):
 _LET_OUT = {
     Outbound.ALL: "accept",
     Outbound.WEB: f"tcp dport {proxy.WEB_PORT} accept",
+    Outbound.GATEWAY: "ip saddr 192.168.1.1 accept",
     Outbound.PROXY: "drop",
 }
 
@@ -216,6 +219,7 @@ class Sites:
                 }}
                 chain through {{
                     type filter hook forward priority filter; policy drop;
+                    iifname "lan" oifname "lan" accept
                     iifname "lan" {_LET_OUT[site.outbound]}
                     ct state established,related accept
                     ct status dnat accept

@@ -11,7 +11,7 @@ from mesh.control.errors import NoNode
 from mesh.errors import ExitCode, MeshError
 from mesh.model.status import NodeState
 from tools.processes import NodeProcess, start_node
-from tools.sites.network import Inbound, Sites
+from tools.sites.network import Inbound, Outbound, Sites
 
 
 class NobodyCanEnter(MeshError):
@@ -63,10 +63,19 @@ def joined(
             code = client.invite(len(sites.machines), 1.0)
         for machine in sites.machines:
             if machine != founder:
-                near = sites.site_of(machine) == sites.site_of(founder)
-                door = f"{sites.address(founder)}:{sites.port(founder)}" if near else sites.door(founder)
-                start(machine, "--at", door, code=code)
+                door = _door_for(sites, machine, founder)
+                nodes[door].connect().close()
+                near = sites.site_of(machine) == sites.site_of(door)
+                at = f"{sites.address(door)}:{sites.port(door)}" if near else sites.door(door)
+                start(machine, "--at", at, code=code)
         yield nodes
+
+
+def _door_for(sites: Sites, machine: str, founder: str) -> str:
+    """The machine at which another one knocks."""
+    site = sites.site_of(machine)
+    gateway = f"{site.path}/1"
+    return gateway if site.outbound is Outbound.GATEWAY and machine != gateway else founder
 
 
 def _end(nodes: Mapping[str, NodeProcess]) -> None:
