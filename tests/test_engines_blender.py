@@ -27,8 +27,7 @@ from mesh.engines.blender.session import (
     outgrown,
 )
 from mesh.engines.blender.settings import Device, Options
-from mesh.engines.blender.versions import choose
-from mesh.engines.contract import Build, Files, GivenUp, NoBuild, Plan, Scene, Wish
+from mesh.engines.contract import Build, Files, GivenUp, Plan, Scene, Wish
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.scenes.folder import NotOfScene
@@ -208,9 +207,11 @@ def looked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Pla
     scene.parent.mkdir()
     (tmp_path / "wood.png").write_bytes(b"wood")
 
-    def looked(*, allow_missing: bool = False, **facts: object) -> Plan[Options]:
+    def looked(
+        *, allow_missing: bool = False, asked: Options | None = None, **facts: object
+    ) -> Plan[Options]:
         scene.write_text(json.dumps(FACTS | facts).replace("HOME", str(tmp_path)))
-        return plans.plan(Wish(scene, Options(), allow_missing=allow_missing))
+        return plans.plan(Wish(scene, asked or Options(), allow_missing=allow_missing))
 
     return looked
 
@@ -281,6 +282,17 @@ def test_an_older_file_is_cut_unless_another_version_renders_it_than_has_looked(
     assert not prepared.warnings_of("4.5.9")
     assert prepared.request((), "4.2.3", "ada").picture == Picture(640, 360, files=("*.exr",))
     assert "--blender 4.5" in prepared.warnings_of("4.2.3")[0]
+
+
+@pytest.mark.parametrize(
+    ("version", "told"), [("4.2", True), ("4.4.3-sse", True), ("4.5", False), ("5.0", False)]
+)
+def test_who_asks_for_an_older_blender_than_has_saved_the_file_is_told(
+    looked: Callable[..., Plan[Options]], version: str, told: bool
+) -> None:
+    notes = looked(asked=Options(blender=version), saved_by=[4, 5, 87]).notes
+
+    assert ["is older than 4.5, which saved the file" in note for note in notes] == [True] * told
 
 
 def test_builds_whose_pictures_differ_have_different_names() -> None:
@@ -388,47 +400,6 @@ def test_a_blender_that_works_stays_where_the_new_one_does_not_start(
 
     assert old.read_text() == "works"
     assert [one.name for one in builds.environments().iterdir()] == ["4.5"]
-
-
-# --- which version -----------------------------------------------------------------------------------------
-
-BUILDS = ("5.0.1", "4.5.18", "4.5.2", "4.2.3", "3.4.1-debian12")
-
-
-@pytest.mark.parametrize(
-    ("asked", "saved_by", "expected"),
-    [
-        ("", (4, 5), "4.5.18"),
-        ("", (4, 3), "4.5.18"),
-        ("", (2, 80), "3.4.1-debian12"),
-        ("4.5.2", (4, 2), "4.5.2"),
-        ("4.2", (4, 5), "4.2.3"),
-        ("", (), "5.0.1"),
-    ],
-)
-def test_a_file_is_rendered_by_the_version_that_saved_it_or_the_next(
-    asked: str, saved_by: tuple[int, ...], expected: str
-) -> None:
-    assert choose(Options(blender=asked, saved_by=saved_by), BUILDS) == expected
-
-
-@pytest.mark.parametrize(
-    ("options", "builds", "command"),
-    [
-        (Options(saved_by=(4, 5)), (), "mesh engines install blender 4.5`"),
-        (Options(saved_by=(5, 0)), BUILDS[1:], "mesh engines install blender 5.0`"),
-        (Options(saved_by=(2, 80)), (), "mesh engines install blender 4.2`"),
-        (Options(blender="4.4"), BUILDS, "mesh engines install blender 4.4`"),
-        (Options(blender="4.5.4"), BUILDS, "mesh engines install blender 4.5.4`"),
-        (Options(blender="3.6"), BUILDS, "Install Blender 3.6 from blender.org"),
-        (Options(saved_by=(5, 1)), BUILDS, "The mesh has 3.4.1.*5.0.1. Install Blender 5.1 from blender.org"),
-    ],
-)
-def test_where_no_node_has_it_what_helps_is_named(
-    options: Options, builds: tuple[str, ...], command: str
-) -> None:
-    with pytest.raises(NoBuild, match=command):
-        choose(options, builds)
 
 
 def test_a_module_may_read_the_python_that_its_environment_was_made_of(tmp_path: Path) -> None:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 import subprocess
 import sys
 from collections.abc import Callable
 
 from mesh.engines.blender.builds import environments, look, problem_of, python_of
+from mesh.engines.blender.versions import NEWEST_TO_INSTALL, OLDEST_TO_INSTALL, can_install, dotted, numbers
 from mesh.errors import ExitCode, MeshError
 
 _PYTHON = (3, 11)
@@ -18,7 +18,7 @@ _NUMPY = "numpy<2"
 
 
 class NoSuchVersion(MeshError):
-    """Blender {version!r} cannot be set up: name a version from 4.2 to 5.0, such as 4.5 for the newest of its kind or 4.5.4 for exactly that one."""
+    """Blender {version!r} cannot be set up: name a version from {oldest} to {newest}, such as 4.5 for the newest of its kind or 4.5.4 for exactly that one."""
 
     exit_code = ExitCode.USAGE
 
@@ -33,9 +33,10 @@ class NotInstalled(MeshError):
 
 def install(version: str, tell: Callable[[str], None]) -> None:
     """Raises NoSuchVersion, NoPython, NotInstalled."""
-    match = re.fullmatch(r"(\d+\.\d+)(\.\d+)?", version)
-    if match is None or not (4, 2) <= tuple(map(int, match[1].split("."))) <= (5, 0):
-        raise NoSuchVersion(version=version)
+    if not can_install(version):
+        raise NoSuchVersion(
+            version=version, oldest=dotted(OLDEST_TO_INSTALL), newest=dotted(NEWEST_TO_INSTALL)
+        )
     target = environments() / version
     if target.exists():
         tell(f"Blender {version} is there already; its newest release takes its place.")
@@ -45,7 +46,7 @@ def install(version: str, tell: Callable[[str], None]) -> None:
     try:
         tell(f"Blender {version} is fetched from PyPI, some 400 MB, and set up in {target}.")
         _run((_python(version), "-P", "-m", "venv", str(unfinished)), version)
-        wanted = f"bpy=={version}" if match[2] else f"bpy=={version}.*"
+        wanted = f"bpy=={version}" if numbers(version)[2:] else f"bpy=={version}.*"
         pip = (
             str(python_of(unfinished)),
             "-P",

@@ -19,10 +19,11 @@ from typing import Any
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, Place, find
 from mesh.engines.blender.colors import config_files
 from mesh.engines.blender.header import saved_by
+from mesh.engines.blender.inside.tried import CUTS_SINCE
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.project import project_of
 from mesh.engines.blender.settings import Device, Options
-from mesh.engines.blender.versions import dotted, how_to_get, numbers
+from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file
 from mesh.engines.contract import Build, Needed, Plan, Wish
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
@@ -34,8 +35,6 @@ _SIDES = (64, 128, 256)
 """Of buckets."""
 _MANY = 600
 """Buckets of a frame, beyond which smaller ones gain nothing."""
-_CUTS_SINCE = (4, 2)
-"""The first version that renders pieces."""
 _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
 """Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
 
@@ -74,6 +73,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
     notes = list(_notes(facts, scene, missing))
+    if older := older_than_file(options):
+        notes.append(older)
     is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
     if is_linear and (options.view or options.look or options.exposure is not None):
         notes.append("these frames hold the light as it is: --view, --look and --exposure do not change them")
@@ -113,7 +114,7 @@ def _build_for(scene: Path, wish: Wish[Options]) -> Build:
         raise OlderBlenderHere(file=scene.name, version=dotted(version), newest=builds[0].name, hint=hint)
     renders = numbers(wish.options.blender)[:2] or version
     versions = [numbers(build.name)[:2] for build in able]
-    likely = (one for one in versions if one == renders or one >= max(renders, _CUTS_SINCE))
+    likely = (one for one in versions if one == renders or one >= max(renders, CUTS_SINCE))
     return able[versions.index(min(likely, default=versions[0]))]
 
 

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import NoBuild
 
-NEWEST_TO_INSTALL = (5, 0)
-"""Of the versions that `mesh engines install` can set up, beside the one that a file was saved by."""
-_OLDEST_TO_INSTALL = (4, 2)
-"""There is no older one for this Python."""
+OLDEST_TO_INSTALL, NEWEST_TO_INSTALL = (4, 2), (5, 0)
+"""Of the versions that `mesh engines install` can set up: there are no others for its Python."""
 
 
 def numbers(version: str) -> tuple[int, ...]:
@@ -22,13 +21,23 @@ def dotted(version: tuple[int, ...]) -> str:
     return ".".join(map(str, version))
 
 
+def _is_plain(version: str) -> bool:
+    """`4.5` and `4.5.18` stand for all builds that begin so; any other name for one build alone."""
+    return re.fullmatch(r"[0-9]+\.[0-9]+(\.[0-9]+)?", version) is not None
+
+
+def can_install(version: str) -> bool:
+    return _is_plain(version) and OLDEST_TO_INSTALL <= numbers(version)[:2] <= NEWEST_TO_INSTALL
+
+
 def choose(options: Options, builds: Sequence[str]) -> str:
     """The version asked for; else the one that saved the file, of any patch level; else the next newer one, since an older one
     may not know what is in the file. Of equals the first. Raises NoBuild."""
     if options.blender:
         wanted = numbers(options.blender)
         fitting = [build for build in builds if build == options.blender]
-        fitting = fitting or [build for build in builds if numbers(build)[: len(wanted)] == wanted]
+        if not fitting and _is_plain(options.blender):
+            fitting = [build for build in builds if numbers(build)[: len(wanted)] == wanted]
     else:
         wanted = options.saved_by[:2]
         if builds and not wanted:
@@ -38,7 +47,7 @@ def choose(options: Options, builds: Sequence[str]) -> str:
         fitting = [build for build in newer if numbers(build)[:2] == nearest]
     if not fitting:
         has = f"The mesh has {', '.join(sorted(builds, key=numbers))}. " if builds else ""
-        raise NoBuild(engine="blender", which=_which(options, wanted), hint=has + how_to_get(options))
+        raise NoBuild(engine="blender", which=_which(options), hint=has + how_to_get(options))
     return fitting[0]
 
 
@@ -50,16 +59,30 @@ def other_than_looked(options: Options, build: str) -> str:
     return f"Blender {renders} where {looked} has looked through the file (--blender {looked} takes that)"
 
 
-def _which(options: Options, wanted: tuple[int, ...]) -> str:
-    if not wanted:
+def older_than_file(options: Options) -> str:
+    """In words, where the version that is asked for may not know all that is in the file."""
+    asked, saved = numbers(options.blender)[:2], options.saved_by[:2]
+    if len(asked) < 2 or asked >= saved:
         return ""
-    version = dotted(wanted)
-    return f" {version}" if options.blender else f" {version}, which saved the file, or a newer one"
+    return (
+        f"Blender {dotted(asked)} is older than {dotted(saved)}, which saved the file: "
+        "it leaves out what it does not know, or cannot open the file at all"
+    )
+
+
+def _which(options: Options) -> str:
+    if options.blender:
+        return f" {options.blender}"
+    return (
+        f" {dotted(options.saved_by[:2])}, which saved the file, or a newer one" if options.saved_by else ""
+    )
 
 
 def how_to_get(options: Options, where: str = "on each machine that is to render") -> str:
     """A Blender that `choose` takes: the very one that is asked for, else one that opens the file; the newest where nothing is known."""
-    version = numbers(options.blender) or max(options.saved_by[:2] or NEWEST_TO_INSTALL, _OLDEST_TO_INSTALL)
-    if _OLDEST_TO_INSTALL <= version[:2] <= NEWEST_TO_INSTALL and len(version) > 1:
-        return f"Set it up with `mesh engines install blender {dotted(version)}`, {where}."
-    return f"Install Blender {dotted(version)} from blender.org {where}: it is found in PATH and in /opt."
+    if options.blender and not _is_plain(options.blender):
+        return "Give --blender a version such as 4.5, or a build as `mesh engines` lists it."
+    version = options.blender or dotted(max(options.saved_by[:2] or NEWEST_TO_INSTALL, OLDEST_TO_INSTALL))
+    if can_install(version):
+        return f"Set it up with `mesh engines install blender {version}`, {where}."
+    return f"Install Blender {version} from blender.org {where}: it is found in PATH and in /opt."

@@ -20,13 +20,11 @@ from .sequencer import against_sequence, shot_of
 from .settle import size_of
 from .simulate import unbaked
 from .talk import answer, follow, tell
+from .tried import CUTS_BEFORE, CUTS_SINCE
 
 PIXEL = (0, 0, 1, 1)
 """The smallest area: left, bottom, right and top, in pixels from the lower left corner."""
 _CLOSED = "All pieces of this frame are rendered."
-_TRIED = (4, 2), (5, 1)
-"""The first version that pieces were tried with, and the first after these. Those before do not say how many samples they have
-rendered."""
 _SAMPLES = re.compile(r"Sample (\d+)/")
 _TILE_STEP, _LARGEST_TILE = 128, 8192
 """Cycles renders frames that are larger than one of its tiles in several, whose sides are multiples of this."""
@@ -39,7 +37,7 @@ def kept_whole_by(scene: Any) -> list[str]:
 
 def _against_shot(scene: Any) -> list[str]:
     render, cycles = scene.render, scene.cycles
-    if not _TRIED[0] <= bpy.app.version < _TRIED[1]:
+    if not CUTS_SINCE <= bpy.app.version < CUTS_BEFORE:
         return [f"Blender {bpy.app.version_string}"]
     if render.engine != "CYCLES":
         return ["another renderer than Cycles"]
