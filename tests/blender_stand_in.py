@@ -57,7 +57,7 @@ for line in requests:
         elif "load" in scene:
             say(**scene["load"])
         else:
-            say(done={{"device": "cpu", "files": ["*.png"], "layers": 1, "movie": 0}})
+            say(done={{"devices": ["cpu"], "files": ["*.png"], "layers": 1, "movie": 0}})
         continue
     frame = given["frame"]
     act = scene.get(str(frame), "render")

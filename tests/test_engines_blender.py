@@ -307,7 +307,9 @@ def test_a_file_may_need_what_only_some_nodes_have(looked: Callable[..., Plan[Op
     plan = looked(draws=True, flows=True, gpu=True)
 
     assert plan.needs == ("eevee", "fluids", "gpu")
-    assert plan.options.device is Device.GPU
+    assert "--device cpu" in Blender().without(plan.options, ("gpu",))
+    assert looked(gpu=True, asked=Options(device=Device.OPTIX)).needs == ("optix",)
+    assert not looked(gpu=True, asked=Options(device=Device.CPU)).needs
 
 
 def test_everything_that_is_wrong_is_told_at_once(looked: Callable[..., Plan[Options]]) -> None:

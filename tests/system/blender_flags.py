@@ -90,5 +90,14 @@ with saved("strips") as shot:
         elif name == "exactly one":
             strips.new_scene("again", shot, 2, 1)
 
+with saved("cards") as shot:
+    strip, node, deep = (shot.copy() for _ in range(3))
+    shot.cycles.device = "GPU"
+    strip.name, node.name, deep.name, node.use_nodes = "strip", "node", "deep", True
+    strip.use_fake_user = node.use_fake_user = deep.use_fake_user = True
+    node.node_tree.nodes["Render Layers"].scene = shot
+    strip.sequence_editor_create().strips.new_scene("shot", shot, 1, 1)
+    deep.sequence_editor_create().strips.new_scene("composited", node, 1, 1)
+
 sys.stdout.flush()
 os._exit(0)

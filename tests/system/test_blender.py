@@ -201,7 +201,7 @@ DEVICES = """
 import os, sys
 sys.path.append(sys.argv[1])
 import bpy, _cycles
-from inside.machine import devices, use_device
+from inside.machine import devices, use_devices
 cards = {"CUDA": [("A card", "CUDA", f"CUDA_{number}", *rest) for number in (0, 1)], "OPTIX": [("A card", "OPTIX", "OPTIX_0", *rest)]}
 cpu = [("A processor", "CPU", "CPU", *rest)]
 _cycles.available_devices = lambda kind: tuple(cards.get(kind, [])) + tuple(cpu)
@@ -221,14 +221,19 @@ for wanted, says, allowed, expected in (
     (None, "GPU", ["cuda:0", "optix:0"], ("optix", "GPU", {"OPTIX_0"})),
 ):
     scene.cycles.device = says
-    assert (use_device(scene, wanted, allowed), scene.cycles.device, used()) == expected, (wanted, used())
-assert use_device(scene, "cpu", ["cuda:0"]) == "cpu" and scene.cycles.device == "CPU"
+    assert (*use_devices(scene, wanted, allowed), scene.cycles.device, used()) == expected, (wanted, used())
+assert use_devices(scene, "cpu", ["cuda:0"]) == ["cpu"] and scene.cycles.device == "CPU"
 for wanted, allowed in (("hip", ["cuda:0", "hip:0"]), ("cuda", []), ("gpu", []), ("gpu", ["cuda:2"])):
     try:
-        use_device(scene, wanted, allowed)
+        use_devices(scene, wanted, allowed)
     except LookupError:
         continue
     raise AssertionError(wanted)
+edit = bpy.data.scenes.new("Edit")
+edit.sequence_editor_create().strips.new_scene("shot", scene, 1, 1)
+assert use_devices(edit, "optix", ["optix:0"]) == ["optix"] and scene.cycles.device == "GPU"
+edit.render.engine, edit.cycles.device = "CYCLES", "CPU"
+assert use_devices(edit, None, ["optix:0"]) == ["cpu", "optix"] and edit.cycles.device == "CPU"
 print("as expected", flush=True)
 os._exit(0)
 """

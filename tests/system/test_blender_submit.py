@@ -10,8 +10,10 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.blender.program import Program
+from mesh.engines.blender.session import NoDevice
+from mesh.engines.blender.settings import Device, Options
 from tests.shared_scenes import shared_scene
-from tests.system.test_blender import pixels, same
+from tests.system.test_blender import opened, pixels, render, same
 from tests.test_mesh_commands import mesh_command
 
 GRADED = ("--view", "filmic", "--look", "high-contrast", "--exposure", "-1.5")
@@ -143,6 +145,32 @@ def test_strips_that_ask_for_another_picture_of_the_scene_keep_it_whole(
             facts = program.ask("look", file=str(scenes / "strips.blend"), wishes={"scene": scene})
 
             assert [scene in why for why in facts["whole"]] == ([] if scene == "plain" else [True])
+
+
+def test_a_second_scene_that_asks_for_a_card_is_never_given_the_processor_unasked(
+    blender: Path, scenes: Path, tmp_path: Path
+) -> None:
+    """A strip shows it, or a node, or a node in the scene of a strip."""
+    with Program(str(blender), "inspect", tmp_path) as program:
+        for scene in ("strip", "node", "deep"):
+            assert program.ask("look", file=str(scenes / "cards.blend"), wishes={"scene": scene})["gpu"], (
+                scene
+            )
+
+    with pytest.raises(NoDevice):
+        opened(blender, scenes / "cards.blend", tmp_path / "work", Options(scene="deep"))
+
+
+def test_processors_render_a_second_scene_where_that_is_asked_for_and_the_log_says_so(
+    blender: Path, scenes: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    options = Options(scene="strip", device=Device.CPU)
+    session = opened(blender, scenes / "cards.blend", tmp_path / "work", options, (64, 48))
+
+    render(session, 1)
+    session.close()
+
+    assert "Cycles renders on cpu" in capsys.readouterr().err
 
 
 def test_paths_with_drive_letters_are_read_without_them(node: Path, scenes: Path, tmp_path: Path) -> None:

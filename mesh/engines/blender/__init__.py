@@ -80,7 +80,7 @@ class Blender(Engine[Options]):
 
         if FLOWS in needs:
             return "`mesh engines` lists what each has. Smoke and liquids take a Blender from blender.org, in PATH or /opt."
-        if options.device not in (None, Device.CPU):
+        if any(device.value in needs for device in Device):
             return "`mesh engines` lists what each has. To render it on processors, add --device cpu."
         return f"`mesh engines` lists what each has. {how_to_get(options)}"
 

@@ -68,8 +68,6 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options = replace(options, home=str(home))
     if colors:
         options = replace(options, colors=str(colors[0].relative_to(home)))
-    if facts["gpu"] and options.device is None:
-        options = replace(options, device=Device.GPU)
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
     notes = list(_notes(facts, scene, missing))
@@ -121,7 +119,7 @@ def _build_for(scene: Path, wish: Wish[Options]) -> Build:
 def _kept_whole_by(facts: Any, options: Options) -> Iterator[str]:
     """Frames are cut where their pieces add up to the same picture, as they do on processors and not on all cards."""
     yield from facts["whole"]
-    if options.device not in (None, Device.CPU):
+    if _device(facts, options) is not Device.CPU:
         yield "graphics cards (--device cpu takes processors)"
 
 
@@ -219,5 +217,10 @@ def _needs(facts: Any, options: Options) -> Iterator[str]:
         yield DENOISES
     if facts["flows"]:
         yield FLOWS
-    if options.device not in (None, Device.CPU):
-        yield options.device.value
+    if (device := _device(facts, options)) is not Device.CPU:
+        yield device.value
+
+
+def _device(facts: Any, options: Options) -> Device:
+    """What nodes must have. Where nobody asks for one, each scene keeps its own: some things render on processors only."""
+    return options.device or (Device.GPU if facts["gpu"] else Device.CPU)

@@ -69,6 +69,8 @@ class BlenderSession(Session):
         self._pace = Pace(1)
         self._files: list[str] = []
         """Those that every frame has."""
+        self._devices: list[str] = []
+        """The kinds that Cycles renders on; none for other renderers."""
         self._first = 0
         """Bytes that Blender had after its first frame; 0 before."""
         self._about: dict[str, Any] | None = None
@@ -137,7 +139,7 @@ class BlenderSession(Session):
             blender.close()
             raise NoDevice(device=opened["lacks"], version=f"Blender {scene.build.name}")
         self._note(opened)
-        self._blender, self._loaded = blender, scene.folder
+        self._blender, self._loaded, self._devices = blender, scene.folder, opened["devices"]
         return blender
 
     def _note(self, opened: Any) -> None:
@@ -145,6 +147,8 @@ class BlenderSession(Session):
         self._pace = Pace(opened["layers"])
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
+        if self._devices:
+            _log(f"Cycles renders on {' and '.join(self._devices)}")
         if unit.size < self._scene.picture.positions:
             return self._pieces().render(unit, control)
         return self._finished(unit, control, "render")

@@ -9,6 +9,7 @@ import bpy
 
 from .bakes import missing_bakes
 from .files import files, has_absolute, node_trees
+from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
 from .sequencer import shot_of
@@ -43,7 +44,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "draws": any(renderer != "CYCLES" for renderer in renderers.values()),
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(fluids()),
-        "gpu": scene.render.engine == "CYCLES" and scene.cycles.device == "GPU",
+        "gpu": "gpu" in map(device_of, of_cycles(scene)),
         "scripts": sorted(set(_blocked())),
         "simulated": sorted(set(unbaked())),
         "missing_bakes": sorted(set(missing_bakes())),

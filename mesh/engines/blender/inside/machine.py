@@ -8,6 +8,8 @@ from typing import Any
 
 import bpy
 
+from .pieces import scenes_of
+
 KINDS = ("OPTIX", "CUDA", "HIP", "METAL", "ONEAPI")
 """Of processors that Cycles knows beside the CPU, the faster first where a card is both."""
 
@@ -74,13 +76,23 @@ def _renders(engine: str) -> bool:
     return os.path.exists(scene.render.filepath)
 
 
-def use_device(scene: Any, wanted: str | None, allowed: list[str]) -> str:
-    """Have Cycles render on `wanted`, on any GPU for `gpu`, or on what the scene says for None; `allowed` are the cards
-    that this process may use, such as `optix:0`. Says which it is. Raises LookupError where that is not here: never another instead."""
-    if scene.render.engine != "CYCLES":
-        return "cpu"
-    if wanted is None:
-        wanted = "gpu" if scene.cycles.device == "GPU" else "cpu"
+def use_devices(scene: Any, wanted: str | None, allowed: list[str]) -> list[str]:
+    """Have Cycles render all scenes that go into this one's picture on `wanted`, on any GPU for `gpu`, or on what each says for
+    None; `allowed` are the cards that this process may use, such as `optix:0`. Says which kinds these are. Raises LookupError where
+    one is not here: never another instead."""
+    return sorted({_use_device(one, wanted or device_of(one), allowed) for one in of_cycles(scene)})
+
+
+def of_cycles(scene: Any) -> list[Any]:
+    """The scenes that Cycles renders for its picture."""
+    return [one for one in scenes_of(scene) if one.render.engine == "CYCLES"]
+
+
+def device_of(scene: Any) -> str:
+    return "gpu" if scene.cycles.device == "GPU" else "cpu"
+
+
+def _use_device(scene: Any, wanted: str, allowed: list[str]) -> str:
     if wanted == "cpu":
         scene.cycles.device = "CPU"
         return wanted

@@ -55,10 +55,19 @@ def written(folder: str) -> list[tuple[str, str]]:
     return sorted(found, key=lambda file: (not file[0].startswith("*"), file))
 
 
+def shown_in(scene: Any) -> list[Any]:
+    """The scene, those that its strips show, and theirs: each once."""
+    scenes = [scene]
+    for each in scenes:
+        for strip in strips(each):
+            if strip.type == "SCENE" and strip.scene and strip.scene not in scenes:
+                scenes.append(strip.scene)
+    return scenes
+
+
 def file_outputs(scene: Any) -> Iterator[Any]:
     """The scene's File Output nodes that are in use, and those of the scenes that its strips show; each once."""
-    shown = (strip.scene for strip in strips(scene) if strip.type == "SCENE" and strip.scene)
-    nodes = dict.fromkeys(node for one in (scene, *shown) for node in compositing_nodes(one))
+    nodes = dict.fromkeys(node for one in shown_in(scene) for node in compositing_nodes(one))
     return (node for node in nodes if node.type == "OUTPUT_FILE")
 
 

@@ -14,8 +14,7 @@ from typing import Any
 
 import bpy
 
-from .files import strips
-from .outputs import compositing_nodes
+from .outputs import compositing_nodes, shown_in
 from .sequencer import against_sequence, shot_of
 from .settle import size_of
 from .simulate import unbaked
@@ -62,9 +61,9 @@ def _against_shot(scene: Any) -> list[str]:
 
 def scenes_of(scene: Any) -> list[Any]:
     """The scene, and those whose pictures go into its own."""
-    layers = [node.scene for node in compositing_nodes(scene) if node.type == "R_LAYERS"]
-    shown = [strip.scene for strip in strips(scene) if strip.type == "SCENE"]
-    return list(dict.fromkeys([scene, *filter(None, (*layers, *shown))]))
+    shown = shown_in(scene)
+    layers = [node.scene for one in shown for node in compositing_nodes(one) if node.type == "R_LAYERS"]
+    return list(dict.fromkeys([*shown, *filter(None, layers)]))
 
 
 def denoises(scene: Any) -> bool:

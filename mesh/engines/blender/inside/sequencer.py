@@ -35,7 +35,6 @@ def against_sequence(scene: Any) -> dict[str, bool]:
         "a strip without the camera of its scene": not shot.camera
         or any(getattr(strip, "scene_camera", None) for strip in strips(scene)),
         "a strip of a scene of another size": size_of(shot) != size_of(scene),
-        "a strip of a scene for graphics cards": shot.cycles.device != "CPU",
         "strips within the scene of a strip": is_sequence(shot),
         "strips in stereo or in a render region": scene.render.use_multiview or scene.render.use_border,
     }
