@@ -227,6 +227,7 @@ FACTS = {
     **dict.fromkeys(("draws", "denoises", "flows", "gpu", "absolute", "movie"), False),
     "renderers": {"Scene": "CYCLES"},
     "pieces": None,
+    "moved": {},
 }
 
 

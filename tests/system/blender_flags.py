@@ -75,6 +75,14 @@ for name, path in (("absolute", "/etc/mask"), ("above", "a/../../mask"), ("drive
         scene.use_nodes = True
         scene.node_tree.nodes.new("CompositorNodeOutputFile").file_slots[0].path = path
 
+with saved("folders") as scene:
+    scene.use_nodes = True
+    tree = scene.node_tree
+    for number, path in enumerate(("//passes/near", "//../up/masks", "/studio/masks", "/")):
+        files = tree.nodes.new("CompositorNodeOutputFile")
+        files.name, files.base_path = f"files{number}", path
+        tree.links.new(tree.nodes["Render Layers"].outputs[0], files.inputs[0])
+
 with saved("strips") as shot:
     for name in ("plain", "speed", "camera", "size", "exactly one"):
         edit = shot.copy()

@@ -173,6 +173,16 @@ def test_processors_render_a_second_scene_where_that_is_asked_for_and_the_log_sa
     assert "Cycles renders on cpu" in capsys.readouterr().err
 
 
+def test_files_of_nodes_that_name_folders_elsewhere_land_where_submit_says(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    notes = submit(node, scenes / "folders.blend", tmp_path)
+
+    told = dict(re.findall(r"write to (\S+) lands (?:in the folder '(.*)' )?beside the frames", notes))
+    assert told == {"//../up/masks": "masks", "/studio/masks": "masks/files2", "/": ""}
+    assert all((tmp_path / place / "Image0001.png").is_file() for place in (*told.values(), "passes/near"))
+
+
 def test_paths_with_drive_letters_are_read_without_them(node: Path, scenes: Path, tmp_path: Path) -> None:
     submit(node, scenes / "windows.blend", tmp_path)
 

@@ -206,6 +206,9 @@ def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
     for name, renderer in facts["renderers"].items():
         if renderer != own and name not in facts["foreign"]:
             yield f"the scene {name!r} goes into the picture, and is rendered by another renderer, {renderer}"
+    for said, place in facts["moved"].items():
+        where = f"in the folder {place!r} beside the frames" if place else "beside the frames"
+        yield f"what File Output nodes write to {said} lands {where}"
     if facts["movie"]:
         yield movie_note(scene.name, facts["movie"])
 

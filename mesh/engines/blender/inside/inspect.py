@@ -22,12 +22,15 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
     scene = settle(**wishes)
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
-    problems = []
-    for check in (check_camera, lambda one: redirect(one, "/")):
-        try:
-            check(scene)
-        except RuntimeError as error:
-            problems.append(str(error))
+    problems, moved = [], {}
+    try:
+        check_camera(scene)
+    except RuntimeError as error:
+        problems.append(str(error))
+    try:
+        moved = redirect(scene, "/")
+    except RuntimeError as error:
+        problems.append(str(error))
     movie = write_images(scene)
     whole = kept_whole_by(scene)
     return {
@@ -38,6 +41,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "moved": moved,
         "problems": problems,
         "renderers": renderers,
         "undefined": sorted(set(_undefined())),

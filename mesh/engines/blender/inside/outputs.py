@@ -27,20 +27,25 @@ def main_files(scene: Any) -> list[str]:
     return [ending.format("")]
 
 
-def redirect(scene: Any, folder: str) -> None:
-    """Have everything written below `folder`. Raises RuntimeError for a node whose names would leave it."""
+def redirect(scene: Any, folder: str) -> dict[str, str]:
+    """Have everything written below `folder`. Gives the folders that nodes name and do not get, each with its place below the
+    user's. Raises RuntimeError for a node whose names would leave it."""
     render = scene.render
     render.use_file_extension = render.use_overwrite = True
     render.use_placeholder = False
     render.filepath = os.path.join(folder, _PICTURE, "frame")
     taken: dict[str, str] = {}
+    moved: dict[str, str] = {}
     for node in file_outputs(scene):
         said = _folder_of(node)
         place = below(said)
         if taken.setdefault(place, said) != said:  # others, called alike
             place = os.path.join(place, node.name.replace("/", "_"))
+        if not _is_beside(said) or place != below(said):
+            moved[said] = place
         _check_names(node)
         _send(node, os.path.join(folder, _NODES, place))
+    return moved
 
 
 def written(folder: str) -> list[tuple[str, str]]:
@@ -91,9 +96,14 @@ def _nodes_in(tree: Any, seen: set[str]) -> Iterator[Any]:
 def below(said: str) -> str:
     """The folder, below the user's, for what is to be written to `said`."""
     parts = [part for part in said.replace("\\", "/").split("/") if part and part != "."]
-    if said.startswith("//") and ".." not in parts:
+    if _is_beside(said):
         return "/".join(parts)
     return parts[-1] if parts and parts[-1] != ".." and ":" not in parts[-1] else ""
+
+
+def _is_beside(said: str) -> bool:
+    """Whether it is the folder of the .blend, or one below that."""
+    return said.startswith("//") and ".." not in said.replace("\\", "/").split("/")
 
 
 def _is_one_file(node: Any) -> bool:
