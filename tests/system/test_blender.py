@@ -27,10 +27,11 @@ from tests.system.dying_nodes import submit_while_one_dies
 from tests.test_engines_blender import Control
 
 SCRIPT = Path(__file__).with_name("blender_scene.py")
+ENGINE = Path(sys.modules[Blender.__module__].__file__ or "").parent
 SIZE = (160, 90)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def scene(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Something moves, something else changes its shape, and the compositor writes files of its own."""
     path = tmp_path_factory.mktemp("scene") / "wave.blend"
@@ -38,7 +39,7 @@ def scene(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def alone(blender: Path, scene: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Frames 1 to 8 as Blender renders them without us."""
     folder = tmp_path_factory.mktemp("alone")
@@ -130,9 +131,8 @@ def test_a_blender_has_no_more_workers_than_it_was_given_threads(blender: Path) 
         "import ctypes, os, sys; sys.path.append(sys.argv[1]); from inside.threads import limit_threads; limit_threads(); import bpy;"
         "os._exit(ctypes.CDLL('libtbb.so.12', os.RTLD_NOLOAD)._ZN3tbb6detail2r127global_control_active_valueEi(0) + 100)"
     )
-    engine = Path(sys.modules[Blender.__module__].__file__ or "").parent
     assert (
-        subprocess.run([blender, "-I", "-c", script, engine], env={THREADS: "1"}, check=False).returncode
+        subprocess.run([blender, "-I", "-c", script, ENGINE], env={THREADS: "1"}, check=False).returncode
         == 101
     )
 
@@ -141,6 +141,7 @@ def test_a_machine_says_what_its_blenders_can_do(blender: Path) -> None:
     build = next(build for build in find({"programs": [str(blender)]}) if build.name.startswith("4.5."))
 
     assert Place.read(build.place).program == str(blender)
+    assert {"eevee", "denoiser", "fluids"} & set(build.offers) == {"eevee", "denoiser"}
 
 
 @pytest.mark.needs("blender")
@@ -193,60 +194,6 @@ def test_files_are_of_the_format_that_each_job_asks_for(blender: Path, scene: Pa
         assert part.shape[:2] == (90, 160)
         assert (part.shape[2] > 4) == (file_format is FileFormat.LAYERS)
     session.close()
-
-
-# --- devices: no card at hand, so Cycles' own list of them is one that the test made up ------------------------
-
-DEVICES = """
-import os, sys
-sys.path.append(sys.argv[1])
-import bpy, _cycles
-from inside.machine import devices, use_devices
-cards = {"CUDA": [("A card", "CUDA", f"CUDA_{number}", *rest) for number in (0, 1)], "OPTIX": [("A card", "OPTIX", "OPTIX_0", *rest)]}
-cpu = [("A processor", "CPU", "CPU", *rest)]
-_cycles.available_devices = lambda kind: tuple(cards.get(kind, [])) + tuple(cpu)
-""".replace("cards =", "rest = (False, False, True, False, True)\ncards =")
-
-CHOICES = """
-scene = bpy.context.scene
-scene.render.engine = "CYCLES"
-assert devices() == {"optix": ["A card"], "cuda": ["A card"] * 2}, devices()
-settings = bpy.context.preferences.addons["cycles"].preferences
-used = lambda: {device.id for device in settings.devices if device.use}
-for wanted, says, allowed, expected in (
-    ("gpu", "CPU", ["cuda:0", "optix:0"], ("optix", "GPU", {"OPTIX_0"})),
-    ("gpu", "CPU", ["cuda:0", "cuda:1"], ("cuda", "GPU", {"CUDA_0", "CUDA_1"})),
-    ("cuda", "CPU", ["cuda:0", "cuda:1", "optix:0"], ("cuda", "GPU", {"CUDA_0", "CUDA_1"})),
-    ("gpu", "CPU", ["cuda:1"], ("cuda", "GPU", {"CUDA_1"})),
-    (None, "GPU", ["cuda:0", "optix:0"], ("optix", "GPU", {"OPTIX_0"})),
-):
-    scene.cycles.device = says
-    assert (*use_devices(scene, wanted, allowed), scene.cycles.device, used()) == expected, (wanted, used())
-assert use_devices(scene, "cpu", ["cuda:0"]) == ["cpu"] and scene.cycles.device == "CPU"
-for wanted, allowed in (("hip", ["cuda:0", "hip:0"]), ("cuda", []), ("gpu", []), ("gpu", ["cuda:2"])):
-    try:
-        use_devices(scene, wanted, allowed)
-    except LookupError:
-        continue
-    raise AssertionError(wanted)
-edit = bpy.data.scenes.new("Edit")
-edit.sequence_editor_create().strips.new_scene("shot", scene, 1, 1)
-assert use_devices(edit, "optix", ["optix:0"]) == ["optix"] and scene.cycles.device == "GPU"
-edit.render.engine, edit.cycles.device = "CYCLES", "CPU"
-assert use_devices(edit, None, ["optix:0"]) == ["cpu", "optix"] and edit.cycles.device == "CPU"
-print("as expected", flush=True)
-os._exit(0)
-"""
-
-
-def test_cycles_gets_the_cards_asked_for_or_there_is_an_error(blender: Path) -> None:
-    engine = Path(sys.modules[Blender.__module__].__file__ or "").parent
-
-    done = subprocess.run(
-        [blender, "-I", "-c", DEVICES + CHOICES, engine], capture_output=True, text=True, check=False
-    )
-
-    assert done.stdout.endswith("as expected\n"), done.stderr
 
 
 # --- files that people have ----------------------------------------------------------------------------------

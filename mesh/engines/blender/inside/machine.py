@@ -9,6 +9,7 @@ from typing import Any
 import bpy
 
 from .pieces import scenes_of
+from .settle import eevee
 
 KINDS = ("OPTIX", "CUDA", "HIP", "METAL", "ONEAPI")
 """Of processors that Cycles knows beside the CPU, the faster first where a card is both."""
@@ -43,8 +44,14 @@ def devices() -> dict[str, list[str]]:
 
 
 def draws() -> bool:
-    """Whether Eevee and Workbench work here, which need a graphics driver."""
-    return _renders("BLENDER_WORKBENCH")
+    """Whether Eevee and Workbench work here, which need a graphics driver. Where that draws on the processor, Workbench stands for
+    both: it would compile Eevee's shaders for half a minute, and has no card that may lack what they ask for."""
+    import gpu
+
+    if not _renders("BLENDER_WORKBENCH"):  # first: only then Blender knows its driver
+        return False
+    bpy.context.scene.eevee.taa_render_samples = 1
+    return gpu.platform.device_type_get() == "SOFTWARE" or _renders(eevee())
 
 
 def denoises() -> bool:
@@ -71,7 +78,7 @@ def _renders(engine: str) -> bool:
     scene.render.resolution_x = scene.render.resolution_y = 16
     scene.render.resolution_percentage = 100
     scene.render.image_settings.file_format = "PNG"
-    scene.render.filepath = os.path.join(bpy.app.tempdir, "tried.png")
+    scene.render.filepath = os.path.join(bpy.app.tempdir, f"{engine}.png")
     bpy.ops.render.render(write_still=True)
     return os.path.exists(scene.render.filepath)
 

@@ -55,7 +55,7 @@ def settle(
     for layer in chosen.view_layers if view_layers else ():
         layer.use = layer.name in view_layers
     if renderer:
-        chosen.render.engine = _RENDERERS.get(renderer) or _eevee()
+        chosen.render.engine = _RENDERERS.get(renderer) or eevee()
     if samples:
         chosen.cycles.samples = samples
         chosen.eevee.taa_render_samples = samples
@@ -110,7 +110,7 @@ def _write_as(scene: Any, name: str) -> None:
     form.file_format = name
 
 
-def _eevee() -> str:
+def eevee() -> str:
     """Its name has changed with 4.2, and back with 5.0."""
     return "BLENDER_EEVEE_NEXT" if (4, 2) <= bpy.app.version < (5, 0) else "BLENDER_EEVEE"
 

@@ -1,0 +1,84 @@
+"""Graphics cards in a real Blender. None is at hand, so what it says of them is made up."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from pathlib import Path
+
+from tests.system.test_blender import ENGINE
+
+DEVICES = """
+import os, sys
+sys.path.append(sys.argv[1])
+import bpy, _cycles
+from inside.machine import devices, use_devices
+cards = {"CUDA": [("A card", "CUDA", f"CUDA_{number}", *rest) for number in (0, 1)], "OPTIX": [("A card", "OPTIX", "OPTIX_0", *rest)]}
+cpu = [("A processor", "CPU", "CPU", *rest)]
+_cycles.available_devices = lambda kind: tuple(cards.get(kind, [])) + tuple(cpu)
+""".replace("cards =", "rest = (False, False, True, False, True)\ncards =")
+
+CHOICES = """
+scene = bpy.context.scene
+scene.render.engine = "CYCLES"
+assert devices() == {"optix": ["A card"], "cuda": ["A card"] * 2}, devices()
+settings = bpy.context.preferences.addons["cycles"].preferences
+used = lambda: {device.id for device in settings.devices if device.use}
+for wanted, says, allowed, expected in (
+    ("gpu", "CPU", ["cuda:0", "optix:0"], ("optix", "GPU", {"OPTIX_0"})),
+    ("gpu", "CPU", ["cuda:0", "cuda:1"], ("cuda", "GPU", {"CUDA_0", "CUDA_1"})),
+    ("cuda", "CPU", ["cuda:0", "cuda:1", "optix:0"], ("cuda", "GPU", {"CUDA_0", "CUDA_1"})),
+    ("gpu", "CPU", ["cuda:1"], ("cuda", "GPU", {"CUDA_1"})),
+    (None, "GPU", ["cuda:0", "optix:0"], ("optix", "GPU", {"OPTIX_0"})),
+):
+    scene.cycles.device = says
+    assert (*use_devices(scene, wanted, allowed), scene.cycles.device, used()) == expected, (wanted, used())
+assert use_devices(scene, "cpu", ["cuda:0"]) == ["cpu"] and scene.cycles.device == "CPU"
+for wanted, allowed in (("hip", ["cuda:0", "hip:0"]), ("cuda", []), ("gpu", []), ("gpu", ["cuda:2"])):
+    try:
+        use_devices(scene, wanted, allowed)
+    except LookupError:
+        continue
+    raise AssertionError(wanted)
+edit = bpy.data.scenes.new("Edit")
+edit.sequence_editor_create().strips.new_scene("shot", scene, 1, 1)
+assert use_devices(edit, "optix", ["optix:0"]) == ["optix"] and scene.cycles.device == "GPU"
+edit.render.engine, edit.cycles.device = "CYCLES", "CPU"
+assert use_devices(edit, None, ["optix:0"]) == ["cpu", "optix"] and edit.cycles.device == "CPU"
+print("as expected", flush=True)
+os._exit(0)
+"""
+
+
+def test_cycles_gets_the_cards_asked_for_or_there_is_an_error(blender: Path) -> None:
+    done = subprocess.run(
+        [blender, "-I", "-c", DEVICES + CHOICES, ENGINE], capture_output=True, text=True, check=False
+    )
+
+    assert done.stdout.endswith("as expected\n"), done.stderr
+
+
+DRIVERS = """
+import os, sys
+sys.path.append(sys.argv[1])
+import bpy, gpu
+from inside.machine import draws
+render = bpy.ops.render.render
+def without_eevee(**how):
+    if "EEVEE" not in bpy.context.scene.render.engine:
+        render(**how)
+bpy.ops.render = type("Operators", (), {"render": without_eevee})
+for driver in ("SOFTWARE", "INTEL"):
+    gpu.platform.device_type_get = lambda: driver
+    print("with", driver, draws(), flush=True)
+os._exit(0)
+"""
+
+
+def test_a_card_on_which_only_workbench_works_offers_no_eevee(blender: Path) -> None:
+    """The card is made up. Without one Eevee is not tried, for that takes too long."""
+    done = subprocess.run([blender, "-I", "-c", DRIVERS, ENGINE], capture_output=True, text=True, check=False)
+
+    assert re.findall("^with (.*)", done.stdout, re.MULTILINE) == ["SOFTWARE True", "INTEL False"], (
+        done.stderr
+    )
