@@ -46,17 +46,20 @@ def scenes(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def submit(node: Path, scene: Path, output: Path, version: str = "4.5") -> None:
+def submit(node: Path, scene: Path, output: Path, version: str = "4.5") -> str:
+    """Its notes."""
     done = mesh_command(node, "submit", str(scene), "--blender", version, "-o", str(output))
     assert done.returncode == 0, done.stderr
+    return done.stderr
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_all_that_a_file_uses_goes_along(node: Path, scenes: Path, tmp_path: Path, kind: str) -> None:
     home = scenes / kind
 
-    submit(node, home / "shot" / "shot.blend", tmp_path)
+    notes = submit(node, home / "shot" / "shot.blend", tmp_path)
 
+    assert ("is not baked: one node renders all frames" in notes) == kind.endswith("_unbaked")
     for frame in FRAMES:
         assert same(tmp_path / f"shot.000{frame}.png", home / f"alone.000{frame}.png"), frame
     without = home / "without.0002.png"

@@ -1,0 +1,115 @@
+"""A real Blender that hangs, loses a frame, grows or pries, because a script in its file has it do so; and what it says as it renders."""
+
+from __future__ import annotations
+
+import subprocess
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.blender import session as sessions
+from mesh.engines.blender.pace import Pace
+from mesh.engines.blender.session import BlenderSession, Hanging, NotAllWritten
+from mesh.engines.blender.settings import Options
+from mesh.model.units import Unit
+from tests.system.test_blender import opened, render
+from tests.system.test_blender_submit import submit
+from tests.test_engines_blender import Control
+
+Opens = Callable[..., BlenderSession]
+
+
+@pytest.fixture(scope="module")
+def scenes(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("scripts")
+    subprocess.run([blender, "-I", Path(__file__).with_name("blender_scripts.py"), folder], check=True)
+    return folder
+
+
+@pytest.fixture
+def opens(blender: Path, scenes: Path, tmp_path: Path) -> Iterator[Opens]:
+    there = []
+
+    def opens(name: str, samples: int = 1) -> BlenderSession:
+        options = Options(allow_scripts=True, samples=samples)
+        session = opened(blender, scenes / f"{name}.blend", tmp_path / "work", options, (64, 48))
+        assert isinstance(session, BlenderSession)
+        there.append(session)
+        return session
+
+    yield opens
+    for session in there:
+        session.close()
+
+
+def test_a_blender_that_hangs_is_found_out(opens: Opens, monkeypatch: pytest.MonkeyPatch) -> None:
+    session = opens("troubles")
+    monkeypatch.setattr(sessions, "IDLE_SECONDS", 2.0)
+    monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.5)
+
+    with pytest.raises(Hanging, match="waiting for a licence"):
+        render(session, 2)
+
+
+def test_a_frame_without_its_file_is_no_success_and_the_next_one_comes(opens: Opens) -> None:
+    session = opens("troubles")
+
+    with pytest.raises(NotAllWritten, match=r"frame 3 .* has not written \*\.png"):
+        render(session, 3)
+
+    assert render(session, 1)["*.png"].stat().st_size
+
+
+def test_a_blender_that_has_grown_is_ended_after_its_frame(
+    opens: Opens, capsys: pytest.CaptureFixture[str]
+) -> None:
+    session = opens("troubles")
+    render(session, 1)
+    render(session, 5)
+    assert "has grown" not in capsys.readouterr().err
+
+    assert render(session, 4)["*.png"].stat().st_size
+
+    assert "the next frame gets a new one" in capsys.readouterr().err
+
+
+def test_progress_is_read_from_what_blender_says(opens: Opens, scenes: Path) -> None:
+    """Of a first frame nothing else is known. It has four tiles."""
+    (scenes / "said").write_text("")
+    control, pace, told = Control(), Pace(layers=1), []
+
+    opens("tells", samples=1024).render(Unit(1, 0, 1), control)
+
+    for words in (scenes / "said").read_text().splitlines():
+        pace.hear(words)
+        told.append(pace.fraction(0.0))
+    assert control.told
+    assert {int(4 * fraction) for fraction in told} == {0, 1, 2, 3}
+    assert told[-1] > 0.9
+
+
+def test_meshes_are_kept_from_one_frame_to_the_next(opens: Opens, scenes: Path) -> None:
+    session, said = opens("tells"), []
+
+    for frame in (1, 2):
+        (scenes / "said").write_text("")
+        render(session, frame)
+        said.append((scenes / "said").read_text())
+
+    assert ["Sample 1/1" in words for words in said] == [True, True]
+    assert ["BVH" in words for words in said] == [True, False]
+
+
+def test_a_script_on_a_node_reaches_its_scene_and_neither_other_files_nor_the_network(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    (scenes / "private").write_text("of whoever runs the node")
+
+    submit(node, scenes / "pries.blend", tmp_path, "--allow-scripts")
+
+    assert (tmp_path / "pries.0001.txt").read_text().splitlines() == [
+        "its scene is open",
+        *(f"{what} is refused" for what in ("a private file", "a new file", "the network")),
+    ]
+    assert not (scenes / "planted").exists()
