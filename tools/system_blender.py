@@ -1,4 +1,4 @@
-"""The Blender that tests of the system use: a 4.5 from PyPI, set up by the command that the mesh proposes, once for all their runs."""
+"""The Blenders that tests of the system use: a 4.5 and a 5.0 from PyPI, set up by the command that the mesh proposes, once for all their runs."""
 
 from __future__ import annotations
 
@@ -14,13 +14,15 @@ import platformdirs
 
 from tools.processes import START_SECONDS, NodeProcess, running_mesh
 
+USUAL, NEWEST = "4.5", "5.0"
 
-def set_up() -> Path:
+
+def set_up(version: str = USUAL) -> Path:
     """Its Python. Takes half a minute where it is not there yet, and needs a network then."""
     home = platformdirs.user_cache_path("mesh-tests") / "home"
-    python = home / "engines" / "blender" / "4.5" / "bin" / "python"
+    python = home / "engines" / "blender" / version / "bin" / "python"
     if not python.exists():
-        command = (sys.executable, "-m", "mesh.cli", "engines", "install", "blender", "4.5")
+        command = (sys.executable, "-m", "mesh.cli", "engines", "install", "blender", version)
         subprocess.run(command, env={**os.environ, "MESH_HOME": str(home)}, check=True)
     return python
 
@@ -40,7 +42,7 @@ def blender_mesh(
             status, deadline = client.status(), time.monotonic() + START_SECONDS
             while not all(
                 node.name == idle
-                or any(name == "blender" and build.startswith("4.5") for name, build, _ in node.builds)
+                or any(name == "blender" and build.startswith(USUAL) for name, build, _ in node.builds)
                 for node in status.nodes
             ):
                 assert time.monotonic() < deadline, "not all nodes have found their Blender"

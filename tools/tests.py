@@ -14,7 +14,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from tools.system_blender import set_up
+from tools.system_blender import NEWEST, USUAL, set_up
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
@@ -83,7 +83,8 @@ def _workers(count: int) -> tuple[str, ...]:
 def main(arguments: Sequence[str]) -> int:
     run = (sys.executable, "-m", "pytest")
     if list(arguments) == ["system"]:
-        set_up()  # which a network of their own would not allow
+        for version in (USUAL, NEWEST):
+            set_up(version)  # which a network of their own would not allow
         blender, others = system_groups()
         if not apart():
             return subprocess.run([*run, str(SYSTEM)], check=False).returncode

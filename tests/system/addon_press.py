@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import bpy
+from blender_compositor import compositor
 
 archive, folder = sys.argv[1:]
 bpy.ops.wm.read_factory_settings()
@@ -27,18 +28,21 @@ scene.frame_set(4)
 # The compositor has to run over passes, not over a finished picture.
 layer = scene.view_layers[0]
 layer.use_pass_z = layer.use_pass_normal = layer.use_pass_cryptomatte_object = True
-scene.use_nodes = True
-nodes, links = scene.node_tree.nodes, scene.node_tree.links
-near = nodes.new("CompositorNodeNormalize")
-links.new(nodes["Render Layers"].outputs["Depth"], near.inputs[0])
-links.new(near.outputs[0], nodes["Composite"].inputs[0])
+tree, passes, picture = compositor(scene)
+near = tree.nodes.new("CompositorNodeNormalize")
+tree.links.new(passes["Depth"], near.inputs[0])
+tree.links.new(near.outputs[0], picture)
 
 
 def keep(name: str) -> None:
     """The render result, with all that it has."""
     form = scene.render.image_settings
+    if hasattr(form, "media_type"):  # since 5.0
+        form.media_type = "MULTI_LAYER_IMAGE"
     form.file_format, form.color_depth = "OPEN_EXR_MULTILAYER", "32"
     bpy.data.images["Render Result"].save_render(str(Path(folder) / name), scene=scene)
+    if hasattr(form, "media_type"):
+        form.media_type = "IMAGE"
     form.file_format = "PNG"
 
 

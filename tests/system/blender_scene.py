@@ -8,6 +8,9 @@ import sys
 
 import bpy
 
+sys.path.append(os.path.dirname(__file__))
+from blender_compositor import compositor, write_below, write_files
+
 
 def make(path: str) -> None:
     """Something moves, something changes its shape, with motion blur; a compositor writes files of its own."""
@@ -27,14 +30,8 @@ def make(path: str) -> None:
     scene.cycles.samples = 4
     scene.cycles.use_denoising = False
     bpy.context.view_layer.use_pass_z = True
-    scene.use_nodes = True
-    nodes = scene.node_tree.nodes
-    layers, files = nodes["Render Layers"], nodes.new("CompositorNodeOutputFile")
-    files.base_path = "//../masks"
-    files.format.file_format = "OPEN_EXR"
-    files.file_slots.clear()
-    files.file_slots.new("depth")
-    scene.node_tree.links.new(layers.outputs["Depth"], files.inputs[0])
+    tree, passes, _ = compositor(scene)
+    write_files(tree, "//../masks", {"depth": passes["Depth"]})
     bpy.ops.wm.save_as_mainfile(filepath=path)
 
 
@@ -44,9 +41,7 @@ def render_alone(path: str, folder: str, first: str, last: str) -> None:
     scene = bpy.context.scene
     scene.render.filepath = os.path.join(folder, "alone.")
     scene.frame_start, scene.frame_end = int(first), int(last)
-    for node in scene.node_tree.nodes if scene.use_nodes else ():
-        if node.type == "OUTPUT_FILE":
-            node.base_path = os.path.join(folder, "masks")
+    write_below(scene, folder)
     bpy.ops.render.render(animation=True)
 
 

@@ -10,6 +10,9 @@ from math import radians
 
 import bpy
 
+sys.path.append(os.path.dirname(__file__))
+from blender_compositor import compositor, write_below, write_files
+
 WIDTH, HEIGHT = 96, 64
 
 
@@ -115,26 +118,12 @@ def _move(thing: object, place: tuple[float, float, float]) -> None:
 
 def _composite(scene: object) -> None:
     """Glare over the picture, which goes into a file as well, as the depth does, and one with all layers."""
-    scene.use_nodes = True
-    tree = scene.node_tree
-    nodes = tree.nodes
-    layers, glare, picture = (nodes["Render Layers"], nodes.new("CompositorNodeGlare"), nodes["Composite"])
-    files, passes = nodes.new("CompositorNodeOutputFile"), nodes.new("CompositorNodeOutputFile")
-    files.base_path = "//glare"
-    files.format.file_format, files.format.color_depth = "OPEN_EXR", "32"
-    files.file_slots.clear()
-    passes.base_path = "//passes/all"
-    passes.format.file_format, passes.format.color_depth = "OPEN_EXR_MULTILAYER", "32"
-    passes.file_slots.clear()
-    tree.links.new(layers.outputs["Image"], glare.inputs["Image"])
-    tree.links.new(glare.outputs["Image"], picture.inputs["Image"])
-    for slot, output in (("light", glare.outputs["Image"]), ("depth", layers.outputs["Depth"])):
-        files.file_slots.new(slot)
-        tree.links.new(output, files.inputs[slot])
-    for output in layers.outputs:
-        if output.enabled:
-            passes.layer_slots.new(output.name)
-            tree.links.new(output, passes.inputs[output.name])
+    tree, passes, picture = compositor(scene)
+    glare = tree.nodes.new("CompositorNodeGlare")
+    tree.links.new(passes["Image"], glare.inputs["Image"])
+    tree.links.new(glare.outputs["Image"], picture)
+    write_files(tree, "//glare", {"light": glare.outputs["Image"], "depth": passes["Depth"]})
+    write_files(tree, "//passes/all", {one.name: one for one in passes if one.enabled}, layers=True)
 
 
 def render_alone(path: str, folder: str) -> None:
@@ -142,9 +131,7 @@ def render_alone(path: str, folder: str) -> None:
     bpy.ops.wm.open_mainfile(filepath=path)
     scene = bpy.context.scene
     scene.render.filepath = os.path.join(folder, "alone.")
-    for node in bpy.data.scenes["Scene"].node_tree.nodes:
-        if node.type == "OUTPUT_FILE":
-            node.base_path = os.path.join(folder, node.base_path.removeprefix("//"))
+    write_below(bpy.data.scenes["Scene"], folder)
     bpy.ops.render.render(animation=True)
 
 

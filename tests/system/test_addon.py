@@ -52,17 +52,24 @@ def press(command: list[str | Path], folder: Path, environment: Mapping[str, str
 
 
 def channels(path: Path) -> dict[str, bytes]:
-    picture = OpenImageIO.ImageBuf(str(path))
-    pixels = picture.get_pixels(OpenImageIO.FLOAT)
-    return {name: pixels[..., place].tobytes() for place, name in enumerate(picture.spec().channelnames)}
+    """Since 5.0 each pass is a part of its own."""
+    found = {}
+    for part in range(OpenImageIO.ImageBuf(str(path)).nsubimages):
+        picture = OpenImageIO.ImageBuf(str(path), part, 0)
+        pixels = picture.get_pixels(OpenImageIO.FLOAT)
+        found |= {
+            name: pixels[..., place].tobytes() for place, name in enumerate(picture.spec().channelnames)
+        }
+    return found
 
 
 def test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(
     tmp_path: Path, blender: Path
 ) -> None:
     home = tmp_path / "home"
-    home.mkdir()
-    (home / "engines").symlink_to(blender.parents[3])
+    installed = home / "engines" / "blender" / blender.parents[1].name
+    installed.parent.mkdir(parents=True)
+    installed.symlink_to(blender.parents[1])
     (home / "mesh.toml").write_text("[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n")
 
     said = press([blender, HERE / "addon_press.py", addon(home, tmp_path), tmp_path], tmp_path, {})

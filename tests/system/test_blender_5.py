@@ -1,0 +1,40 @@
+"""Blender 5.0 has another compositor, and other ways to name formats and frames: a few of the promises again, with that."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.system import test_addon, test_blender, test_blender_devices, test_blender_pieces
+from tests.system.test_blender import alone, scene
+from tools.system_blender import NEWEST, set_up
+
+__all__ = ["alone", "scene"]
+
+
+@pytest.fixture(scope="module")
+def blender() -> Path:
+    return set_up(NEWEST)
+
+
+def test_an_animation_and_the_files_of_its_nodes_are_what_blender_alone_makes(
+    blender: Path, scene: Path, alone: Path, tmp_path: Path
+) -> None:
+    test_blender.test_frames_are_what_blender_alone_makes_of_them_in_whatever_order(
+        blender, scene, alone, tmp_path
+    )
+
+
+def test_a_denoised_still_in_pieces_is_what_blender_alone_makes(blender: Path, tmp_path: Path) -> None:
+    test_blender_pieces.test_pieces_add_up_to_what_blender_makes_alone(
+        blender, tmp_path, ("adaptive", "mattes"), (0, 9, 24)
+    )
+
+
+def test_eevee_is_tried_by_the_name_that_it_has_again(blender: Path) -> None:
+    test_blender_devices.test_a_card_on_which_only_workbench_works_offers_no_eevee(blender)
+
+
+def test_the_button_brings_the_passes_of_f12(blender: Path, tmp_path: Path) -> None:
+    test_addon.test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(tmp_path, blender)
