@@ -75,6 +75,14 @@ for name, path in (("absolute", "/etc/mask"), ("above", "a/../../mask"), ("drive
         scene.use_nodes = True
         scene.node_tree.nodes.new("CompositorNodeOutputFile").file_slots[0].path = path
 
+with saved("folders") as scene:
+    scene.use_nodes = True
+    tree = scene.node_tree
+    for number, path in enumerate(("//passes/near", "//../up/masks", "/studio/masks", "/")):
+        files = tree.nodes.new("CompositorNodeOutputFile")
+        files.name, files.base_path = f"files{number}", path
+        tree.links.new(tree.nodes["Render Layers"].outputs[0], files.inputs[0])
+
 with saved("strips") as shot:
     for name in ("plain", "speed", "camera", "size", "exactly one"):
         edit = shot.copy()
@@ -89,6 +97,15 @@ with saved("strips") as shot:
             edit.render.resolution_percentage = 50
         elif name == "exactly one":
             strips.new_scene("again", shot, 2, 1)
+
+with saved("cards") as shot:
+    strip, node, deep = (shot.copy() for _ in range(3))
+    shot.cycles.device = "GPU"
+    strip.name, node.name, deep.name, node.use_nodes = "strip", "node", "deep", True
+    strip.use_fake_user = node.use_fake_user = deep.use_fake_user = True
+    node.node_tree.nodes["Render Layers"].scene = shot
+    strip.sequence_editor_create().strips.new_scene("shot", shot, 1, 1)
+    deep.sequence_editor_create().strips.new_scene("composited", node, 1, 1)
 
 sys.stdout.flush()
 os._exit(0)

@@ -9,6 +9,7 @@ import bpy
 
 from .bakes import missing_bakes
 from .files import files, has_absolute, node_trees
+from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
 from .sequencer import shot_of
@@ -21,12 +22,15 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
     scene = settle(**wishes)
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
-    problems = []
-    for check in (check_camera, lambda one: redirect(one, "/")):
-        try:
-            check(scene)
-        except RuntimeError as error:
-            problems.append(str(error))
+    problems, moved = [], {}
+    try:
+        check_camera(scene)
+    except RuntimeError as error:
+        problems.append(str(error))
+    try:
+        moved = redirect(scene, "/")
+    except RuntimeError as error:
+        problems.append(str(error))
     movie = write_images(scene)
     whole = kept_whole_by(scene)
     return {
@@ -37,13 +41,14 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "moved": moved,
         "problems": problems,
         "renderers": renderers,
         "undefined": sorted(set(_undefined())),
         "draws": any(renderer != "CYCLES" for renderer in renderers.values()),
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(fluids()),
-        "gpu": scene.render.engine == "CYCLES" and scene.cycles.device == "GPU",
+        "gpu": "gpu" in map(device_of, of_cycles(scene)),
         "scripts": sorted(set(_blocked())),
         "simulated": sorted(set(unbaked())),
         "missing_bakes": sorted(set(missing_bakes())),
