@@ -175,3 +175,13 @@ def test_a_blob_that_says_it_is_a_blender_file_and_is_none_is_refused(tmp_path: 
         root, _ = store.put_blob([noise(9_000)], BlobKind.BLEND)
         with pytest.raises(BadRecipe, match="not the Blender file"):
             list(store.read_blob(root))
+
+
+def test_data_blocks_of_one_name_each_get_a_label() -> None:
+    file = blend([Written(b"SR", b"", (1 << 40) + 8 * number) for number in range(30_000)])
+    assert together(apart(file)) == file
+
+
+def test_a_file_of_heads_alone_is_put_together_a_little_at_a_time() -> None:
+    blob = apart(blend([Written(b"DATA", b"")] * 100_000))
+    assert max(map(len, put_together(lambda start: [blob[start:]]))) < MIB + 100

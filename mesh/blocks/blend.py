@@ -18,6 +18,7 @@ are filled up to whole words. Short data are together since an edit touches seve
 from __future__ import annotations
 
 import struct
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from itertools import islice
@@ -45,6 +46,8 @@ _WINDOW = 1 << 20
 _LEAST = 1 << 22
 """What is less is no address: no system has memory there, and small numbers are all over a file."""
 _HINT_BITS = 22
+_APART = 0x9E3779B1 << 24
+"""Sets labels of the same name apart. Where two meet all the same, the file is cut plainly."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,15 +146,15 @@ class _Skeleton:
         self._fill()
         self.labels: dict[int, int] = {}
         """By address, in the order of the file."""
-        self._owners: set[int] = set()
-        """The first labels of data-blocks."""
+        self._owners: Counter[int] = Counter()
+        """How many data-blocks have each name: those of libraries may share one, and screens have none."""
         self._next = 0
         self._starts: dict[tuple[int, int], list[int]] = {}
         """The words at which short data begin, by their struct and length."""
 
     def add(self, block: FileBlock) -> None:
         """Raises ValueError where the whole becomes too long."""
-        if len(self.data) > SKELETON_MAX:
+        if len(self.data) > SKELETON_MAX - 2 * SHORT:
             raise ValueError("too much to be held")
         if block.code != b"DATA":
             self._next = self._first_label(block)
@@ -173,10 +176,8 @@ class _Skeleton:
             start = block.start + field.offset
             name = bytes(self._file[start : start + 260]).partition(b"\0")[0]
         label = 0xB1 << 56 | int.from_bytes(blake3(block.code + name).digest(length=4)) << 24
-        while label in self._owners:
-            label += 1 << 24
-        self._owners.add(label)
-        return label
+        self._owners[label] += 1
+        return label ^ (self._owners[label] - 1) * _APART % (1 << 56)
 
     def loosen(self) -> tuple[Words, Words]:
         """Takes out the words of the session: (places, words)."""
@@ -202,8 +203,8 @@ class _Skeleton:
         """The words at these offsets of a struct, in data of `length` bytes each that are rows of such structs."""
         if not offsets:
             return np.empty(0, np.intp)
-        within = np.add.outer(np.arange(0, length, max(8, self._dna.structs[number].size)), offsets)
-        return np.add.outer(starts, within[within < length] // 8).ravel()
+        within = np.add.outer(np.arange(0, length, self._dna.structs[number].size or length + 1), offsets)
+        return np.ravel(np.add.outer(starts, within[within < length] // 8))
 
 
 def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:
@@ -211,7 +212,7 @@ def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:
     gives them. Holds the tables and a few megabytes."""
     front = Stream(read(0))
     magic, loose_count, count, size = _HEADER.unpack(_exactly(front, _HEADER.size))
-    if magic != _MAGIC or max(loose_count, count) > TABLE_MAX:
+    if magic != _MAGIC or max(loose_count, count) > TABLE_MAX or size > SKELETON_MAX:
         raise ValueError("not a file in parts")
     counts = (loose_count, loose_count, count, count)
     places, loose, labels, addresses = (
@@ -229,6 +230,9 @@ def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:
     while skeleton.peek(1):
         head = _exactly(skeleton, layout.head.size)
         length = layout.read(head, 0).length
+        if len(gathered) >= _WINDOW:
+            yield bytes(gathered)
+            gathered.clear()
         gathered += head
         data = skeleton if length <= SHORT else long
         while length:

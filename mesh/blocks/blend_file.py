@@ -106,6 +106,8 @@ COUNTS = {
     b"id.session_uuid",
 }
 """Fields that Blender counts for one session only. All data-blocks begin with an `id`."""
+_DNA_MAX, _NAME_MAX = 1 << 20, 128
+"""Bytes; Blender 4.5 takes 130,000 to describe its structs."""
 _EFFORT_MAX = 1 << 23
 """Bytes of the fields that are looked at, and of their names. All structs of Blender 4.5 take an eighth of that."""
 
@@ -132,6 +134,8 @@ class Dna:
 
     def __init__(self, data: bytes) -> None:
         """By the data of `DNA1`. Raises ValueError where they are something else."""
+        if len(data) > _DNA_MAX:
+            raise ValueError("too many structs")
         try:
             self.structs = _read_structs(data)
         except (IndexError, struct.error) as error:
@@ -191,6 +195,8 @@ def _read_structs(dna: bytes) -> list[Struct]:
             name, size = names[index], _size(names[index], lengths[member])
             fields[name.partition(b"[")[0].lstrip(b"*")] = Field(types[member], offset, size, b"*" in name)
             offset += size
+        if offset != lengths[kind]:
+            raise ValueError("a struct that is not as long as its fields")
         structs.append(Struct(types[kind], offset, fields))
         at += 4 + 4 * members
     return structs
@@ -217,6 +223,8 @@ def _aligned(at: int) -> int:
 
 def _size(name: bytes, length: int) -> int:
     """Bytes of a field, by its name as C declares it."""
+    if len(name) > _NAME_MAX:
+        raise ValueError("a name without end")
     size = 8 if name.startswith((b"*", b"(*")) else length
     for number in re.findall(rb"\[(\d+)\]", name):
         size *= int(number)
