@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, cast
 
@@ -12,12 +13,12 @@ from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId
 from mesh.net import relay
 from mesh.net.connection import Kind, Timing
-from mesh.net.meetings import CALL
+from mesh.net.meetings import CALL, GO, KNOCK, show
 from mesh.net.mirror import Mirror, look
 from mesh.net.tls import dial
 from mesh.net.ways import Routes
 from mesh.wire.effects import Address
-from mesh.wire.relays import CALL_SIZE, Sight
+from mesh.wire.relays import CALL_SIZE, CallThrough, Sight
 from tests.net_nodes import Network, Node, block, control, make_mesh, network, run
 
 IMPATIENT = Timing(keepalive=0.05, idle=0.1, first_backoff=0.01, longest_backoff=0.02)
@@ -343,5 +344,31 @@ def test_who_gets_blocks_is_told_when_their_connection_breaks(tmp_path: Path) ->
             await bob.inbox.receive()
             ann.links.drop(bob.id)
             assert await told.receive() == ann.id
+
+    run(test)
+
+
+def test_a_relay_joins_nobody_with_what_is_no_node(tmp_path: Path) -> None:
+    ann_identity, cat_identity = make_mesh(tmp_path, "ann", "cat")
+    printer_id, call = NodeId(b"p" * 32), b"c" * CALL_SIZE
+
+    async def test() -> None:
+        (printer,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
+        async with network() as net, printer:
+            way = Map(net)
+            ann, cat = await way.start("ann", ann_identity), await way.start("cat", cat_identity)
+            # Given a member that has said it listens where a printer of the relay's network does
+            way.routes["cat", printer_id] = Routes((printer.socket.getsockname(),))
+            way.routes["ann", cat.id] = Routes((cat.address,))
+            # When that one is called, and the printer answers as printers do
+            ann.links.send(cat.id, CallThrough(call, printer_id, 0))
+            async with await dial(cat.address) as caller, await printer.accept() as printed:
+                await show(caller, CALL + call)
+                await caller.send_all(GO + b"print this")
+                await printed.send_all(b"220 a printer")
+                # Then it gets no word of the caller's
+                assert await printed.receive_some() == KNOCK + printer_id
+                with suppress(trio.BrokenResourceError):
+                    assert await printed.receive_some() == b""
 
     run(test)

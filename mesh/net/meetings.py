@@ -13,11 +13,15 @@ from dataclasses import dataclass, field
 
 import trio
 
+from mesh.model.ids import NodeId
 from mesh.net.websocket import Broken
 from mesh.wire.relays import CALL_SIZE
 
 CALL = b"mesh call 1\n"
 """Begins a stream that belongs to a call; then comes the number of the call. No TLS stream begins with this."""
+KNOCK = b"knock 1\n"
+"""Begins a stream that a relay has dialled; then comes the id of whom it wants. Members may say that they listen anywhere, so
+without an answer to this they could talk to whatever the relay's machine reaches."""
 HERE, GO = b"here\n", b"\n"
 
 MEET_SECONDS = 10.0
@@ -92,16 +96,28 @@ class Meetings:
             await meeting.over.wait()
 
 
-async def show(stream: trio.SocketStream, call: bytes) -> None:
-    """Returns once the other end says that it knows of this call. Raises Broken."""
+async def show(stream: trio.SocketStream, words: bytes) -> None:
+    """Begins a stream with `CALL` or `KNOCK` and what belongs to that; returns once the other end says that it is meant. Raises
+    Broken."""
     try:
         with trio.fail_after(MEET_SECONDS):
-            await stream.send_all(CALL + call)
+            await stream.send_all(words)
             if await _read(stream, len(HERE)) == HERE:
                 return
     except (trio.TooSlowError, trio.BrokenResourceError):
         pass
     raise Broken("who answers there knows nothing of the call")
+
+
+async def answer_knock(stream: trio.SocketStream, me: NodeId) -> None:
+    """Of which `KNOCK` is still to be read. Raises Broken where another node is wanted."""
+    try:
+        with trio.fail_after(MEET_SECONDS):
+            if await _read(stream, len(KNOCK + me)) == KNOCK + me:
+                return await stream.send_all(HERE)
+    except (trio.TooSlowError, trio.BrokenResourceError):
+        pass
+    raise Broken("a relay has knocked for somebody else")
 
 
 async def _say_here(stream: trio.SocketStream) -> None:

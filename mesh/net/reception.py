@@ -18,7 +18,7 @@ from mesh.net.connection import Kind
 from mesh.net.endpoint import host_of
 from mesh.net.frames import Frames
 from mesh.net.limits import Place, Room
-from mesh.net.meetings import CALL
+from mesh.net.meetings import CALL, KNOCK, answer_knock
 from mesh.net.tls import accepted, check_peer
 from mesh.net.websocket import HANDSHAKE_SECONDS, Broken, WebSocket, answered
 
@@ -95,7 +95,11 @@ class Reception:
         try:
             host = host_of(plain.socket.getpeername())
             with self._strangers.place(host) as place:
-                if await _begins_with(plain, CALL[:1]):
+                first = await _first_byte(plain)
+                if first == KNOCK[:1]:
+                    await answer_knock(plain, self._me)
+                    first = await _first_byte(plain)
+                if first == CALL[:1]:
                     await self._hosts.join(plain, place.leave)
                 else:
                     await self._answer_stranger(plain, host, place)
@@ -136,8 +140,8 @@ class Reception:
                     return
 
 
-async def _begins_with(plain: trio.SocketStream, first: bytes) -> bool:
-    """Looks at the first byte and leaves it there. Raises Broken where none comes."""
+async def _first_byte(plain: trio.SocketStream) -> bytes:
+    """Looks at it and leaves it there. Raises Broken where none comes."""
     with trio.move_on_after(HANDSHAKE_SECONDS):
-        return await plain.socket.recv(1, trio.socket.MSG_PEEK) == first
+        return await plain.socket.recv(1, trio.socket.MSG_PEEK)
     raise Broken(f"it said nothing for {HANDSHAKE_SECONDS:g} s")

@@ -21,7 +21,7 @@ import trio
 
 from mesh.config.values import NO_PROXY, Proxies
 from mesh.model.ids import NodeId
-from mesh.net.meetings import GO, Meetings, show
+from mesh.net.meetings import CALL, GO, KNOCK, Meetings, show
 from mesh.net.tls import check_peer, dial, shaken
 from mesh.net.tls_stream import TlsStream
 from mesh.net.websocket import Broken, Refused
@@ -74,10 +74,10 @@ class Ways:
             yield stream, certificate, relay
 
     async def open(self, node: NodeId, hops: int) -> trio.SocketStream:
-        """A stream without TLS to where `node` should be, over `hops` relays at most. Raises Broken."""
-        return await first_of(
-            [each.open for each in self._to(node, hops)], lambda stream: stream.socket.close()
-        )
+        """A stream without TLS to who answers as `node`, over `hops` relays at most. Raises Broken."""
+        ways = self._to(node, hops)
+        tries = [partial(_shown, each, KNOCK + node) if each.is_dialled else each.open for each in ways]
+        return await first_of(tries, lambda stream: stream.socket.close())
 
     async def _secured(
         self, way: _Way, node: NodeId, context: ssl.SSLContext
@@ -96,7 +96,7 @@ class Ways:
         if routes is None:
             raise Broken("no address is known")
         ways = [
-            _Way(partial(dial, address, proxy), None)
+            _Way(partial(dial, address, proxy), None, is_dialled=True)
             for address in routes.addresses
             for proxy in routes.proxies
         ]
@@ -123,7 +123,7 @@ class Ways:
     async def answer(self, relay: NodeId, call: bytes, hops: int = 0) -> trio.SocketStream:
         """A stream to `relay` that belongs to a call: it is joined with the other end's, or is what `relay` itself asked for.
         Raises Broken."""
-        tries = [partial(_shown, each, call) for each in self._to(relay, hops)]
+        tries = [partial(_shown, each, CALL + call) for each in self._to(relay, hops)]
         try:
             stream = await first_of(tries, lambda stream: stream.socket.close())
         except Refused as error:  # says nothing of who is behind it
@@ -142,13 +142,15 @@ class Ways:
 class _Way:
     open: Callable[[], Awaitable[trio.SocketStream]]
     relay: NodeId | None
+    is_dialled: bool = False
+    """By an address, at which anything may listen."""
 
 
-async def _shown(way: _Way, call: bytes) -> trio.SocketStream:
-    """A stream to where this call is known. Raises Broken."""
+async def _shown(way: _Way, words: bytes) -> trio.SocketStream:
+    """A stream to where these first words are answered. Raises Broken."""
     stream = await way.open()
     try:
-        await show(stream, call)
+        await show(stream, words)
     except BaseException:
         await trio.aclose_forcefully(stream)
         raise
