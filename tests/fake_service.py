@@ -56,6 +56,7 @@ from mesh.model.status import (
 )
 from mesh.model.traits import Picture
 from mesh.node.errors import BlobOnItsWay, BlobUnavailable, UnknownFrame, UnknownJob, UnknownNode
+from mesh.render.pixels import unfold
 from tests.statuses import job_status, mesh_status
 
 
@@ -237,7 +238,9 @@ class FakeService:
     async def pixels(
         self, root: Digest, job: JobId, planes: tuple[str, ...], seconds: float
     ) -> AsyncIterator[bytes]:
-        for part in plain(self.blobs[root], planes):
+        head, _ = unfold(self.blobs[root])
+        picture = Picture(head.grid.width, head.grid.height, head.grid.bucket, head.planes)
+        for part in plain(self.blobs[root], picture, planes):
             yield part
 
     async def frame_file(self, job: JobId, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:

@@ -7,10 +7,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from mesh.control.plain_pixels import plain
 from mesh.model.tolerance import Tolerance
+from mesh.model.traits import Picture
 from mesh.model.units import Grid, Unit
 from mesh.render.layers import ALWAYS, Layer, channels_of, exact_of, in_order
-from mesh.render.pixels import BadPixels, Notes, Payload, decode, encode, same_piece
+from mesh.render.pixels import BadPixels, Notes, Payload, Pieces, decode, encode, same_piece
 
 NOTHING = Notes()
 
@@ -93,6 +95,16 @@ def test_a_bucket_of_the_wrong_shape_is_our_own_mistake() -> None:
     wrong = Payload(Unit(1, 0, 1), Grid(8, 8, 8), ALWAYS, (np.zeros((4, 8, len(ALWAYS)), np.float32),))
     with pytest.raises(ValueError, match="bucket 0"):
         encode(wrong)
+
+
+def test_what_says_that_it_is_of_a_huge_frame_is_not_unpacked(monkeypatch: pytest.MonkeyPatch) -> None:
+    ours, theirs = payload(Grid(12, 8, 4), 1, 2), payload(Grid(1200, 800, 400), 1, 2)
+    said, again, sizes, unpack = encode(theirs), encode(ours), [], Pieces.next
+    monkeypatch.setattr(Pieces, "next", lambda pieces, size: sizes.append(size or 0) or unpack(pieces, size))
+    assert not same_piece(said, theirs.unit, again, ours.unit)
+    with pytest.raises(BadPixels, match="another picture"):
+        next(plain(said, Picture(12, 8, 4, ALWAYS), ("R",)))
+    assert max(sizes) == ours.buckets[0].nbytes
 
 
 def test_a_piece_is_the_same_only_bit_for_bit_and_in_its_place() -> None:

@@ -40,6 +40,7 @@ from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import ENDED, EventStatus, JobState, MeshStatus
+from mesh.node.disk import at_most
 from mesh.node.errors import JobHasEnded, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
 from mesh.node.report import failures, frame_statuses, job_status, mesh_status
 from mesh.node.runtime import Node
@@ -188,8 +189,11 @@ class NodeService:
         self, root: Digest, job: JobId, planes: tuple[str, ...], seconds: float
     ) -> AsyncIterator[bytes]:
         """Some planes of a result, as `plain_pixels` writes them. Raises UnknownPlane, BadPixels, and what `get_blob` does."""
-        payload = b"".join([chunk async for chunk in self._payloads.read(root, self._view(job), seconds)])
-        parts = plain(payload, planes)
+        view = self._view(job)
+        picture = view.manifest.picture
+        parts = plain(
+            await at_most(picture.payload_bytes, self._payloads.read(root, view, seconds)), picture, planes
+        )
         while (part := await trio.to_thread.run_sync(next, parts, None)) is not None:
             yield part
 

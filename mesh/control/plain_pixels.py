@@ -6,6 +6,7 @@ import struct
 from collections.abc import Iterator
 
 from mesh.errors import ExitCode, MeshError
+from mesh.model.traits import Picture
 
 _BUCKET = struct.Struct("<4I")
 
@@ -16,18 +17,23 @@ class UnknownPlane(MeshError):
     exit_code = ExitCode.USAGE
 
 
-def plain(payload: bytes, names: tuple[str, ...]) -> Iterator[bytes]:
+def plain(payload: bytes, picture: Picture, names: tuple[str, ...]) -> Iterator[bytes]:
     """Some planes of a payload, one bucket after the other: where it begins from the left and from the top, its width and its
     height (uint32), then its pixels, row by row from the top, each with its planes as they are named here (float32). All of it is
     little-endian. Raises BadPixels, UnknownPlane."""
-    from mesh.render.pixels import decode  # brings numpy, which a node does without where nobody asks
+    from mesh.render.pixels import (  # brings numpy, which a node does without where nobody asks
+        BadPixels,
+        unfold,
+    )
 
-    result = decode(payload)
+    result, buckets = unfold(payload)
+    if (result.grid, result.planes) != (picture.grid, picture.planes):
+        raise BadPixels(reason="they are of another picture than their job's")
     for name in names:
         if name not in result.planes:
             raise UnknownPlane(name=name, planes=", ".join(result.planes))
     places = [result.planes.index(name) for name in names]
-    for index, pixels in enumerate(result.buckets, result.unit.start):
+    for index, pixels in enumerate(buckets, result.unit.start):
         rect = result.grid.rect(index)
         yield _BUCKET.pack(rect.x0, rect.y0, rect.width, rect.height)
         yield pixels[..., places].astype("<f4").tobytes()

@@ -35,17 +35,17 @@ def finish(session: Session, picture: Picture, unit: Unit, files: Iterable[str],
 
 
 def _read(file: str, picture: Picture, frame: int, control: Control) -> Payload | None:
-    from mesh.render.pixels import BadPixels, decode
+    from mesh.render.pixels import BadPixels, unfold
 
     try:
-        piece = decode(Path(file).read_bytes())
+        piece, buckets = unfold(Path(file).read_bytes())
+        if (piece.unit.frame, piece.grid, piece.planes) == (frame, picture.grid, picture.planes):
+            return replace(piece, buckets=tuple(buckets))
     except (BadPixels, OSError) as error:
         control.warn(f"a piece of frame {frame} is rendered again, for it cannot be read: {error}")
         return None
-    if (piece.unit.frame, piece.grid, piece.planes) != (frame, picture.grid, picture.planes):
-        control.warn(f"a piece of frame {frame} is rendered again, for it shows something else")
-        return None
-    return piece
+    control.warn(f"a piece of frame {frame} is rendered again, for it shows something else")
+    return None
 
 
 def _from(piece: Payload, bucket: int) -> Payload:

@@ -12,6 +12,9 @@ from mesh.model.units import Grid
 MAX_PIECES = 4096
 """Of one frame."""
 
+MAX_NOTES = 64 << 20
+"""Bytes that a payload may have beside its pixels."""
+
 MAX_OPTIONS = 16 << 10
 """Bytes of an engine's options."""
 
@@ -52,6 +55,11 @@ class Picture:
     def frame_bytes(self) -> int:
         """Of a whole frame's planes, as it is put together."""
         return 4 * self.width * self.height * len(self.planes)
+
+    @property
+    def payload_bytes(self) -> int:
+        """More than any payload of its pixels has, whatever another node says of one."""
+        return self.frame_bytes * 65 // 64 + MAX_NOTES
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,8 @@ from __future__ import annotations
 import logging
 import os
 import shutil
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
+from contextlib import aclosing
 from errno import EFBIG
 from pathlib import Path
 
@@ -22,6 +23,7 @@ from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
+from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.node.exchange import Exchange
 from mesh.node.gathering import AGAIN_SECONDS, Gathering, NotStored, Outcome
 from mesh.node.mistakes import STRICT
@@ -162,15 +164,14 @@ class NodeDisk:
 
     async def _compare(self, effect: Compare) -> None:
         try:
-            mine = await trio.to_thread.run_sync(self._read, effect.again, limiter=self._limiter)
-            theirs = await trio.to_thread.run_sync(self._read, effect.pixels, limiter=self._limiter)
+            mine = await at_most(effect.most, self.read_blob(effect.again))
+            theirs = await at_most(effect.most, self.read_blob(effect.pixels))
         except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault):
             return  # an audit less
+        if len(theirs) == FRAME_IN_MEMORY:
+            return  # it may be honest all the same
         equal = await trio.to_thread.run_sync(_same_piece, theirs, effect, mine, limiter=self._limiter)
         self._answer(Compared(effect.job, effect.renderer, effect.pixels, effect.piece, equal))
-
-    def _read(self, root: Digest) -> bytes:
-        return b"".join(self.store.read_blob(root))
 
     # --- whole blobs ----------------------------------------------------------------------------------
 
@@ -237,7 +238,7 @@ class NodeDisk:
         """As `BlockStore.materialise`."""
         await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._unpackers)
 
-    async def read_blob(self, root: Digest) -> AsyncIterator[bytes]:
+    async def read_blob(self, root: Digest) -> AsyncGenerator[bytes, None]:
         """The bytes of a blob that is here. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
         source = self.store.read_blob(root)
         while True:
@@ -245,6 +246,17 @@ class NodeDisk:
             if chunk is None:
                 return
             yield chunk
+
+
+async def at_most(most: int, chunks: AsyncGenerator[bytes, None]) -> bytes:
+    """The first so many bytes of another node's payload, `FRAME_IN_MEMORY` at most: a few blocks that list each other are a terabyte."""
+    most, data = min(most, FRAME_IN_MEMORY), bytearray()
+    async with aclosing(chunks):
+        async for chunk in chunks:
+            data += chunk[: most - len(data)]
+            if len(data) == most:
+                break
+    return bytes(data)
 
 
 def _same_piece(whole: bytes, effect: Compare, piece: bytes) -> bool:

@@ -50,9 +50,6 @@ from mesh.wire.effects import (
     Together,
 )
 
-_NOTES_BYTES = 64 << 20
-"""What a payload may have beside its pixels."""
-
 logger = logging.getLogger(__name__)
 
 
@@ -191,7 +188,7 @@ class Rendering:
     async def _pieces(self, effect: Render, running: _Running) -> Sequence[Path]:
         """What a last step is made of, as files. One that makes no sense is left out, and the renderer does that part again;
         where this disk has lost one, or has no room, the step is for somebody to do anew."""
-        most = effect.manifest.picture.frame_bytes + _NOTES_BYTES
+        most = effect.manifest.picture.payload_bytes
         files: list[Path] = []
         for number, pixels in enumerate(effect.pieces):
             file = self._pixels / f"{effect.attempt}-{number}.piece"

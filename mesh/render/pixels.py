@@ -11,7 +11,7 @@ from __future__ import annotations
 import json
 import struct
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 from mesh.errors import MeshError
 from mesh.model.look import MOST_STOPS
 from mesh.model.tolerance import EXACT, Tolerance
+from mesh.model.traits import MAX_NOTES
 from mesh.model.units import Grid, Unit
 from mesh.render.alike import alike
 
@@ -29,7 +30,6 @@ _HEADER = struct.Struct("<4s6I")
 _LENGTH = struct.Struct("<I")
 _LARGEST_SIDE = 1 << 17
 _LARGEST_BUCKET = 4096
-_LARGEST_NOTES = 64 << 20
 _MOST_PLANES = 1024
 _LEVEL = 3
 Pixels = NDArray[np.float32]
@@ -97,7 +97,14 @@ def _pieces_of(payload: Payload) -> Iterator[bytes]:
 
 
 def decode(data: bytes) -> Payload:
-    """Read a payload from anywhere; raises BadPixels unless every byte is in its place."""
+    """Raises BadPixels unless every byte is in its place."""
+    head, buckets = unfold(data)
+    return replace(head, buckets=tuple(buckets))
+
+
+def unfold(data: bytes) -> tuple[Payload, Iterator[Pixels]]:
+    """A payload without its buckets, and these one by one: a megabyte may unpack to any size, so look first of what it says it is.
+    Both raise as `decode` does."""
     if len(data) < _HEADER.size:
         raise BadPixels(reason="it is cut short")
     magic, frame, start, stop, width, height, bucket = _HEADER.unpack_from(data)
@@ -110,14 +117,14 @@ def decode(data: bytes) -> Payload:
         raise BadPixels(reason=f"it claims buckets {start} to {stop} of {grid.count}")
     pieces = Pieces(data, _HEADER.size)
     planes, notes = _notes_of_bytes(pieces.next(None))
-    channels = len(planes)
-    buckets = []
-    for index in range(start, stop):
-        rect = grid.rect(index)
-        raw = pieces.next(4 * rect.height * rect.width * channels)
-        buckets.append(_unpack(raw, rect.height, rect.width, channels))
-    pieces.end()
-    return Payload(Unit(frame, start, stop), grid, planes, tuple(buckets), notes)
+
+    def buckets() -> Iterator[Pixels]:
+        for rect in map(grid.rect, range(start, stop)):
+            raw = pieces.next(4 * rect.height * rect.width * len(planes))
+            yield _unpack(raw, rect.height, rect.width, len(planes))
+        pieces.end()
+
+    return Payload(Unit(frame, start, stop), grid, planes, (), notes), buckets()
 
 
 def pack(head: bytes, pieces: Iterable[bytes]) -> bytes:
@@ -159,7 +166,7 @@ class Pieces:
         try:
             # The size is checked before a byte is unpacked: a payload cannot ask for more memory than its frame.
             size = zstandard.frame_content_size(packed)
-            if size > _LARGEST_NOTES or size < 0 if expected is None else size != expected:
+            if size > MAX_NOTES or size < 0 if expected is None else size != expected:
                 raise BadPixels(reason="a piece has the wrong size")
             raw = self._decompressor.decompress(packed, max_output_size=size, allow_extra_data=False)
         except zstandard.ZstdError as error:
@@ -177,13 +184,12 @@ def same_piece(whole: bytes, unit: Unit, piece: bytes, of: Unit, tolerance: Tole
     """Whether the payload `whole`, said to be of `unit`, shows in the buckets of `of` what the payload `piece` does: the
     very bits, or pixels within `tolerance`. A payload that is damaged, or of something else, does not."""
     try:
-        ours, theirs = decode(piece), decode(whole)
+        ours, (theirs, buckets) = decode(piece), unfold(whole)
+        if (theirs.unit, theirs.grid, theirs.planes, ours.unit) != (unit, ours.grid, ours.planes, of):
+            return False
+        claimed = [pixels for index, pixels in enumerate(buckets, unit.start) if of.start <= index < of.stop]
     except BadPixels:
         return False
-    if (theirs.unit, ours.unit) != (unit, of) or (theirs.grid, theirs.planes) != (ours.grid, ours.planes):
-        return False
-    first = of.start - unit.start
-    claimed = theirs.buckets[first : first + of.size]
     if len(claimed) != of.size:
         return False
     if tolerance == EXACT:

@@ -302,6 +302,8 @@ class Compare:
     unit: Unit
     again: Digest
     piece: Unit
+    most: int
+    """Bytes beyond which `pixels` is false."""
     tolerance: Tolerance = EXACT
 
 

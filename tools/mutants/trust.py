@@ -50,8 +50,8 @@ MUTANTS = (
     Mutant(
         "inexact-engines-compared-to-the-bit",
         "sched/trust/audits",
-        "check.piece, tolerance)",
-        "check.piece)",
+        "most, tolerance)",
+        "most)",
         "tests/test_sched_audits.py -k inexact-honest",
     ),
     Mutant(

@@ -271,7 +271,8 @@ class Audits:
             job = self._core.jobs.get(check.job)
             if here and job is not None:
                 tolerance = job.manifest.traits.tolerance or EXACT
-                compare = Compare(check.job, *check.key, check.unit, again, check.piece, tolerance)
+                most = job.manifest.picture.payload_bytes
+                compare = Compare(check.job, *check.key, check.unit, again, check.piece, most, tolerance)
                 self._core.out.append(compare)
 
     def on_compared(self, event: Compared) -> None:
