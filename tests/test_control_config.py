@@ -191,6 +191,7 @@ def test_sizes_have_si_and_binary_prefixes(text: str, size: int) -> None:
         ("10.0.0.1:80", ("10.0.0.1", 80)),
         ("[fe80::1%eth0]:7500", ("fe80::1%eth0", 7500)),
         ("[::1]", ("::1", DEFAULT_PORT)),
+        ("köln.example:443", ("xn--kln-sna.example", 443)),
     ],
 )
 def test_an_endpoint_is_a_host_and_perhaps_a_port(text: str, endpoint: tuple[str, int]) -> None:

@@ -8,11 +8,14 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import time
 from enum import StrEnum
 from typing import Any
 from urllib.parse import unquote
+
+from mesh.model.bounds import HOST_FORM
 
 DEFAULT_PORT = 7401
 Reader = Callable[[object], Any]
@@ -201,10 +204,13 @@ def usual_proxies(address: tuple[str, int] | None) -> Proxies:
 
 def read_endpoint(value: object) -> tuple[str, int]:
     """`HOST`, `HOST:PORT` or `[IPV6]:PORT`; the port is 7401 where none is given. Raises ValueError."""
-    match = re.fullmatch(r"(?:\[([0-9A-Fa-f:.%\w]+)\]|([^\s:\[\]/]+))(?::(\d{1,5}))?", str(value))
-    if match is None or not 0 < int(match[3] or DEFAULT_PORT) < 65536:
+    match = re.fullmatch(r"(?:\[([^\[\]]+)\]|([^:\[\]]+))(?::(\d{1,5}))?", str(value))
+    host, port = (match[1] or match[2], int(match[3] or DEFAULT_PORT)) if match else ("", 0)
+    with suppress(UnicodeError):
+        host = host if host.isascii() else host.encode("idna").decode()
+    if not re.fullmatch(HOST_FORM, host) or not 0 < port < 65536:
         raise ValueError("HOST or HOST:PORT, such as 192.168.1.20:7401")
-    return match[1] or match[2], int(match[3] or DEFAULT_PORT)
+    return host, port
 
 
 def write_endpoint(address: tuple[str, int]) -> str:

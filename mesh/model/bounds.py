@@ -21,3 +21,11 @@ class AtMost:
     Unbounded fields are held to 1024."""
 
     length: int
+    form: str = ""
+    """A regular expression that all of a str has to match."""
+
+
+HOST_FORM = r"[A-Za-z0-9._:%-]*"
+"""A name or an address; the system's functions raise all kinds of errors for other letters."""
+SITE_FORM = r"([A-Za-z0-9._%-]+(/[A-Za-z0-9._%-]+)*)?"
+"""A path of which no part is empty, since that would be a group within itself."""

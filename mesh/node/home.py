@@ -61,11 +61,12 @@ def next_boot(home: Path) -> Boot:
 def remembered_peers(identity: Path) -> tuple[Address, ...]:
     """Where other members were when this node last ran; none where the file is missing or damaged. It is in the identity
     folder, for whoever joins another mesh has others to look for."""
-    try:
-        lines = (identity / "peers").read_text("utf-8").splitlines()
-        return tuple(map(read_endpoint, lines[:MAX_REMEMBERED]))
-    except (OSError, ValueError):
-        return ()
+    peers = []
+    with suppress(OSError, UnicodeError):
+        for line in (identity / "peers").read_text("utf-8").splitlines()[:MAX_REMEMBERED]:
+            with suppress(ValueError):  # a member may say that it is anywhere
+                peers.append(read_endpoint(line))
+    return tuple(peers)
 
 
 def remember_peers(identity: Path, peers: Sequence[Address]) -> None:

@@ -8,7 +8,8 @@ from __future__ import annotations
 import logging
 import os
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 
 from mesh.model.ids import NodeId
 from mesh.node.journal import Journal
@@ -27,6 +28,14 @@ class Mistakes:
         self._journal = journal
         self._node = node_name
         self._told: set[tuple[str, int | None]] = set()
+
+    @contextmanager
+    def survived(self, of: object) -> Iterator[None]:
+        """Whatever is raised within costs `of` and no more."""
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001
+            self.survive(error, of)
 
     def survive(self, error: Exception, of: object) -> None:
         """`error` came of handling `of`, an event or an effect, which it costs. Raises it where that is wanted."""

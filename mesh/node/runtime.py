@@ -66,7 +66,7 @@ from mesh.node.searching import Searching
 from mesh.node.signature import Keys
 from mesh.node.slumber import Slumber
 from mesh.node.stores import Stores
-from mesh.node.surroundings import Surroundings
+from mesh.node.surroundings import LOOK_SECONDS, Surroundings
 from mesh.node.timers import Timers
 from mesh.node.traffic import Traffic
 from mesh.node.trust import Trust
@@ -278,7 +278,7 @@ class Node:
             self._begin()
             nursery.start_soon(self._beacons.serve)
             nursery.start_soon(self._every_second)
-            nursery.start_soon(self.surroundings.run)
+            nursery.start_soon(self._look_around)
             nursery.start_soon(self._renewing.run)
             nursery.start_soon(self._exploring.run)
             nursery.start_soon(self.outlook.run)
@@ -368,16 +368,12 @@ class Node:
     def feed(self, event: object) -> None:
         """Hand an event to the machines and carry out what they want. Never waits, and never raises: a mistake of ours
         costs the event or the effect that it was met at."""
-        try:
+        effects = []
+        with self._mistakes.survived(event):  # a machine could not even begin anew
             effects = self.core.handle(event, trio.current_time())
-        except Exception as error:  # noqa: BLE001  # a machine that could not even begin anew
-            self._survive(error, event)
-            return
         for effect in effects:
-            try:
+            with self._mistakes.survived(effect):
                 self._hands.carry_out(effect)
-            except Exception as error:  # noqa: BLE001  # whatever it is, it costs the effect and no more
-                self._survive(error, effect)
 
     def _survive(self, error: Exception, of: object) -> None:
         self._mistakes.survive(error, of)
@@ -435,4 +431,11 @@ class Node:
                 self.journal.say("woke", f"this machine slept for {asleep:.0f} s")
                 self.feed(gossip.Woke())
                 self.feed(sched.Woke(asleep))
-            self._announcing.look()
+            with self._mistakes.survived(self._announcing):
+                self._announcing.look()
+
+    async def _look_around(self) -> None:
+        while True:
+            await trio.sleep(LOOK_SECONDS)
+            with self._mistakes.survived(self.surroundings):
+                await self.surroundings.look()

@@ -72,17 +72,15 @@ class Surroundings:
             news, gossip.MemberUp | gossip.MemberDown | gossip.MemberMoved
         )
 
-    async def run(self) -> None:
-        """Looks around until cancelled."""
-        while True:
-            await trio.sleep(LOOK_SECONDS)
-            if self._stale:
-                self._stale = False
-                await self._meet()
-            if self._whereabouts.look([address for _, address in self._others] or self._known):
-                self._journal.say("network", f"others reach this node at {write_endpoint(self.address)} now")
-                self._moved(self.address)
-            self._search()
+    async def look(self) -> None:
+        """Looks around; to be done every `LOOK_SECONDS`."""
+        if self._stale:
+            self._stale = False
+            await self._meet()
+        if self._whereabouts.look([address for _, address in self._others] or self._known):
+            self._journal.say("network", f"others reach this node at {write_endpoint(self.address)} now")
+            self._moved(self.address)
+        self._search()
 
     async def _meet(self) -> None:
         members = (one for one in self._membership.members() if one.node != self._membership.me)

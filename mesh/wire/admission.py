@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Annotated
 
-from mesh.model.bounds import AtMost, Range
+from mesh.model.bounds import HOST_FORM, AtMost, Range
 from mesh.model.ids import NodeId
 from mesh.wire.base import Message
 from mesh.wire.roster import Statement
@@ -28,7 +28,7 @@ Certificate = Annotated[bytes, AtMost(4096)]
 Key = Annotated[bytes, AtMost(32)]
 Signature = Annotated[bytes, AtMost(64)]
 Port = Annotated[int, Range(0, 65535)]
-Host = Annotated[str, AtMost(255)]
+Host = Annotated[str, AtMost(255, HOST_FORM)]
 
 
 class JoinRefusal(StrEnum):

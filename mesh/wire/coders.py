@@ -27,6 +27,7 @@ from mesh.wire.scalars import (
     boolean,
     enumerated,
     exact_bytes,
+    formed,
     integer,
     misfit,
     real,
@@ -138,6 +139,8 @@ def _coder(hint: Any, bound: AtMost | Range | None = None) -> Coder:
         if not isinstance(limits, Range):
             raise TypeError(f"{hint.__name__} takes a Range")
         return _both(integer(limits) if hint is int else real(limits))
+    if hint is str and isinstance(bound, AtMost) and bound.form:
+        return _both(formed(bound.length, bound.form))
     if hint in (str, bytes):
         return _both((text if hint is str else at_most_bytes)(_length(bound)))
     if isinstance(hint, type) and issubclass(hint, Enum):

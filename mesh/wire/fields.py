@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from mesh.model.bounds import AtMost, Range
+from mesh.model.bounds import HOST_FORM, AtMost, Range
 from mesh.model.ids import NodeId
 
 MAX_SPAN_NUMBERS = 4096
@@ -23,5 +23,6 @@ Size = Annotated[int, Range(0, 2**56)]
 Sentence = Annotated[str, AtMost(1024)]
 Key = Annotated[bytes, AtMost(512)]
 Nodes = Annotated[tuple[NodeId, ...], AtMost(64)]
-HostPort = tuple[Annotated[str, AtMost(64)], Annotated[int, Range(0, 65535)]]
+Host = Annotated[str, AtMost(64, HOST_FORM)]
+HostPort = tuple[Host, Annotated[int, Range(0, 65535)]]
 """Where somebody listens; an empty host and port 0 stand for nowhere."""

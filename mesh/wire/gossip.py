@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Annotated, NewType
 
-from mesh.model.bounds import AtMost, Range
+from mesh.model.bounds import SITE_FORM, AtMost, Range
 from mesh.model.ids import Boot, JobId
 from mesh.wire.base import Message
 from mesh.wire.fields import HostPort
@@ -75,7 +75,7 @@ class Meta:
     """What a node offers and does. Rumoured to everyone, so small; where it outgrows a datagram, the
     activities are left out."""
 
-    site: Annotated[str, AtMost(96)] = ""
+    site: Annotated[str, AtMost(96, SITE_FORM)] = ""
     tags: Annotated[tuple[Annotated[str, AtMost(32)], ...], AtMost(8)] = ()
     engines: Annotated[tuple[EngineBuild, ...], AtMost(MOST_BUILDS)] = ()
     slots: Annotated[int, Range(0, 4096)] = 0

@@ -21,7 +21,7 @@ from typing import Annotated
 from mesh.model.bounds import AtMost, Range
 from mesh.model.ids import NodeId
 from mesh.wire.base import Message
-from mesh.wire.fields import HostPort
+from mesh.wire.fields import Host, HostPort
 
 CALL_SIZE = 16
 MOST_HOPS = 4
@@ -58,7 +58,7 @@ class LookAtMe(Message):
 
 @dataclass(frozen=True, slots=True)
 class Sight(Message):
-    host: Annotated[str, AtMost(64)]
+    host: Host
     """That you come from; empty where that is not known."""
     dialled: HostPort
     """Where I could dial you back."""

@@ -5,6 +5,7 @@ The same check runs in both directions, so that what we send is what others acce
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum
@@ -98,6 +99,18 @@ def text(length: int) -> Check:
             except UnicodeEncodeError:
                 raise misfit("text without lone surrogates", value) from None
         raise misfit(f"text of at most {length} bytes", value)
+
+    return check
+
+
+def formed(length: int, form: str) -> Check:
+    """Text that matches a regular expression."""
+    bounded, matches = text(length), re.compile(form).fullmatch
+
+    def check(value: Any) -> Any:
+        if matches(bounded(value)):
+            return value
+        raise misfit(f"text like {form}", value)
 
     return check
 

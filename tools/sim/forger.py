@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import random
+import re
 import types
 import typing
 from collections import deque
@@ -15,7 +16,7 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import Annotated, Any, TypeVar, get_args, get_origin
 
-from mesh.model.bounds import Range
+from mesh.model.bounds import AtMost, Range
 from mesh.model.frames import MAX_FRAME, FrameSet
 from mesh.model.ids import DIGEST_SIZE, Digest, JobId, NodeId
 
@@ -25,7 +26,20 @@ _NAMES = (NodeId, Digest, JobId)
 _REMEMBERED = 64
 _MOST_ITEMS = 6
 _TINY = 5e-324
-_ODD_TEXT = ("", "0", "-1", "x" * 4096, "../..", "\0", "1-1000000", "ü" * 99, "0" * 64, "\x1b[2J")
+_ODD_PLACES = ("/x", "a/", "a//b", "a..b", "::1%\0", "::1%\u05d0", "::1%" + "9" * 50, "::1%-", "0.0.0.0")
+_ODD_TEXT = (
+    "",
+    "0",
+    "-1",
+    "x" * 4096,
+    "../..",
+    "\0",
+    "1-1000000",
+    "ü" * 99,
+    "0" * 64,
+    "\x1b[2J",
+    *_ODD_PLACES,
+)
 
 
 _known: dict[type[Any], dict[str, Any]] = {}
@@ -90,7 +104,7 @@ class Forger:
             most = 1024 if bound is None else bound.length
             return self._rng.randbytes(self._rng.choice((0, min(most, 32), min(most, 1024))))
         if plain is str:
-            return self._text(1024 if bound is None else bound.length)
+            return self._text(bound or AtMost(1024))
         if issubclass(plain, Enum):
             return self._rng.choice(list(plain))
         return self.make(plain)
@@ -105,9 +119,10 @@ class Forger:
         edges += [kind(2 ** self._rng.randint(0, 62)), kind(self._rng.uniform(0, 1)), _TINY * (kind is float)]
         return self._rng.choice([kind(each) for each in edges if low <= each <= high])
 
-    def _text(self, most: int) -> str:
-        fitting = [text for text in _ODD_TEXT if len(text.encode()) <= most]
-        return self._rng.choice([*fitting, "x" * most])
+    def _text(self, bound: AtMost) -> str:
+        short = (text for text in _ODD_TEXT if len(text.encode()) <= bound.length)
+        fitting = [text for text in short if not bound.form or re.fullmatch(bound.form, text)]
+        return self._rng.choice([*fitting, "x" * bound.length])
 
     # --- altering -----------------------------------------------------------------------------------
 
