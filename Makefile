@@ -39,7 +39,8 @@ soak-simulated: $(READY)
 	$(PYTHON) -m tools.seeds --last $(or $(SEEDS),10000)
 	$(PYTHON) -m tools.simulate all --seeds 1-20 --jobs 2
 	$(PYTHON) -m tools.simulate mesh-hostile --seeds 1-$(or $(HOSTILE),3000) --check-every 2 --jobs 2
-	$(PYTHON) -m tools.simulate all --sites 3 --jobs 2
+	$(PYTHON) -m tools.simulate all --sites 3 --seeds 1-20 --jobs 2
+	$(PYTHON) -m tools.simulate mesh-hostile --sites 3 --seeds 1-$(or $(HOSTILE),3000) --check-every 2 --jobs 2
 	$(PYTHON) -m tools.simulate links --nodes 1000 --check-every 0
 	$(PYTHON) -m tools.mutants.run
 	$(PYTHON) -m tools.mutants.run --sites 3

@@ -5,9 +5,13 @@ from __future__ import annotations
 from datetime import datetime
 from pathlib import Path
 
+import pytest
+
 from mesh.engines import sleep
+from mesh.errors import MeshError
 from mesh.model.traits import Picture
-from tests.security.people import does, job_once, submit
+from tests.real_nodes import wait_for
+from tests.security.people import does, is_over, job_once, submit
 from tools.jobs import engine_parts
 from tools.processes import running_mesh
 
@@ -29,3 +33,16 @@ def test_a_job_says_that_it_waits_for_the_hours_of_a_link(tmp_path: Path) -> Non
             status.waiting == "no scene may travel to berlin at this hour; `mesh sites` there says from when"
         )
         assert hours in does(nodes["bob"], "sites")
+
+        # and so does one that is to leave that site
+        job = submit(nodes["bob"], b"another scene", naps, site="paris")
+        status = job_once(nodes["bob"], job, lambda status: "hour" in status.waiting)
+        assert status.waiting == "no scene may leave this site at this hour; `mesh sites` says from when"
+
+        # and who asks there for what lies elsewhere
+        job = submit(nodes["ada"], b"a third scene", naps, site="paris")
+        job_once(nodes["ada"], job, is_over)
+        with nodes["bob"].connect() as client:
+            wait_for(client, lambda _: bool(client.results(job, 0).entries))
+            with pytest.raises(MeshError, match="no blocks travel at this hour"):
+                list(client.get_blob(client.results(job, 0).entries[0].pixels, job, 0.01))

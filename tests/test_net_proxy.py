@@ -70,8 +70,9 @@ def test_a_node_is_reached_through_a_proxy_that_wants_a_password(tmp_path: Path)
     [
         (
             b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n",
-            "refuses to connect to 127.0.0.1:1, with 407",
+            "wants a login, with 407",
         ),
+        (b"HTTP/1.1 403 Forbidden\r\n\r\n", "refuses to connect to 127.0.0.1:1, with 403"),
         (b"SSH-2.0-OpenSSH\r\n\r\n", "is no HTTP proxy"),
     ],
 )

@@ -220,6 +220,15 @@ def test_a_job_for_a_mistyped_site_names_those_that_there_are() -> None:
     assert sentence(bench, job).endswith("submit it anew without --site")
 
 
+def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> None:
+    bench = desk()
+    bench.tell(PeerUp(FIT))
+    view = bench.machine.views.job(bench.submit(manifest(), JobPolicy(site="berlin")))
+    assert view is not None
+    reasons = Reasons(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
+    assert reasons.why(view) == "berlin/lab is out of reach; it goes on by itself once that is back"
+
+
 def test_a_job_on_a_desk_alone_says_that_nobody_renders() -> None:
     bench = desk()
     assert "1 does not render with the engine" in sentence(bench, bench.submit(manifest()))

@@ -70,7 +70,7 @@ def test_the_tree_begins_where_this_node_stands() -> None:
         " berlin and home  3 streams, 12.3 MB",
         "",
         " Links in this machine's mesh.toml",
-        " render.berlin.example.com:443  at most 2.5 MB/s, blocks travel 19:00-07:00,",
+        " render.berlin.example.com:443  at most 20 Mbit/s, blocks travel 19:00-07:00,",
         "                                again in 1:00:00, through the proxy proxy:3128",
     ]
 

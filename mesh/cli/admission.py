@@ -103,15 +103,7 @@ def _admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
         news = f"Founded the mesh {identity.mesh_name}; to let another machine in, run `mesh invite` here."
         return Admitted(identity, news + nobody)
     trio.run(_try_port, config)
-    joined = trio.run(
-        join_mesh,
-        paths.identity,
-        code,
-        config.name,
-        wanted.at,
-        config.discovery,
-        config.site.proxies_to(wanted.at),
-    )
+    joined = trio.run(join_mesh, paths.identity, code, config.name, wanted.at, config.discovery, config.site)
     # The address that led there first: from elsewhere, the door is not where it says that it is.
     peers = (() if wanted.at is None else (wanted.at,)) + tuple(
         (peer.host, peer.port) for peer in joined.peers

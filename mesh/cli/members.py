@@ -64,7 +64,7 @@ def nodes(node: str | None, as_json: bool) -> None:
                 member.name + (" *" if member.is_me else ""),
                 member.short,
                 member.role,
-                member.state.value,
+                "out of reach" if member.out_of_reach else member.state.value,
                 member.site,
                 f"through {member.through}" if member.through else member.address,
                 str(member.slots),
@@ -76,6 +76,7 @@ def nodes(node: str | None, as_json: bool) -> None:
             for member in everyone
         ],
         right=("threads", "load", "frames"),
+        spare=("frames", "role", "id", "load", "offers", "threads"),
     )
     for member in everyone:
         for verdict in member.distrusted:

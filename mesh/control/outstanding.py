@@ -30,7 +30,10 @@ class Outstanding:
     def note(self, frame: int, error: MeshError) -> None:
         """What came of asking for it. Raises `error` where it is about something else."""
         self.forget(frame)
-        if isinstance(error, RefusedByNode) and error.details["kind"] == "BlobOnItsWay":
+        if isinstance(error, RefusedByNode) and error.details["kind"] in (
+            "BlobOnItsWay",
+            "BlobWaitsForHours",
+        ):
             self.coming[frame] = error
         elif isinstance(error, DownloadBroken | PayloadUseless) or error.details["kind"] == "BlobUnavailable":
             self.held[frame] = error

@@ -12,7 +12,7 @@ from mesh.control.bodies import JobPlan, SceneFile
 from mesh.control.frame_files import FrameNotRendered, FramesArePixels, file_in
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
-from mesh.node.errors import BlobOnItsWay, BlobUnavailable, LogUnavailable
+from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
 from mesh.node.report import reasons
 from mesh.node.runtime import Node
 from mesh.sched.view_types import JobView
@@ -46,7 +46,8 @@ class Payloads:
             await self._check_scene_file(root, view.manifest)
         others = tuple(one for one in holders if one != self._node.me)
         what = "The log" if result is None else f"Frame {result.unit.frame}"
-        on_its_way = BlobOnItsWay(
+        off_hours = bool(others) and all(map(self._node.routing.is_closed, others))
+        on_its_way = (BlobWaitsForHours if off_hours else BlobOnItsWay)(
             what=what,
             names=" and ".join(map(self._node.directory.node_name, others)) or "this machine's disk",
         )

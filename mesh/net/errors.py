@@ -21,8 +21,8 @@ class NoSuchAddress(MeshError):
 
 
 class CannotReach(MeshError):
-    """{where} could not be reached: {reason}. Check that a node runs there, and that a firewall lets TCP
-    through to its port; where only a proxy leads out, name it in the variable https_proxy."""
+    """{where} could not be reached: {reason}. Check that a node runs there, that its router hands this TCP port on to it,
+    and that firewalls let it through; where only an HTTP proxy leads out, name it in the variable https_proxy."""
 
     exit_code = ExitCode.NO_MESH
 

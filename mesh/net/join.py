@@ -6,16 +6,15 @@ code's fingerprint, and signs nothing that could be used at another door or for 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from itertools import product
 from pathlib import Path
 from typing import cast
 
 import trio
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from mesh.config.settings import DiscoveryConfig
+from mesh.config.settings import DiscoveryConfig, SiteConfig
 from mesh.config.values import NO_PROXY, Proxies, Proxy, write_endpoint
 from mesh.errors import MeshError
 from mesh.identity import certificates
@@ -49,6 +48,7 @@ LISTEN_SECONDS = 6.0
 """A little longer than beacons are apart, for the mesh that does not hear the question."""
 
 JOIN_SECONDS = 30.0
+_NO_LINKS = SiteConfig()
 
 
 class KeyRemoved(Exception):
@@ -68,20 +68,20 @@ async def join_mesh(
     node_name: str,
     at: Address | None,
     discovery: DiscoveryConfig,
-    proxies: Proxies = NO_PROXY,
+    site: SiteConfig = _NO_LINKS,
 ) -> Joined:
-    """Joins the mesh the code is for, at the given address, through one of `proxies`, or wherever it is heard; keeps the identity
-    in `folder`, in place of any that was there.
+    """Joins the mesh the code is for, at the given address, else wherever it is heard, else by the links of this `site`; keeps the
+    identity in `folder`, in place of any that was there.
 
     Raises NoMeshHeard, CannotReach, WrongMesh, NotInvited, InviteExpired, InviteSpent, DoorBusy or NoIssuerInReach,
     and leaves the folder as it was. A repeated try after any of these does not spend the invite twice.
     """
-    doors = [at] if at else await _hear_doors(code, discovery)
+    doors = await _doors(code, at, discovery, site)
     try:
-        return await _join_somewhere(folder, code, own_key(folder), node_name, doors, proxies)
+        return await _join_somewhere(folder, code, own_key(folder), node_name, doors)
     except KeyRemoved:
         # Nothing brings a removed key back: whoever is invited again comes as a new node.
-        return await _join_somewhere(folder, code, Ed25519PrivateKey.generate(), node_name, doors, proxies)
+        return await _join_somewhere(folder, code, Ed25519PrivateKey.generate(), node_name, doors)
 
 
 async def _join_somewhere(
@@ -89,16 +89,31 @@ async def _join_somewhere(
     code: InviteCode,
     key: Ed25519PrivateKey,
     node_name: str,
-    doors: Sequence[Address],
-    proxies: Proxies,
+    doors: Mapping[Address, Proxies],
 ) -> Joined:
-    failures: list[MeshError] = []
-    for door, proxy in product(doors, proxies):
-        try:
-            return await _join_at(folder, code, key, node_name, door, proxy)
-        except (CannotReach, DoorBusy, NoIssuerInReach) as error:
-            failures.append(error)
-    raise failures[-len(proxies)]  # of the last door, by the likeliest way
+    failures: dict[Address, MeshError] = {}
+    for door, proxies in doors.items():
+        for proxy in proxies:
+            try:
+                return await _join_at(folder, code, key, node_name, door, proxy)
+            except (CannotReach, DoorBusy, NoIssuerInReach) as error:
+                failures.setdefault(door, error)
+    raise failures.popitem()[1]  # of the last door, by the likeliest way
+
+
+async def _doors(
+    code: InviteCode, at: Address | None, discovery: DiscoveryConfig, site: SiteConfig
+) -> dict[Address, Proxies]:
+    """Where to knock, and through which proxies. Raises NoMeshHeard."""
+    links = {link.url: site.proxies_to(link.url) for link in site.links}
+    if at is not None:  # where no link names it, it may be a neighbour
+        return {at: links.get(at) or tuple(dict.fromkeys((*site.proxies_to(at), None)))}
+    try:
+        return dict.fromkeys(await _hear_doors(code, discovery), NO_PROXY)
+    except NoMeshHeard:
+        if not links:
+            raise
+        return links
 
 
 async def _hear_doors(code: InviteCode, discovery: DiscoveryConfig) -> list[Address]:

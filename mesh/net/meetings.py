@@ -106,7 +106,7 @@ async def show(stream: trio.SocketStream, words: bytes) -> None:
                 return
     except (trio.TooSlowError, trio.BrokenResourceError):
         pass
-    raise Broken("who answers there knows nothing of the call")
+    raise Broken("no answer came from the node that was called")
 
 
 async def answer_knock(stream: trio.SocketStream, me: NodeId) -> None:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+
+from mesh.gossip.events import Member
 from mesh.gossip.membership import Membership
 from mesh.identity.certificates import node_id_of
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.sites import is_in
 from mesh.model.status import NodeState, Stage
 from mesh.model.words import duration
 from mesh.node.trust import Trust
@@ -53,13 +57,24 @@ class Directory:
 
     def sites(self) -> list[str]:
         """The paths of those at which somebody lives."""
-        members = map(self._membership.view, self._membership.alive())
-        return sorted({member.meta.site for member in members if member and member.meta.site})
+        return self._sites_where(lambda member: bool(member.meta.site))
 
     def off_hours(self) -> list[str]:
         """The sites at which somebody waits for the hours of a link."""
-        members = filter(None, map(self._membership.view, self._membership.alive()))
-        return sorted({member.meta.site for member in members if member.meta.stage == Stage.OFF_HOURS})
+        return self._sites_where(lambda member: member.meta.stage == Stage.OFF_HOURS)
+
+    def out_of_reach(self) -> list[str]:
+        """The sites that are."""
+        return self._sites_where(lambda member: member.out_of_reach)
+
+    def _sites_where(self, somebody: Callable[[Member], bool]) -> list[str]:
+        return sorted({member.meta.site for member in self._living() if somebody(member)})
+
+    def _living(self) -> Iterator[Member]:
+        return filter(None, map(self._membership.view, self._membership.alive()))
+
+    def living_in(self, group: str) -> list[NodeId]:
+        return [member.node for member in self._living() if is_in(group, member.meta.site)]
 
     def root_keys(self) -> frozenset[NodeId]:
         """Members whose disks have the root key, by their own last words. Of a node that is known no more it is supposed

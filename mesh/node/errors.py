@@ -79,6 +79,10 @@ class BlobOnItsWay(MeshError):
     """{what} is on its way from {names}."""
 
 
+class BlobWaitsForHours(BlobOnItsWay):
+    """{what} is on {names}, from where no blocks travel at this hour; `mesh sites` says from when."""
+
+
 class NotYourJob(MeshError):
     """{name} was submitted on {owner}: only that node, and nodes that can invite others, may {action} it. Run the
     command on one of them."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 
 from mesh.config.values import write_endpoint
 from mesh.engines.confine import Confined
@@ -104,7 +105,7 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
         engines=tuple(f"{engine.name} {engine.build}" for engine in meta.engines),
         slots=meta.slots,
         load=meta.load / 255,
-        rtt_ms=None if member.rtt is None else member.rtt * 1000,
+        rtt_ms=None if member.rtt is None or member.out_of_reach else member.rtt * 1000,
         seen_seconds=member.seen or 0.0,
         activities=tuple(_activity(node, view) for view in doing) if here else (),
         frames_done=meta.frames_done,
@@ -185,7 +186,16 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         node.rights.steers,
         node.directory.sites,
         node.directory.off_hours,
+        node.directory.out_of_reach,
+        partial(_stays_here, node),
     )
+
+
+def _stays_here(node: Node, view: JobView) -> bool:
+    if view.submitter != node.me or not node.routing.has_closed_link():
+        return False
+    able = view.on or node.directory.living_in(view.policy.site)
+    return bool(able) and all(map(node.routing.is_closed, able))
 
 
 def job_status(node: Node, view: JobView, told: Reasons | None = None) -> JobStatus:

@@ -59,6 +59,11 @@ class Routing:
                 return self._paces.get(link.url)
         return next(iter(self._paces.values()))
 
+    def is_closed(self, node: NodeId) -> bool:
+        """Whether no blocks travel to and from it at this hour."""
+        pace = self.pace(node)
+        return pace is not None and not pace.is_open
+
     def has_closed_link(self) -> bool:
         """At this hour."""
         return not all(pace.is_open for pace in self._paces.values())

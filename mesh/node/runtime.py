@@ -159,7 +159,7 @@ class Node:
             self.core.scheduler.views,
             self.trust,
         )
-        routing = Routing(config.site, membership, self.core.reach)
+        self.routing = routing = Routing(config.site, membership, self.core.reach)
         self.journal = Journal()
         self._mistakes = Mistakes(self.journal, self.directory.node_name)
         self.progress = Progress()
@@ -254,6 +254,7 @@ class Node:
             self.revision,
             self.core.scheduler.views.leaves_to_others,
             self._move,
+            self.core.reach.found_at,
         )
 
     @property

@@ -11,7 +11,7 @@ from mesh.config.values import write_endpoint
 from mesh.gossip.events import Member
 from mesh.model.ids import NodeId
 from mesh.model.site_status import CheckStep, SitesCheck, site_words
-from mesh.model.sites import site_group
+from mesh.model.sites import NEVER, site_group
 from mesh.model.status import NodeState
 from mesh.model.words import plural
 from mesh.net.websocket import Broken
@@ -91,13 +91,13 @@ async def _outside(node: Node) -> Sequence[CheckStep]:
         return [CheckStep(True, found)]
     router = f"the router at {seen.host}" if seen.host else "the router"
     direct = f"have {router} hand TCP port {node.surroundings.address[1]} on to this machine."
-    found = f"{witness} cannot dial this node."
     relays = [relay for relay in node.core.reach.via if node.traffic.connected(relay)]
     if relays:
         names = " and ".join(map(node.directory.node_name, relays))
         advice = f"Nothing has to be done. To be dialled directly, {direct}"
-        return [CheckStep(True, f"{found} Others reach it through {names}.", advice)]
-    return [CheckStep(False, f"{found} No relay has a connection to it either.", f"One way is to {direct}")]
+        return [CheckStep(True, f"Other sites cannot dial this node, and reach it through {names}.", advice)]
+    found = f"{witness} cannot dial this node, and no relay has a connection to it."
+    return [CheckStep(False, found, _no_relay(node) or f"One way is to {direct}")]
 
 
 async def _sight(node: Node) -> Seen | None:
@@ -122,7 +122,7 @@ async def _site(node: Node, site: str) -> Sequence[CheckStep]:
         except Broken as error:
             reason = f"{node.directory.node_name(relay)}: {error}"
             continue
-        way = "directly" if through is None else f"through {node.directory.node_name(through)}"
+        way = "without a relay" if through is None else f"through {node.directory.node_name(through)}"
         took = (trio.current_time() - began) * 1000
         return [CheckStep(True, f"The site {name} answers {way}, connected within {took:.0f} ms.")]
     return [CheckStep(False, f"The site {name} does not answer: {reason}.", _advice(node, elected.active))]
@@ -133,4 +133,19 @@ def _advice(node: Node, relays: Sequence[NodeId]) -> str:
         member = node.core.membership.view(relay)
         if member is not None and member.meta.outside != NOWHERE:
             return f"Let outgoing TCP connections to {write_endpoint(member.meta.outside)} through the firewall here, or name a `proxy` under [[site.links]] in mesh.toml."
-    return "Run `mesh sites check` there: one of its nodes has to reach others, or to be reached by them."
+    return (
+        _no_relay(node)
+        or "Run `mesh sites check` there: one of its nodes has to reach others, or to be reached by them."
+    )
+
+
+def _no_relay(node: Node) -> str:
+    """Where none of those that other sites can dial is there and willing to be a relay, what to do about it."""
+    dialled = [one for one in node.core.membership.members() if one.meta.outside != NOWHERE]
+    here = [one for one in dialled if one.state is NodeState.ALIVE and not one.out_of_reach]
+    if not dialled or any(one.meta.fitness != NEVER for one in here):
+        return ""
+    names = " or ".join(one.name for one in (here or dialled)[:_MOST_WITNESSES])
+    if here:
+        return f"No node that can be dialled from outside is willing to be a relay: start {names} with `mesh join --relay auto`."
+    return f"No node that can be dialled from outside is here to be a relay: bring {names} back."

@@ -87,7 +87,7 @@ def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> Sit
         state=member.state,
         is_me=member.node == node.me,
         office=office,
-        why=why(office, meta.fitness) if needs_relays else "there are no other sites",
+        why=why(office, member.state, meta.fitness) if needs_relays else "there are no other sites",
         fitness=meta.fitness,
         outside="" if meta.outside == NOWHERE else write_endpoint(meta.outside),
         via=tuple(node.directory.node_name(relay) for relay in via if relay is not None),
@@ -95,8 +95,10 @@ def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> Sit
     )
 
 
-def why(office: Office, fitness: int) -> str:
+def why(office: Office, state: NodeState, fitness: int) -> str:
     """A node has an office, or none."""
+    if state is NodeState.SUSPECT and office is Office.NONE:
+        return "it does not answer"
     if fitness == NEVER:
         return "it is not to be one" if office is Office.NONE else "for want of others"
     return "it is always to be one" if fitness == ALWAYS else f"fitness {fitness} of {ALWAYS}"

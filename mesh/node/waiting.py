@@ -30,6 +30,10 @@ class Reasons:
     """The paths of those that there are."""
     off_hours: Callable[[], Iterable[str]] = tuple
     """Those of them that wait for the hours of a link."""
+    out_of_reach: Callable[[], Iterable[str]] = tuple
+    """And those that are."""
+    stays_here: Callable[[JobView], bool] = lambda _view: False
+    """Whether a job of this node's is for another site, to which no blocks travel at this hour."""
 
     def why(self, view: JobView) -> str:
         """Empty where nothing keeps the job from going on."""
@@ -49,6 +53,8 @@ class Reasons:
         if waits.limited:
             edit = self.command(view, "edit", "--frames all")
             return f"only frames {view.limit} may be rendered for now; go on with: {edit}"
+        if waits.obstacles and view.policy.site and (lost := self._within(view, self.out_of_reach())):
+            return f"{lost} is out of reach; it goes on by itself once that is back"
         if waits.obstacles and view.on and not any(map(self.renders, view.on)):
             return self._nothing_renders(view)
         if {one for one, _ in waits.obstacles} == {Obstacle.BUILD}:
@@ -72,8 +78,14 @@ class Reasons:
         return self._off_hours(view) if view.state is JobState.WAITING else ""
 
     def _off_hours(self, view: JobView) -> str:
-        sites = ", ".join(site for site in self.off_hours() if is_in(view.policy.site, site))
+        if self.stays_here(view):
+            return "no scene may leave this site at this hour; `mesh sites` says from when"
+        sites = self._within(view, self.off_hours())
         return sites and f"no scene may travel to {sites} at this hour; `mesh sites` there says from when"
+
+    def _within(self, view: JobView, sites: Iterable[str]) -> str:
+        """Those of them at which it may be rendered."""
+        return ", ".join(site for site in sites if is_in(view.policy.site, site))
 
     def command(self, view: JobView, name: str, options: str = "") -> str:
         """`mesh NAME JOB OPTIONS`, and where to run it, if not here."""

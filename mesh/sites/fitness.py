@@ -69,12 +69,12 @@ def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[str, ...]:
     """What speaks for and against a node with these merits."""
     up = "over a day" if told & Merit.DAYS else "over an hour" if told & Merit.HOURS else "less than an hour"
     words = (
-        "can be dialled" if is_open else "cannot be dialled",
+        "can be dialled" if is_open else "not dialled from outside",
         f"up for {up}",
         "fast network" if told & Merit.FAST else "little traffic seen",
         "near other sites" if told & Merit.NEAR else "far from other sites" if told & Merit.FAR else "",
         "busy" if told & Merit.BUSY else "has time",
-        "in office" if in_office else "",
+        "is a relay already" if in_office else "",
     )
     return tuple(filter(None, words))
 

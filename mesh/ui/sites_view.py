@@ -127,7 +127,7 @@ def _links(links: Sequence[LinkStatus]) -> Table:
 
 
 def _limits(link: LinkStatus) -> str:
-    facts = [f"at most {size(link.max_rate)}/s"] if link.max_rate else []
+    facts = [f"at most {link.max_rate * 8e-6:g} Mbit/s"] if link.max_rate else []
     if link.hours:
         facts.append(f"blocks travel {link.hours}")
     if link.opens_seconds:

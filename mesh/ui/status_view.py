@@ -162,9 +162,12 @@ def _sites(nodes: Sequence[NodeStatus], width: int) -> list[Text]:
 
 
 def _header(status: MeshStatus, width: int) -> RenderableType:
-    alive = [node for node in status.nodes if node.state in (NodeState.ALIVE, NodeState.SUSPECT)]
+    living = [node for node in status.nodes if node.state in (NodeState.ALIVE, NodeState.SUSPECT)]
+    alive = [node for node in living if not node.out_of_reach]
     dead = sum(node.state is NodeState.DEAD for node in status.nodes)
     facts = [(plural(len(alive), "node"), "")]
+    if len(alive) < len(living):
+        facts.append((f"{len(living) - len(alive)} out of reach", "yellow"))
     if dead:
         facts.append((f"{dead} dead", "red"))
     facts.append((plural(sum(node.slots for node in alive), "thread"), ""))
@@ -215,7 +218,7 @@ def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> Ren
         if wide:
             ping = "" if node.rtt_ms is None else f"{node.rtt_ms:.1f} ms"
             cells += [engine_words(node.engines), ping]
-        gone = node.state in (NodeState.DEAD, NodeState.LEFT)
+        gone = node.state in (NodeState.DEAD, NodeState.LEFT) or node.out_of_reach
         doing = activity_cells(node, node.activities, 20 if wide else 10)
         if narrow:
             cells += [doing[0]]

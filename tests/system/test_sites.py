@@ -24,10 +24,10 @@ from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.jobs import engine_parts
-from tools.processes import NodeProcess
+from tools.processes import NodeProcess, start_node
 from tools.sites.__main__ import find_keeper
 from tools.sites.network import Inbound, Outbound, Site, Sites
-from tools.sites.nodes import joined, unseen
+from tools.sites.nodes import joined, name_of, unseen
 
 pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="sites are network namespaces, which only root may make"),
@@ -137,8 +137,8 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
             ).hexdigest()
         # and a check says what works and what does not
         said = _mesh(nodes["berlin/1"], "sites", "check", ends_with=1)
-        assert "Others reach it through paris-1" in said
-        assert "The site paris answers directly" in said
+        assert "and reach it through paris-1" in said
+        assert "The site paris answers without a relay" in said
         assert "The site home does not answer" in said
 
 
@@ -164,7 +164,7 @@ def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out
                 )
         home, listed = nodes["home/1"], _mesh(nodes["home/1"], "nodes")
         assert listed.count("through studio-1") == 3
-        assert "cannot be dialled, up for less than an hour" in _mesh(home, "sites")
+        assert "not dialled from outside, up for less than an hour" in _mesh(home, "sites")
         # and each renders what another one submits for its site
         scene = tmp_path / "scene"
         scene.write_bytes(random.Random(1).randbytes(500_000))
@@ -180,6 +180,33 @@ def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out
             assert [share.name for share in job.shares] == [f"{taker}-1"]
         # and who mistypes a site is told which there are
         assert site in _mesh(home, *submit, "--site", "hotle", "--detach", "--json")
+        # and a laptop that is started again needs to be told nothing
+        home.end()
+        nodes["home/1"] = start_node("home-1", home.home, within=made.within("home/1"))
+        assert not unseen(nodes, PATIENCE)
+
+
+def test_all_nodes_of_a_site_join_with_the_same_link_and_no_address(tmp_path: Path) -> None:
+    described = [Site("studio", 1, Inbound.WEB), Site("firm", 2, outbound=Outbound.PROXY)]
+    with Sites(described, rtt=RTT) as made, ExitStack() as stack:
+        link = f'url = "{made.door("studio/1")}"\nproxy = "{made.environment("firm/1")["https_proxy"]}"\n'
+        nodes, code = dict[str, NodeProcess](), None
+        for machine in made.machines:
+            home, site = tmp_path / machine, made.site_of(machine).path
+            home.mkdir(parents=True)
+            (home / "mesh.toml").write_text(
+                f'[site]\npath = "{site}"\n' + (f"[[site.links]]\n{link}" if code else "")
+            )
+            found = () if code else ("--found",)
+            nodes[machine] = start_node(
+                name_of(machine), home, *found, code=code, within=made.within(machine)
+            )
+            stack.callback(nodes[machine].end)
+            # the first of the firm by its link, the second at the first
+            with nodes[machine].connect() as client:
+                code = code or client.invite(2, 1.0)
+                wait_for(client, lambda status: len(status.nodes) == len(nodes))
+        assert not unseen(nodes, PATIENCE)
 
 
 def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> None:
@@ -201,7 +228,7 @@ def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> Non
         )
         # then that one renders
         assert (tmp_path / "nap.0002.txt").exists()
-        assert "Others reach it through berlin-1" in _mesh(nodes["berlin/2"], "sites", "check")
+        assert "and reach it through berlin-1" in _mesh(nodes["berlin/2"], "sites", "check")
 
 
 def test_a_site_behind_a_slow_link_is_left_out(tmp_path: Path) -> None:
