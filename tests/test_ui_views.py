@@ -128,7 +128,7 @@ def test_sites_are_told_apart() -> None:
         " ●        render1      ───── idle                                             0",
         " ●        render3      ───── idle                                             0",
         " ● berlin berlin1            out of reach, with its site                      0",
-        " ●        berlin2      ───── out of reach, with its site                      0",
+        " ●        berlin2            out of reach, with its site                      0",
         " ✗        berlin3            dead, last seen 2:20 ago                         0",
     ]
 
