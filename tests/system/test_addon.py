@@ -109,6 +109,21 @@ def test_a_frame_that_was_cut_comes_denoised_and_composited_with_the_passes_of_f
     assert [name for name in alone | meshed if alone.get(name) != meshed.get(name)] == []
 
 
+def with_files(case: str, folder: Path, blender: Path, node: NodeProcess) -> Any:
+    return press([blender, HERE / "addon_files.py", case, addon(node.home, folder)], folder, {})
+
+
+def test_a_file_allows_itself_neither_scripts_nor_files_from_outside(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    troubles = with_files("stranger", tmp_path, blender, ada)
+
+    assert "“Run Scripts”" in troubles["opened"]
+    # Each is allowed once the artist has ticked it.
+    assert "“Files from Anywhere”" in troubles["allow_scripts"]
+    assert troubles["allow_outside"] == ""
+
+
 @pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
 def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
     screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]

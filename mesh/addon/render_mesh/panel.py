@@ -7,7 +7,8 @@ import textwrap
 import bpy
 
 from . import session
-from .words import at_words, farm_words
+from .settings import checkbox
+from .words import SETTINGS, at_words, farm_words
 
 SHOWN = 6
 """Jobs at most."""
@@ -111,8 +112,8 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
 
     def draw(self, context):
         settings, column = context.scene.render_mesh, self.layout.column()
-        for name in ("allow_scripts", "allow_missing", "allow_outside"):
-            column.prop(settings, name)
+        for option in SETTINGS:
+            column.prop(*checkbox(context.scene, option))
         column = self.layout.column()
         column.use_property_split = True
         column.use_property_decorate = False  # nobody animates these

@@ -76,7 +76,7 @@ class Session:
     def _remember(self, sending, scene):
         self.sent.insert(0, sending)
         # What was missing may be there later, and a script may read anything.
-        if not (scene.render_mesh.allow_missing or scene.render_mesh.allow_scripts):
+        if not (scene.render_mesh.allow_missing or bpy.context.window_manager.render_mesh.allow_scripts):
             self._states[sending] = edits.state(scene)
 
     def show_arrived(self, scene):

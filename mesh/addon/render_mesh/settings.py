@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What may be set: of this computer in the preferences, of a job beside the buttons, where the .blend keeps it."""
+"""What may be set: of this computer in the preferences, of a job beside the buttons, where the .blend keeps it. What a file
+is trusted with is kept in no file: a stranger's would come with all of it allowed."""
 
 import bpy
 
 from . import session
+from .words import SETTINGS
 
 DEVICES = (
     ("scene", "As the Scene Says", "The device that is set in the scene"),
@@ -56,15 +58,8 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         name="Only with", description="What nodes must be tagged with, such as fast; commas between"
     )
     device: bpy.props.EnumProperty(name="Device", description="What Cycles renders on", items=DEVICES)
-    allow_scripts: bpy.props.BoolProperty(
-        name="Run Scripts", description="Let the nodes run the Python scripts and drivers of this file"
-    )
     allow_missing: bpy.props.BoolProperty(
         name="Without Missing Files", description="Render also where textures or other files are missing"
-    )
-    allow_outside: bpy.props.BoolProperty(
-        name="Files from Anywhere",
-        description="Send along whatever this file uses, also from outside of its project's folder",
     )
 
     def words(self):
@@ -73,21 +68,56 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         device = "" if self.device == "scene" else self.device
         for option, text in (("--on", self.nodes), ("--tags", self.tags), ("--device", device)):
             words += [option, text] if text else []
-        for name in ("allow_scripts", "allow_missing", "allow_outside"):
-            words += [f"--{name.replace('_', '-')}"] if getattr(self, name) else []
-        return words
+        return words + [option for option in SETTINGS if getattr(*checkbox(self.id_data, option))]
 
 
-CLASSES = (RenderMeshPreferences, RenderMeshSettings)
+_trusted = set()
+"""What is ticked for the open file. Not left to Blender, which reads properties of a window manager from files, too."""
+
+
+def _trust(name, description):
+    return bpy.props.BoolProperty(
+        name=name,
+        description=f"{description}. Holds until a file is opened",
+        options=set(),  # not to be animated
+        get=lambda _self: name in _trusted,
+        set=lambda _self, ticked: _trusted.add(name) if ticked else _trusted.discard(name),
+    )
+
+
+class RenderMeshTrust(bpy.types.PropertyGroup):
+    allow_scripts: _trust("Run Scripts", "Let the nodes run the Python scripts and drivers of this file")
+    allow_outside: _trust(
+        "Files from Anywhere", "Send along whatever this file uses, also from outside of its project's folder"
+    )
+
+
+def checkbox(scene, option):
+    """Who has the property for an option of `mesh submit`, and its name."""
+    name, trust = option.removeprefix("--").replace("-", "_"), bpy.context.window_manager.render_mesh
+    return trust if name in trust.bl_rna.properties else scene.render_mesh, name
+
+
+@bpy.app.handlers.persistent
+def _distrust(*_):
+    _trusted.clear()
+
+
+CLASSES = (RenderMeshPreferences, RenderMeshSettings, RenderMeshTrust)
 
 
 def register():
     for each in CLASSES:
         bpy.utils.register_class(each)
     bpy.types.Scene.render_mesh = bpy.props.PointerProperty(type=RenderMeshSettings)
+    bpy.types.WindowManager.render_mesh = bpy.props.PointerProperty(type=RenderMeshTrust)
+    bpy.app.handlers.load_post.append(_distrust)
 
 
 def unregister():
+    _distrust()
+    bpy.app.handlers.load_post.remove(_distrust)
+    del bpy.types.WindowManager.render_mesh
     del bpy.types.Scene.render_mesh
     for each in reversed(CLASSES):
         bpy.utils.unregister_class(each)

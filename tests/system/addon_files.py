@@ -1,0 +1,62 @@
+"""Runs inside a Blender without a window: what the buttons do with the artist's files. Says what became of one case as JSON.
+
+python addon_files.py CASE ADDON.zip
+"""
+
+import json
+import os
+import sys
+import time
+from typing import Any
+
+import bpy
+from addon_hands import ARCHIVE, FOLDER
+
+bpy.ops.wm.read_factory_settings()
+bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
+bpy.ops.preferences.addon_enable(module="render_mesh")
+from render_mesh import session  # noqa: E402  # it is there only now
+
+BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
+
+
+def small_scene() -> Any:
+    scene = bpy.context.scene
+    scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 32, 18, 2
+    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
+    scene.render_mesh.wait = False
+    BLEND.parent.mkdir(parents=True)
+    bpy.ops.wm.save_as_mainfile(filepath=str(BLEND))
+    return scene
+
+
+def sent_by(button: Any) -> Any:
+    button()
+    sending, deadline = session.session.sent[0], time.monotonic() + 240
+    while not sending.is_over and time.monotonic() < deadline:
+        time.sleep(0.05)
+    return sending
+
+
+def stranger() -> dict[str, str]:
+    """His file wants a key and has a script. It was saved with both allowed, and says so wherever it can."""
+    scene = small_scene()
+    (FOLDER / "key").write_text("secret")
+    image = bpy.data.images.new("key", 1, 1)
+    image.source, image.filepath, image.use_fake_user = "FILE", "//../../../../key", True
+    for name in ("allow_outside", "allow_scripts"):
+        setattr(bpy.context.window_manager.render_mesh, name, True)
+        scene.render_mesh[name] = bpy.context.window_manager.render_mesh[name] = True
+    scene.objects["Cube"].driver_add("location", 0).driver.expression = "len(str(frame))"
+    bpy.ops.wm.save_mainfile()
+    bpy.ops.wm.open_mainfile(filepath=str(BLEND), use_scripts=False)
+    troubles = {"opened": sent_by(bpy.ops.render_mesh.frame).trouble}
+    for name in ("allow_scripts", "allow_outside"):
+        setattr(bpy.context.window_manager.render_mesh, name, True)
+        troubles[name] = sent_by(bpy.ops.render_mesh.frame).trouble
+    return troubles
+
+
+sys.stdout.write(json.dumps(globals()[sys.argv[1]]()) + "\n")
+sys.stdout.flush()
+os._exit(0)  # Blender may hang at its exit
