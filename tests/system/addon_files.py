@@ -57,6 +57,25 @@ def stranger() -> dict[str, str]:
     return troubles
 
 
+def painted() -> dict[str, Any]:
+    """One image has a file, the other has none yet."""
+    small_scene()
+    file = BLEND.with_name("wood.png")
+    wood, sketch = (bpy.data.images.new(name, 1, 1) for name in ("wood", "sketch"))
+    wood.filepath_raw = str(file)
+    wood.save()
+    before, refusal = file.read_bytes(), ""
+    for image in (wood, sketch):
+        image.use_fake_user, image.pixels = True, (1, 0, 0, 1)
+    try:
+        bpy.ops.render_mesh.frame()
+    except RuntimeError as error:
+        refusal = str(error)
+    facts = {"refusal": refusal, "sent": len(session.session.sent), "kept": file.read_bytes() == before}
+    bpy.ops.image.save_all_modified()
+    return facts | {"once saved": sent_by(bpy.ops.render_mesh.frame).trouble}
+
+
 sys.stdout.write(json.dumps(globals()[sys.argv[1]]()) + "\n")
 sys.stdout.flush()
 os._exit(0)  # Blender may hang at its exit

@@ -124,6 +124,16 @@ def test_a_file_allows_itself_neither_scripts_nor_files_from_outside(
     assert troubles["allow_outside"] == ""
 
 
+def test_images_that_are_painted_on_are_named_and_not_written(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("painted", tmp_path, blender, ada)
+
+    assert said["kept"]
+    assert "Changes to “sketch”, “wood” are not saved" in said["refusal"]
+    assert (said["sent"], said["once saved"]) == (0, "")
+
+
 @pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
 def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
     screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]

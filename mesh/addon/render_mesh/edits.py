@@ -21,12 +21,16 @@ class _Seen:
 def state(scene):
     """Equal to an earlier one where nothing has changed since, but for the current frame."""
     _catch_up()
-    painted = [image.name for image in bpy.data.images if image.is_dirty and image.source != "VIEWER"]
     # Of markers, and of settings that a script changes, Blender does not always tell.
     markers = [(marker.frame, marker.camera and marker.camera.name) for marker in scene.timeline_markers]
     cycles = [owner.cycles for owner in (scene, *scene.view_layers) if hasattr(owner, "cycles")]
     settings = [_values(group) for group in (scene.render, scene.view_settings, *cycles)]
-    return _Seen.changes, scene.name, painted, markers, settings
+    return _Seen.changes, scene.name, unsaved_images(), markers, settings
+
+
+def unsaved_images():
+    """The names of those that are painted on, and used."""
+    return [one.name for one in bpy.data.images if one.is_dirty and one.users and one.source != "VIEWER"]
 
 
 def is_saved(scene):

@@ -9,6 +9,7 @@ import bpy
 from . import edits, session
 from .frames import frame_set, output_pattern
 from .window import LOOK
+from .words import unsaved_words
 
 
 def file_name():
@@ -18,8 +19,8 @@ def file_name():
 
 def save():
     """Have the file on disk as it is in the window, and say where: the mesh renders what is there. Raises RuntimeError."""
-    if any(image.is_dirty and image.type == "IMAGE" for image in bpy.data.images):
-        bpy.ops.image.save_all_modified()
+    if images := edits.unsaved_images():  # F12 writes none of them, and what is written over is gone
+        raise RuntimeError(unsaved_words(images))
     if not bpy.data.filepath:
         # Always in one place, by which nodes know it for the scene that they have open.
         copy = os.path.join(bpy.app.tempdir, "render_mesh", f"{file_name()}.blend")
@@ -71,7 +72,7 @@ class Sender:
 
 
 class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
-    """Have the mesh render this frame"""
+    """Save the file, and have the mesh render this frame"""
 
     bl_idname = "render_mesh.frame"
     bl_label = "Render Frame on the Mesh"
@@ -82,7 +83,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
-    """Have the mesh render all frames to the scene's output folder. You can go on working, or close Blender"""
+    """Save the file, and have the mesh render all frames to the scene's output folder. You can go on working, or close Blender"""
 
     bl_idname = "render_mesh.animation"
     bl_label = "Render Animation on the Mesh"

@@ -6,9 +6,9 @@ import textwrap
 
 import bpy
 
-from . import session
+from . import edits, session
 from .settings import checkbox
-from .words import SETTINGS, at_words, farm_words
+from .words import SETTINGS, at_words, farm_words, unsaved_words
 
 SHOWN = 6
 """Jobs at most."""
@@ -38,6 +38,11 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
+        if bpy.data.filepath:
+            _write(context, layout, "Both save the .blend first", icon="FILE_TICK")
+        if images := edits.unsaved_images():
+            _write(context, layout, unsaved_words(images), icon="ERROR")
+            layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
         column = layout.column()
         column.prop(context.scene.render_mesh, "wait")
         column.operator("render_mesh.show", icon="IMAGE_DATA")

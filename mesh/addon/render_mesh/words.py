@@ -24,6 +24,15 @@ def unforeseen(error):
     )
 
 
+def unsaved_words(images):
+    """For images with changes that only this Blender has."""
+    names = ", ".join(f"“{name}”" for name in images)
+    return (
+        f"Changes to {names} are not saved, so the mesh cannot see them. "
+        "Save them, or drop them with Image > Reload."
+    )
+
+
 def farm_words(status):
     """The mesh in a line: `Local farm, 3 nodes, 12 frames a minute`."""
     here = [node for node in status["nodes"] if node["state"] in ("alive", "suspect")]
