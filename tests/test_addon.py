@@ -22,7 +22,7 @@ from mesh.addon.render_mesh.frames import buckets_of, frame_set, output_pattern
 from mesh.addon.render_mesh.history import History
 from mesh.addon.render_mesh.node import Node, NoNode, Refused
 from mesh.addon.render_mesh.program import Installation
-from mesh.addon.render_mesh.words import SETTINGS, at_words, farm_words, for_blender
+from mesh.addon.render_mesh.words import SETTINGS, at_words, farm_words, for_blender, lines_of, with_commands
 from mesh.cli.addon import own_program
 from mesh.config.paths import Paths
 from mesh.control.bodies import JobDetail
@@ -97,6 +97,33 @@ def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> 
     assert all(option in helped for option in SETTINGS)
 
 
+def test_commands_that_the_program_proposes_can_be_copied() -> None:
+    said = "`mesh engines` lists them. Set it up with `mesh engines install blender 4.2`."
+    assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])
+    assert with_commands("join them with: ffmpeg -i 'a b'", "/my film") == (
+        "join them with this command:",
+        ["cd '/my film' && ffmpeg -i 'a b'"],
+    )
+
+
+@pytest.mark.parametrize("name", ["a with: rm -r b", "a with: ffmpeg -h; rm -r b", "`mesh jobs; rm -r b`"])
+def test_the_name_of_a_file_brings_no_other_command(name: str) -> None:
+    assert with_commands(f"it is missing: {name}")[1] == []
+
+
+@pytest.mark.parametrize(
+    ("text", "lines"),
+    [
+        ("it is in the folder", ["it is in the", "folder"]),
+        ("go with --allow-all", ["go with", "--allow-all"]),
+        ("in /film/kitchen/passes now", ["in /film/", "kitchen/", "passes now"]),
+        ("abcdefghijklmn", ["abcdefghijkl", "mn"]),
+    ],
+)
+def test_a_line_ends_within_a_word_only_where_that_is_longer(text: str, lines: list[str]) -> None:
+    assert lines_of(text, 12) == lines
+
+
 @pytest.mark.parametrize(
     ("path", "pattern"),
     [
@@ -105,7 +132,7 @@ def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> 
         ("/film/{:02d}_a.exr", "/film/##_a"),
         ("/film/shot.v2_{:06d}.jpg", "/film/shot.v2_######"),
         ("/film/shot.v2_{:04d}", "/film/shot.v2_####"),
-        ("/film/cut_0001-0250.mkv", "/film/cut_0001-0250.####"),
+        ("/film/cut_0001-0250.mkv", "/film/"),
     ],
 )
 def test_frames_go_where_blender_writes_them(path: str, pattern: str) -> None:

@@ -11,11 +11,12 @@ from typing import Any
 
 import bpy
 from addon_hands import ARCHIVE, FOLDER
+from blender_compositor import compositor, write_files
 
 bpy.ops.wm.read_factory_settings()
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
-from render_mesh import session  # noqa: E402  # it is there only now
+from render_mesh import session, words  # noqa: E402  # it is there only now
 
 BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
 
@@ -74,6 +75,18 @@ def painted() -> dict[str, Any]:
     facts = {"refusal": refusal, "sent": len(session.session.sent), "kept": file.read_bytes() == before}
     bpy.ops.image.save_all_modified()
     return facts | {"once saved": sent_by(bpy.ops.render_mesh.frame).trouble}
+
+
+def movie() -> dict[str, Any]:
+    """With a File Output node, too."""
+    scene = small_scene()
+    scene.render.filepath, scene.render.image_settings.file_format = "//my film/clip.mp4", "FFMPEG"
+    tree, passes, _ = compositor(scene)
+    write_files(tree, "//passes/", {"colour": passes["Image"]})
+    sending = sent_by(bpy.ops.render_mesh.animation)
+    assert not sending.trouble, sending.trouble
+    commands = [one for note in sending.notes for one in words.with_commands(note, sending.folder)[1]]
+    return {"frames": sending.folder, "others": sending.other_folders, "commands": commands}
 
 
 sys.stdout.write(json.dumps(globals()[sys.argv[1]]()) + "\n")

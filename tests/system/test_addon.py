@@ -134,6 +134,20 @@ def test_images_that_are_painted_on_are_named_and_not_written(
     assert (said["sent"], said["once saved"]) == (0, "")
 
 
+@pytest.mark.needs("ffmpeg")
+def test_it_is_told_where_the_files_of_a_movie_are_and_the_copied_command_makes_it(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("movie", tmp_path, blender, ada)
+
+    (command,), frames = said["commands"], Path(said["frames"])
+    subprocess.run(command, shell=True, cwd=tmp_path, stdin=subprocess.DEVNULL, check=True)
+    assert frames.name == "my film"
+    assert (frames / "Küche 1.mp4").stat().st_size
+    assert said["others"] == [str(frames / "passes")]
+    assert len(list((frames / "passes").glob("*.exr"))) == 2
+
+
 @pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
 def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
     screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]

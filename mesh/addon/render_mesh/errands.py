@@ -83,6 +83,10 @@ class Sending(Errand):
         self.job = ""
         self.notes = []
         """What people should know of the scene."""
+        self.folder = ""
+        """Where the frames of an animation are written, once one is."""
+        self.other_folders = ()
+        """Where the other files of these frames are: those of File Output nodes."""
         self.content = None
         """All that the picture of a single frame depends on, once that is known."""
         self.arrived = Arrived(words[0])
@@ -136,7 +140,11 @@ class Sending(Errand):
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
         elif event["event"] == "frame":
-            self._bring(event["frame"], event["files"][0]["path"])
+            picture, *others = (file["path"] for file in event["files"])
+            self.folder = os.path.dirname(picture)
+            folders = {*self.other_folders, *map(os.path.dirname, others)}
+            self.other_folders = sorted(folders - {self.folder})
+            self._bring(event["frame"], picture)
         elif event["event"] == "note":
             self.notes.append(event["text"])
         elif event["event"] == "progress":

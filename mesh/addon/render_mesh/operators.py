@@ -187,6 +187,23 @@ class RENDER_MESH_OT_invite(bpy.types.Operator):
         return {"FINISHED"}
 
 
+class RENDER_MESH_OT_copy(bpy.types.Operator):
+    bl_idname = "render_mesh.copy"
+    bl_label = "Copy the Command"
+    bl_options = {"INTERNAL"}
+
+    command: bpy.props.StringProperty()
+
+    @classmethod
+    def description(cls, _context, properties):
+        return properties.command
+
+    def execute(self, context):
+        context.window_manager.clipboard = self.command
+        self.report({"INFO"}, "The command is copied. Paste it into a terminal")
+        return {"FINISHED"}
+
+
 class RENDER_MESH_OT_leave(bpy.types.Operator):
     """Stop the mesh on this computer. Its jobs go on on the others, or once it runs here again"""
 
@@ -208,6 +225,7 @@ CLASSES = (
     RENDER_MESH_OT_f12,
     RENDER_MESH_OT_act,
     RENDER_MESH_OT_invite,
+    RENDER_MESH_OT_copy,
     RENDER_MESH_OT_leave,
 )
 _keys = []

@@ -2,13 +2,13 @@
 """The panel among the render properties: the mesh in a line, the buttons, and what the mesh is at. The buttons are in the menu
 Render, too."""
 
-import textwrap
+import os
 
 import bpy
 
 from . import edits, session
 from .settings import checkbox
-from .words import SETTINGS, at_words, farm_words, unsaved_words
+from .words import SETTINGS, at_words, farm_words, lines_of, unsaved_words, with_commands
 
 SHOWN = 6
 """Jobs at most."""
@@ -58,9 +58,19 @@ class RENDER_PT_mesh(bpy.types.Panel):
         if not (sending.job or sending.is_over):
             _write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
         if sending.trouble and not (job and job["state"] == "failed"):
-            _write(context, self.layout, sending.trouble, icon="ERROR")
+            _tell(context, self.layout, sending.trouble, "ERROR")
         for note in sending.notes:
-            _write(context, self.layout, f"{sending.name}: {note}", icon="INFO")
+            _tell(context, self.layout, f"{sending.name}: {note}", "INFO", sending.folder)
+        if sending.folder:
+            self._draw_folders(context, sending)
+
+    def _draw_folders(self, context, sending):
+        """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
+        words = f"The frames are in {sending.folder}"
+        if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
+            words += f", and the files of File Output nodes below that, in {', '.join(others)}"
+        _write(context, self.layout, words, icon="FILE_FOLDER")
+        self.layout.operator("wm.path_open", text="Open the Folder").filepath = sending.folder
 
 
 class RENDER_PT_mesh_jobs(bpy.types.Panel):
@@ -94,7 +104,7 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
             else:
                 _write(context, column, f"{100 * job['fraction']:.0f} %  {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
-                _write(context, column, failure, icon="ERROR")
+                _tell(context, column, failure, "ERROR")
 
 
 _ENDED = ("done", "failed", "cancelled")
@@ -136,12 +146,21 @@ def _why_none(mesh):
     return "No mesh runs on this computer yet" if mesh.farm.looked else "Looking for the mesh"
 
 
+def _tell(context, layout, text, icon, folder=""):
+    """What the mesh says, with a button for each command that it proposes."""
+    words, commands = with_commands(text, folder)
+    _write(context, layout, words, icon)
+    for command in commands:
+        label = f"Copy “{command}”" if command in words else "Copy the Command"
+        layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
+
+
 def _write(context, layout, text, icon="NONE"):
     """A text of several lines, where the panel is narrow."""
     width = max(20, int(context.region.width / (LETTER * context.preferences.system.ui_scale)) - 6)
     column = layout.column(align=True)
     column.scale_y = 0.8
-    for line in textwrap.wrap(text, width):
+    for line in lines_of(text, width):
         column.label(text=line, icon=icon)
         icon = "BLANK1" if icon != "NONE" else icon
 

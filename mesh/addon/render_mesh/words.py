@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What the mesh says, in words for people who sit before Blender. Pure."""
 
+import re
+import shlex
+import textwrap
+
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
     "--allow-missing": "Without Missing Files",
@@ -14,6 +18,30 @@ def for_blender(text):
     for option, name in SETTINGS.items():
         text = text.replace(f"with {option}", f"with “{name}” below").replace(option, f"“{name}” below")
     return text
+
+
+def with_commands(text, folder=""):
+    """A sentence as it is shown, and the commands that it proposes. That for a movie is too long to be read in a panel, and is
+    for the `folder` of the frames. Sentences hold names that strangers chose: nothing is taken that a shell makes more of."""
+    words, _, command = text.partition(" with: ")
+    if not re.fullmatch(r"""ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""", command):
+        return text, re.findall(r"`(mesh [\w .-]+)`", text)
+    return f"{words} with this command:", [f"cd {shlex.quote(folder)} && {command}" if folder else command]
+
+
+def lines_of(text, width):
+    """Broken between words; a path that is too long for a line, after its slashes."""
+    lines = []
+    for word in text.split():
+        parts = [word] if len(word) <= width else re.findall(r"[^/]*/|[^/]+", word)
+        gap = " "
+        for piece in (piece for part in parts for piece in textwrap.wrap(part, width)):
+            if lines and len(lines[-1] + gap + piece) <= width:
+                lines[-1] += gap + piece
+            else:
+                lines.append(piece)
+            gap = ""
+    return lines
 
 
 def unforeseen(error):
