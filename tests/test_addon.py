@@ -22,7 +22,15 @@ from mesh.addon.render_mesh.frames import buckets_of, frame_set, output_pattern
 from mesh.addon.render_mesh.history import History
 from mesh.addon.render_mesh.node import Node, NoNode, Refused
 from mesh.addon.render_mesh.program import Installation
-from mesh.addon.render_mesh.words import SETTINGS, at_words, farm_words, for_blender, lines_of, with_commands
+from mesh.addon.render_mesh.words import (
+    SETTINGS,
+    at_words,
+    farm_words,
+    for_blender,
+    lines_of,
+    options_in,
+    with_commands,
+)
 from mesh.cli.addon import own_program
 from mesh.config.paths import Paths
 from mesh.control.bodies import JobDetail
@@ -92,7 +100,8 @@ def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
 
 def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:
     said = "Put it there, or go on without it with --allow-missing."
-    assert for_blender(said) == "Put it there, or go on without it with “Without Missing Files” below."
+    assert for_blender(said) == "Put it there, or go on without it with “Without Missing Files”."
+    assert options_in(for_blender(said)) == ["--allow-missing"]
     helped = mesh_command(tmp_path, "submit", "shot.blend", "--help").stdout
     assert all(option in helped for option in SETTINGS)
 

@@ -148,13 +148,29 @@ def test_it_is_told_where_the_files_of_a_movie_are_and_the_copied_command_makes_
     assert len(list((frames / "passes").glob("*.exr"))) == 2
 
 
-@pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
-def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
+def in_a_window(script: str, folder: Path, node: NodeProcess) -> Any:
     screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]
     window = [*screen, "blender", "--factory-startup", "--enable-event-simulate"]
-    said = press(
-        [*window, "--python", HERE / "addon_window.py", "--", addon(ada.home, tmp_path)], tmp_path, {}
-    )
+    return press([*window, "--python", HERE / script, "--", addon(node.home, folder)], folder, {})
+
+
+@pytest.mark.needs("blender", "xvfb-run")
+def test_the_render_window_says_why_it_is_empty_and_esc_cancels_an_image(
+    tmp_path: Path, ada: NodeProcess
+) -> None:
+    said = in_a_window("addon_waiting.py", tmp_path, ada)
+
+    assert "later" in said["waiting"]
+    assert said["waiting"].endswith("Esc cancels")
+    with ada.connect() as client:
+        assert client.job(said["escaped"]).status.state is JobState.CANCELLED
+    assert "“Without Missing Files”" in said["refused"]
+    assert said["cancelled"] == said["rendered here"] == ""
+
+
+@pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
+def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
+    said = in_a_window("addon_window.py", tmp_path, ada)
 
     # The window goes on while the node hangs, and the frame comes when that is back.
     assert said["waits"]

@@ -81,6 +81,7 @@ class Sending(Errand):
         `code` or without. The job is added to `history`. Where an `earlier` sending was of the very same, its picture is taken."""
         super().__init__(farm, name)
         self.job = ""
+        self.is_animation = frame is None
         self.notes = []
         """What people should know of the scene."""
         self.folder = ""

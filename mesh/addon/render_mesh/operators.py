@@ -147,6 +147,20 @@ class RENDER_MESH_OT_f12(bpy.types.Operator):
         return {"PASS_THROUGH"}
 
 
+class RENDER_MESH_OT_escape(bpy.types.Operator):
+    """Cancel the frame that the render window waits for. Where it waits for none, the key goes on to Blender"""
+
+    bl_idname = "render_mesh.escape"
+    bl_label = "Cancel the Mesh's Frame"
+    bl_options = {"INTERNAL"}
+
+    def execute(self, _context):
+        if not session.session.escape():
+            return {"PASS_THROUGH"}
+        self.report({"INFO"}, "The frame is cancelled")
+        return {"FINISHED"}
+
+
 class RENDER_MESH_OT_act(bpy.types.Operator):
     bl_idname = "render_mesh.act"
     bl_label = "Steer a Job"
@@ -223,6 +237,7 @@ CLASSES = (
     RENDER_MESH_OT_animation,
     RENDER_MESH_OT_show,
     RENDER_MESH_OT_f12,
+    RENDER_MESH_OT_escape,
     RENDER_MESH_OT_act,
     RENDER_MESH_OT_invite,
     RENDER_MESH_OT_copy,
@@ -236,7 +251,8 @@ def register():
         bpy.utils.register_class(each)
     if keys := bpy.context.window_manager.keyconfigs.addon:  # there may be none without a window
         screen = keys.keymaps.new(name="Screen").keymap_items
-        _keys.append((screen, screen.new(RENDER_MESH_OT_f12.bl_idname, "F12", "PRESS")))
+        for operator, key in ((RENDER_MESH_OT_f12, "F12"), (RENDER_MESH_OT_escape, "ESC")):
+            _keys.append((screen, screen.new(operator.bl_idname, key, "PRESS")))
 
 
 def unregister():

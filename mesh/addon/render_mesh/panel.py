@@ -8,7 +8,7 @@ import bpy
 
 from . import edits, session
 from .settings import checkbox
-from .words import SETTINGS, at_words, farm_words, lines_of, unsaved_words, with_commands
+from .words import SETTINGS, at_words, farm_words, lines_of, options_in, unsaved_words, with_commands
 
 SHOWN = 6
 """Jobs at most."""
@@ -147,9 +147,11 @@ def _why_none(mesh):
 
 
 def _tell(context, layout, text, icon, folder=""):
-    """What the mesh says, with a button for each command that it proposes."""
+    """What the mesh says, above the checkboxes that it names and a button for each command that it proposes."""
     words, commands = with_commands(text, folder)
     _write(context, layout, words, icon)
+    for option in options_in(text):
+        layout.prop(*checkbox(context.scene, option))
     for command in commands:
         label = f"Copy “{command}”" if command in words else "Copy the Command"
         layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command

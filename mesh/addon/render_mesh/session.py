@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 import bpy
 
-from . import edits, window
+from . import caption, edits, window
 from .errands import Asking, Finding, Having, Sending
 from .farm import Farm
 from .history import History
@@ -31,7 +31,9 @@ class Session:
         self._awaited = []
         """Errands whose end is waited for, each with what is to be done then."""
         self._followed = None
-        """The animation whose frames are shown as they come, and the frame that is shown."""
+        """The sending whose images are shown as they come, and the one that is shown."""
+        self.in_window = None
+        """The sending that the render window was opened for, until something else is shown there."""
         self._seen = (0, 0, "")
         """Errands under way, the farm's news and the word, at the last look."""
 
@@ -60,9 +62,9 @@ class Session:
                 if not sending.is_over:
                     self.cancel(sending)
                 raise
+            self.in_window = sending
         elif scene.render_mesh.wait:
-            window.open_ahead()
-            self._then(sending, lambda: sending.picture and window.show_image(sending.picture))
+            self._wait_for_images(sending)
 
     def send_animation(self, name, words, scene, **start):
         """Have the mesh render all frames, which are written to the scene's output folder."""
@@ -70,8 +72,33 @@ class Session:
         sending = Sending(self.farm, name, words, history=_history(scene), **start).begin()
         self._remember(sending, scene)
         if scene.render_mesh.wait:
-            window.open_ahead()
-            self._followed = sending, ""
+            self._wait_for_images(sending)
+
+    def _wait_for_images(self, sending):
+        window.open_ahead()
+        self._followed, self.in_window = (sending, ""), sending
+
+    def escape(self):
+        """Cancel the frame whose image the render window waits for. Returns whether there is one."""
+        sending = self._coming()
+        if sending is None or sending.is_animation:
+            return False
+        self.cancel(sending)
+        return True
+
+    def _coming(self):
+        """The sending whose images the render window waits for. Where it waits for passes, Blender renders, and sees to status
+        and Esc itself."""
+        sending = self._followed and self._followed[0]
+        return sending if sending and sending is self.in_window and not sending.is_over else None
+
+    def _caption(self):
+        """What the render window says, and whether that is trouble."""
+        if self.in_window and self.in_window.trouble:
+            return f"{self.in_window.trouble} See the panel Render Mesh, among the render properties.", True
+        if sending := self._coming():
+            return f"Render mesh: {sending.stage}{'' if sending.is_animation else ' · Esc cancels'}", False
+        return "", False
 
     def _remember(self, sending, scene):
         self.sent.insert(0, sending)
@@ -86,6 +113,7 @@ class Session:
         for sending in self.sent:
             if self._states.get(sending) == now and (picture := sending.arrived.picture(scene.frame_current)):
                 self._followed = None  # else the next frame that comes would take its place
+                self.in_window = None
                 _show(picture, scene)
                 return True
         return False
@@ -101,6 +129,7 @@ class Session:
         """Or say why there is nothing to show."""
         self.word = finding.trouble
         if not finding.trouble:
+            self.in_window = None
             with self.telling():
                 _show(finding.picture, scene)
 
@@ -142,6 +171,7 @@ class Session:
                     do()
         with self.telling():
             self._follow()
+        caption.write(*self._caption())
         busy = sum(not sending.is_over for sending in self.sent)
         before, self._seen = self._seen, (busy, self.farm.news, self.word)
         return bool(over) or busy > 0 or self._seen != before
@@ -150,10 +180,11 @@ class Session:
         if self._followed is None:
             return
         sending, shown = self._followed
-        if sending.picture != shown:
-            self._followed = sending, sending.picture
-            window.show_image(sending.picture, again=bool(shown))
-        elif sending.is_over:
+        is_over, picture = sending.is_over, sending.picture  # in this order, or the last one may be missed
+        if picture != shown:
+            self._followed = sending, picture
+            window.show_image(picture, again=bool(shown))
+        elif is_over:
             self._followed = None
 
     @staticmethod
@@ -188,6 +219,16 @@ def _tick():
     return INTERVAL
 
 
+@bpy.app.handlers.persistent
+def _shows_another(*_):
+    """Called on the thread that renders, too."""
+    if not window.waits_for_passes():
+        session.in_window = None
+
+
+_OTHERS = (bpy.app.handlers.render_init, bpy.app.handlers.load_post)
+
+
 def begin():
     """Anew, wherever the mesh is now."""
     global session  # noqa: PLW0603 - one Blender has one
@@ -206,9 +247,13 @@ def leave():
 def register():
     begin()
     bpy.app.timers.register(_tick, first_interval=INTERVAL, persistent=True)
+    for handlers in _OTHERS:
+        handlers.append(_shows_another)
 
 
 def unregister():
+    for handlers in _OTHERS:
+        handlers.remove(_shows_another)
     if bpy.app.timers.is_registered(_tick):
         bpy.app.timers.unregister(_tick)
     leave()

@@ -79,6 +79,10 @@ def _take_back(*_):
         _waiting = None
 
 
+def waits_for_passes():
+    return _waiting is not None
+
+
 def given_up():
     """The errands whose waiting somebody has ended with Esc, each told once. When Blender is closed nobody asks, and the mesh goes
     on."""
@@ -209,7 +213,7 @@ def show_image(path, again=False):
         return
     if bpy.context.window is not None:
         bpy.ops.render.view_show("INVOKE_DEFAULT")
-    for view in _render_views():
+    for view in render_views():
         view.image = image
 
 
@@ -217,16 +221,16 @@ def show_image(path, again=False):
 def open_ahead():
     """The render window, while a button is pressed, for an image that comes later. A timer has no window to open it from, and
     where it borrows one (`temp_override`), Blender 3.4 may crash if another thread runs Python in the same moment."""
-    if not (bpy.app.background or _render_views()):
+    if not (bpy.app.background or render_views()):
         bpy.ops.render.view_show("INVOKE_DEFAULT")
 
 
-def _render_views():
-    views = [area.spaces.active for area in _image_editors() if area.spaces.active.image]
+def render_views():
+    views = [area.spaces.active for area in image_editors() if area.spaces.active.image]
     return [view for view in views if view.image.type == "RENDER_RESULT" or view.image.name == _IMAGE]
 
 
-def _image_editors():
+def image_editors():
     windows = bpy.context.window_manager.windows
     return [area for window in windows for area in window.screen.areas if area.type == "IMAGE_EDITOR"]
 
@@ -236,7 +240,7 @@ def _leave_out(*_):
     """A picture that is looked at is no part of the file: saved with it, it would be sent along next time."""
     image = bpy.data.images.get(_IMAGE)
     if image is not None:
-        places = [area for area in _image_editors() if area.spaces.active.image == image]
+        places = [area for area in image_editors() if area.spaces.active.image == image]
         _left_out.append((image.filepath, places))
         with edits.uncounted():
             bpy.data.images.remove(image)

@@ -16,8 +16,13 @@ SETTINGS = {
 def for_blender(text):
     """A sentence of the program, which names options, for somebody who has buttons."""
     for option, name in SETTINGS.items():
-        text = text.replace(f"with {option}", f"with “{name}” below").replace(option, f"“{name}” below")
+        text = text.replace(option, f"“{name}”")
     return text
+
+
+def options_in(text):
+    """Those whose checkboxes such a sentence names."""
+    return [option for option, name in SETTINGS.items() if f"“{name}”" in text]
 
 
 def with_commands(text, folder=""):
