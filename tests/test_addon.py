@@ -25,6 +25,7 @@ from mesh.addon.render_mesh.program import Installation
 from mesh.addon.render_mesh.words import (
     SETTINGS,
     at_words,
+    ended_words,
     farm_words,
     for_blender,
     lines_of,
@@ -96,6 +97,13 @@ def test_the_mesh_is_told_in_a_line() -> None:
 )
 def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
     assert at_words(to_json(job_status(**changes))) == words
+
+
+def test_jobs_that_are_over_are_told_apart_by_their_time() -> None:
+    sent = time.mktime((2025, 3, 7, 14, 5, 0, 0, 0, -1))
+    job = {"submitted_ms": 1000 * sent, "elapsed_seconds": 95.0, "state": "done"}
+    assert ended_words(job, sent + 600) == "14:05, took 1:35"
+    assert ended_words(job | {"state": "cancelled"}, sent + 86400) == "07 Mar 14:05, cancelled"
 
 
 def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:

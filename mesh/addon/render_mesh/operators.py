@@ -54,6 +54,7 @@ class Sender:
         text.label(text="No mesh runs on this computer yet. OK starts it.", icon="NETWORK_DRIVE")
         text.label(text="It goes on when Blender is closed, and other computers can join it.", icon="BLANK1")
         self.layout.prop(self, "code")
+        self.layout.label(text="Leave the code empty, unless somebody has invited you.", icon="INFO")
 
     def execute(self, context):
         if session.session.farm.installation.program is None:
@@ -222,7 +223,7 @@ class RENDER_MESH_OT_leave(bpy.types.Operator):
     """Stop the mesh on this computer. Its jobs go on on the others, or once it runs here again"""
 
     bl_idname = "render_mesh.leave"
-    bl_label = "Stop It Here"
+    bl_label = "Stop This Computer's Node"
 
     def invoke(self, context, event):
         return context.window_manager.invoke_confirm(self, event)

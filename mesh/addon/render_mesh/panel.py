@@ -3,12 +3,22 @@
 Render, too."""
 
 import os
+import time
 
 import bpy
 
 from . import edits, session
 from .settings import checkbox
-from .words import SETTINGS, at_words, farm_words, lines_of, options_in, unsaved_words, with_commands
+from .words import (
+    SETTINGS,
+    at_words,
+    ended_words,
+    farm_words,
+    lines_of,
+    options_in,
+    unsaved_words,
+    with_commands,
+)
 
 SHOWN = 6
 """Jobs at most."""
@@ -20,7 +30,7 @@ ICONS = {
     "paused": "PAUSE",
     "done": "CHECKMARK",
     "failed": "ERROR",
-    "cancelled": "X",
+    "cancelled": "REMOVE",
 }
 
 
@@ -39,7 +49,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
         if bpy.data.filepath:
-            _write(context, layout, "Both save the .blend first", icon="FILE_TICK")
+            _write(context, layout, "Both save the .blend", icon="FILE_TICK")
         if images := edits.unsaved_images():
             _write(context, layout, unsaved_words(images), icon="ERROR")
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
@@ -97,12 +107,14 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
         for action, icon in _ACTIONS[state]:
             button = row.operator("render_mesh.act", text="", icon=icon, emboss=False)
             button.job, button.action = job["job"], action
-        if state not in ("done", "cancelled"):
+        if state in ("done", "cancelled"):
+            _write(context, column, ended_words(job, time.time()), icon="BLANK1")
+        else:
             words = at_words(job)
             if state == "running" and hasattr(column, "progress"):  # since Blender 4.0
                 column.progress(factor=job["fraction"], text=words)
             else:
-                _write(context, column, f"{100 * job['fraction']:.0f} %  {words}", icon="BLANK1")
+                _write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
                 _tell(context, column, failure, "ERROR")
 
@@ -132,8 +144,12 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
         column = self.layout.column()
         column.use_property_split = True
         column.use_property_decorate = False  # nobody animates these
-        for name in ("priority", "device", "nodes", "tags"):
+        for name in ("priority", "device"):
             column.prop(settings, name)
+        column = self.layout.column()
+        for name in ("nodes", "tags"):  # their names are too long to stand beside them
+            column.label(text=settings.bl_rna.properties[name].name)
+            column.prop(settings, name, text="")
         if session.session.farm.status:
             column = self.layout.column(align=True)
             column.operator("render_mesh.invite", icon="ADD")

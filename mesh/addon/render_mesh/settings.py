@@ -52,10 +52,13 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         max=1000,
     )
     nodes: bpy.props.StringProperty(
-        name="Only on", description="Names of nodes, with commas between; empty for all", search=_node_names
+        name="Only on These Nodes",
+        description="Names of nodes, with commas between; empty for all",
+        search=_node_names,
     )
     tags: bpy.props.StringProperty(
-        name="Only with", description="What nodes must be tagged with, such as fast; commas between"
+        name="Only on Nodes with These Tags",
+        description="What nodes must be tagged with, such as fast; commas between",
     )
     device: bpy.props.EnumProperty(name="Device", description="What Cycles renders on", items=DEVICES)
     allow_missing: bpy.props.BoolProperty(

@@ -4,6 +4,7 @@
 import re
 import shlex
 import textwrap
+import time
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
@@ -89,6 +90,14 @@ def at_words(job):
         return job["state"]
     done = f"{job['frames_done']} of {job['frames_total']} frames" if job["frames_total"] > 1 else "rendering"
     return done if job["eta_seconds"] is None else f"{done}, {duration(job['eta_seconds'])} left"
+
+
+def ended_words(job, now):
+    """What tells a job that is over from others of its name: `14:05, took 1:35`, with the day where that is another."""
+    sent = time.localtime(job["submitted_ms"] / 1000)
+    when = time.strftime("%H:%M" if sent[:3] == time.localtime(now)[:3] else "%d %b %H:%M", sent)
+    end = f"took {duration(job['elapsed_seconds'])}" if job["state"] == "done" else job["state"]
+    return f"{when}, {end}"
 
 
 def counted(count, word):
