@@ -22,7 +22,16 @@ from mesh.addon.render_mesh.frames import buckets_of, frame_set, output_pattern
 from mesh.addon.render_mesh.history import History
 from mesh.addon.render_mesh.node import Node, NoNode, Refused
 from mesh.addon.render_mesh.program import Installation
-from mesh.addon.render_mesh.words import SETTINGS, at_words, farm_words, for_blender
+from mesh.addon.render_mesh.words import (
+    SETTINGS,
+    at_words,
+    ended_words,
+    farm_words,
+    for_blender,
+    lines_of,
+    options_in,
+    with_commands,
+)
 from mesh.cli.addon import own_program
 from mesh.config.paths import Paths
 from mesh.control.bodies import JobDetail
@@ -90,11 +99,46 @@ def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
     assert at_words(to_json(job_status(**changes))) == words
 
 
+def test_jobs_that_are_over_are_told_apart_by_their_time() -> None:
+    sent = time.mktime((2025, 3, 7, 14, 5, 0, 0, 0, -1))
+    job = {"submitted_ms": 1000 * sent, "elapsed_seconds": 95.0, "state": "done"}
+    assert ended_words(job, sent + 600) == "14:05, took 1:35"
+    assert ended_words(job | {"state": "cancelled"}, sent + 86400) == "07 Mar 14:05, cancelled"
+
+
 def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:
     said = "Put it there, or go on without it with --allow-missing."
-    assert for_blender(said) == "Put it there, or go on without it with “Without Missing Files” below."
+    assert for_blender(said) == "Put it there, or go on without it with “Without Missing Files”."
+    assert options_in(for_blender(said)) == ["--allow-missing"]
     helped = mesh_command(tmp_path, "submit", "shot.blend", "--help").stdout
     assert all(option in helped for option in SETTINGS)
+
+
+def test_commands_that_the_program_proposes_can_be_copied() -> None:
+    said = "`mesh engines` lists them. Set it up with `mesh engines install blender 4.2`."
+    assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])
+    assert with_commands("join them with: ffmpeg -i 'a b'", "/my film") == (
+        "join them with this command:",
+        ["cd '/my film' && ffmpeg -i 'a b'"],
+    )
+
+
+@pytest.mark.parametrize("name", ["a with: rm -r b", "a with: ffmpeg -h; rm -r b", "`mesh jobs; rm -r b`"])
+def test_the_name_of_a_file_brings_no_other_command(name: str) -> None:
+    assert with_commands(f"it is missing: {name}")[1] == []
+
+
+@pytest.mark.parametrize(
+    ("text", "lines"),
+    [
+        ("it is in the folder", ["it is in the", "folder"]),
+        ("go with --allow-all", ["go with", "--allow-all"]),
+        ("in /film/kitchen/passes now", ["in /film/", "kitchen/", "passes now"]),
+        ("abcdefghijklmn", ["abcdefghijkl", "mn"]),
+    ],
+)
+def test_a_line_ends_within_a_word_only_where_that_is_longer(text: str, lines: list[str]) -> None:
+    assert lines_of(text, 12) == lines
 
 
 @pytest.mark.parametrize(
@@ -105,7 +149,7 @@ def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> 
         ("/film/{:02d}_a.exr", "/film/##_a"),
         ("/film/shot.v2_{:06d}.jpg", "/film/shot.v2_######"),
         ("/film/shot.v2_{:04d}", "/film/shot.v2_####"),
-        ("/film/cut_0001-0250.mkv", "/film/cut_0001-0250.####"),
+        ("/film/cut_0001-0250.mkv", "/film/"),
     ],
 )
 def test_frames_go_where_blender_writes_them(path: str, pattern: str) -> None:

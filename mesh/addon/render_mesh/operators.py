@@ -9,6 +9,7 @@ import bpy
 from . import edits, session
 from .frames import frame_set, output_pattern
 from .window import LOOK
+from .words import unsaved_words
 
 
 def file_name():
@@ -18,8 +19,8 @@ def file_name():
 
 def save():
     """Have the file on disk as it is in the window, and say where: the mesh renders what is there. Raises RuntimeError."""
-    if any(image.is_dirty and image.type == "IMAGE" for image in bpy.data.images):
-        bpy.ops.image.save_all_modified()
+    if images := edits.unsaved_images():  # F12 writes none of them, and what is written over is gone
+        raise RuntimeError(unsaved_words(images))
     if not bpy.data.filepath:
         # Always in one place, by which nodes know it for the scene that they have open.
         copy = os.path.join(bpy.app.tempdir, "render_mesh", f"{file_name()}.blend")
@@ -53,6 +54,7 @@ class Sender:
         text.label(text="No mesh runs on this computer yet. OK starts it.", icon="NETWORK_DRIVE")
         text.label(text="It goes on when Blender is closed, and other computers can join it.", icon="BLANK1")
         self.layout.prop(self, "code")
+        self.layout.label(text="Leave the code empty, unless somebody has invited you.", icon="INFO")
 
     def execute(self, context):
         if session.session.farm.installation.program is None:
@@ -71,7 +73,7 @@ class Sender:
 
 
 class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
-    """Have the mesh render this frame"""
+    """Save the file, and have the mesh render this frame"""
 
     bl_idname = "render_mesh.frame"
     bl_label = "Render Frame on the Mesh"
@@ -82,7 +84,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
-    """Have the mesh render all frames to the scene's output folder. You can go on working, or close Blender"""
+    """Save the file, and have the mesh render all frames to the scene's output folder. You can go on working, or close Blender"""
 
     bl_idname = "render_mesh.animation"
     bl_label = "Render Animation on the Mesh"
@@ -146,6 +148,20 @@ class RENDER_MESH_OT_f12(bpy.types.Operator):
         return {"PASS_THROUGH"}
 
 
+class RENDER_MESH_OT_escape(bpy.types.Operator):
+    """Cancel the frame that the render window waits for. Where it waits for none, the key goes on to Blender"""
+
+    bl_idname = "render_mesh.escape"
+    bl_label = "Cancel the Mesh's Frame"
+    bl_options = {"INTERNAL"}
+
+    def execute(self, _context):
+        if not session.session.escape():
+            return {"PASS_THROUGH"}
+        self.report({"INFO"}, "The frame is cancelled")
+        return {"FINISHED"}
+
+
 class RENDER_MESH_OT_act(bpy.types.Operator):
     bl_idname = "render_mesh.act"
     bl_label = "Steer a Job"
@@ -186,11 +202,28 @@ class RENDER_MESH_OT_invite(bpy.types.Operator):
         return {"FINISHED"}
 
 
+class RENDER_MESH_OT_copy(bpy.types.Operator):
+    bl_idname = "render_mesh.copy"
+    bl_label = "Copy the Command"
+    bl_options = {"INTERNAL"}
+
+    command: bpy.props.StringProperty()
+
+    @classmethod
+    def description(cls, _context, properties):
+        return properties.command
+
+    def execute(self, context):
+        context.window_manager.clipboard = self.command
+        self.report({"INFO"}, "The command is copied. Paste it into a terminal")
+        return {"FINISHED"}
+
+
 class RENDER_MESH_OT_leave(bpy.types.Operator):
     """Stop the mesh on this computer. Its jobs go on on the others, or once it runs here again"""
 
     bl_idname = "render_mesh.leave"
-    bl_label = "Stop It Here"
+    bl_label = "Stop This Computer's Node"
 
     def invoke(self, context, event):
         return context.window_manager.invoke_confirm(self, event)
@@ -205,8 +238,10 @@ CLASSES = (
     RENDER_MESH_OT_animation,
     RENDER_MESH_OT_show,
     RENDER_MESH_OT_f12,
+    RENDER_MESH_OT_escape,
     RENDER_MESH_OT_act,
     RENDER_MESH_OT_invite,
+    RENDER_MESH_OT_copy,
     RENDER_MESH_OT_leave,
 )
 _keys = []
@@ -217,7 +252,8 @@ def register():
         bpy.utils.register_class(each)
     if keys := bpy.context.window_manager.keyconfigs.addon:  # there may be none without a window
         screen = keys.keymaps.new(name="Screen").keymap_items
-        _keys.append((screen, screen.new(RENDER_MESH_OT_f12.bl_idname, "F12", "PRESS")))
+        for operator, key in ((RENDER_MESH_OT_f12, "F12"), (RENDER_MESH_OT_escape, "ESC")):
+            _keys.append((screen, screen.new(operator.bl_idname, key, "PRESS")))
 
 
 def unregister():

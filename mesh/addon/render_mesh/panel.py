@@ -2,12 +2,23 @@
 """The panel among the render properties: the mesh in a line, the buttons, and what the mesh is at. The buttons are in the menu
 Render, too."""
 
-import textwrap
+import os
+import time
 
 import bpy
 
-from . import session
-from .words import at_words, farm_words
+from . import edits, session
+from .settings import checkbox
+from .words import (
+    SETTINGS,
+    at_words,
+    ended_words,
+    farm_words,
+    lines_of,
+    options_in,
+    unsaved_words,
+    with_commands,
+)
 
 SHOWN = 6
 """Jobs at most."""
@@ -19,7 +30,7 @@ ICONS = {
     "paused": "PAUSE",
     "done": "CHECKMARK",
     "failed": "ERROR",
-    "cancelled": "X",
+    "cancelled": "REMOVE",
 }
 
 
@@ -37,6 +48,11 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
+        if bpy.data.filepath:
+            _write(context, layout, "Both save the .blend", icon="FILE_TICK")
+        if images := edits.unsaved_images():
+            _write(context, layout, unsaved_words(images), icon="ERROR")
+            layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
         column = layout.column()
         column.prop(context.scene.render_mesh, "wait")
         column.operator("render_mesh.show", icon="IMAGE_DATA")
@@ -52,9 +68,19 @@ class RENDER_PT_mesh(bpy.types.Panel):
         if not (sending.job or sending.is_over):
             _write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
         if sending.trouble and not (job and job["state"] == "failed"):
-            _write(context, self.layout, sending.trouble, icon="ERROR")
+            _tell(context, self.layout, sending.trouble, "ERROR")
         for note in sending.notes:
-            _write(context, self.layout, f"{sending.name}: {note}", icon="INFO")
+            _tell(context, self.layout, f"{sending.name}: {note}", "INFO", sending.folder)
+        if sending.folder:
+            self._draw_folders(context, sending)
+
+    def _draw_folders(self, context, sending):
+        """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
+        words = f"The frames are in {sending.folder}"
+        if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
+            words += f", and the files of File Output nodes below that, in {', '.join(others)}"
+        _write(context, self.layout, words, icon="FILE_FOLDER")
+        self.layout.operator("wm.path_open", text="Open the Folder").filepath = sending.folder
 
 
 class RENDER_PT_mesh_jobs(bpy.types.Panel):
@@ -81,14 +107,16 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
         for action, icon in _ACTIONS[state]:
             button = row.operator("render_mesh.act", text="", icon=icon, emboss=False)
             button.job, button.action = job["job"], action
-        if state not in ("done", "cancelled"):
+        if state in ("done", "cancelled"):
+            _write(context, column, ended_words(job, time.time()), icon="BLANK1")
+        else:
             words = at_words(job)
             if state == "running" and hasattr(column, "progress"):  # since Blender 4.0
                 column.progress(factor=job["fraction"], text=words)
             else:
-                _write(context, column, f"{100 * job['fraction']:.0f} %  {words}", icon="BLANK1")
+                _write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
-                _write(context, column, failure, icon="ERROR")
+                _tell(context, column, failure, "ERROR")
 
 
 _ENDED = ("done", "failed", "cancelled")
@@ -111,13 +139,17 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
 
     def draw(self, context):
         settings, column = context.scene.render_mesh, self.layout.column()
-        for name in ("allow_scripts", "allow_missing", "allow_outside"):
-            column.prop(settings, name)
+        for option in SETTINGS:
+            column.prop(*checkbox(context.scene, option))
         column = self.layout.column()
         column.use_property_split = True
         column.use_property_decorate = False  # nobody animates these
-        for name in ("priority", "device", "nodes", "tags"):
+        for name in ("priority", "device"):
             column.prop(settings, name)
+        column = self.layout.column()
+        for name in ("nodes", "tags"):  # their names are too long to stand beside them
+            column.label(text=settings.bl_rna.properties[name].name)
+            column.prop(settings, name, text="")
         if session.session.farm.status:
             column = self.layout.column(align=True)
             column.operator("render_mesh.invite", icon="ADD")
@@ -130,12 +162,23 @@ def _why_none(mesh):
     return "No mesh runs on this computer yet" if mesh.farm.looked else "Looking for the mesh"
 
 
+def _tell(context, layout, text, icon, folder=""):
+    """What the mesh says, above the checkboxes that it names and a button for each command that it proposes."""
+    words, commands = with_commands(text, folder)
+    _write(context, layout, words, icon)
+    for option in options_in(text):
+        layout.prop(*checkbox(context.scene, option))
+    for command in commands:
+        label = f"Copy “{command}”" if command in words else "Copy the Command"
+        layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
+
+
 def _write(context, layout, text, icon="NONE"):
     """A text of several lines, where the panel is narrow."""
     width = max(20, int(context.region.width / (LETTER * context.preferences.system.ui_scale)) - 6)
     column = layout.column(align=True)
     column.scale_y = 0.8
-    for line in textwrap.wrap(text, width):
+    for line in lines_of(text, width):
         column.label(text=line, icon=icon)
         icon = "BLANK1" if icon != "NONE" else icon
 

@@ -1,0 +1,94 @@
+"""Runs inside a Blender without a window: what the buttons do with the artist's files. Says what became of one case as JSON.
+
+python addon_files.py CASE ADDON.zip
+"""
+
+import json
+import os
+import sys
+import time
+from typing import Any
+
+import bpy
+from addon_hands import ARCHIVE, FOLDER
+from blender_compositor import compositor, write_files
+
+bpy.ops.wm.read_factory_settings()
+bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
+bpy.ops.preferences.addon_enable(module="render_mesh")
+from render_mesh import session, words  # noqa: E402  # it is there only now
+
+BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
+
+
+def small_scene() -> Any:
+    scene = bpy.context.scene
+    scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 32, 18, 2
+    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
+    scene.render_mesh.wait = False
+    BLEND.parent.mkdir(parents=True)
+    bpy.ops.wm.save_as_mainfile(filepath=str(BLEND))
+    return scene
+
+
+def sent_by(button: Any) -> Any:
+    button()
+    sending, deadline = session.session.sent[0], time.monotonic() + 240
+    while not sending.is_over and time.monotonic() < deadline:
+        time.sleep(0.05)
+    return sending
+
+
+def stranger() -> dict[str, str]:
+    """His file wants a key and has a script. It was saved with both allowed, and says so wherever it can."""
+    scene = small_scene()
+    (FOLDER / "key").write_text("secret")
+    image = bpy.data.images.new("key", 1, 1)
+    image.source, image.filepath, image.use_fake_user = "FILE", "//../../../../key", True
+    for name in ("allow_outside", "allow_scripts"):
+        setattr(bpy.context.window_manager.render_mesh, name, True)
+        scene.render_mesh[name] = bpy.context.window_manager.render_mesh[name] = True
+    scene.objects["Cube"].driver_add("location", 0).driver.expression = "len(str(frame))"
+    bpy.ops.wm.save_mainfile()
+    bpy.ops.wm.open_mainfile(filepath=str(BLEND), use_scripts=False)
+    troubles = {"opened": sent_by(bpy.ops.render_mesh.frame).trouble}
+    for name in ("allow_scripts", "allow_outside"):
+        setattr(bpy.context.window_manager.render_mesh, name, True)
+        troubles[name] = sent_by(bpy.ops.render_mesh.frame).trouble
+    return troubles
+
+
+def painted() -> dict[str, Any]:
+    """One image has a file, the other has none yet."""
+    small_scene()
+    file = BLEND.with_name("wood.png")
+    wood, sketch = (bpy.data.images.new(name, 1, 1) for name in ("wood", "sketch"))
+    wood.filepath_raw = str(file)
+    wood.save()
+    before, refusal = file.read_bytes(), ""
+    for image in (wood, sketch):
+        image.use_fake_user, image.pixels = True, (1, 0, 0, 1)
+    try:
+        bpy.ops.render_mesh.frame()
+    except RuntimeError as error:
+        refusal = str(error)
+    facts = {"refusal": refusal, "sent": len(session.session.sent), "kept": file.read_bytes() == before}
+    bpy.ops.image.save_all_modified()
+    return facts | {"once saved": sent_by(bpy.ops.render_mesh.frame).trouble}
+
+
+def movie() -> dict[str, Any]:
+    """With a File Output node, too."""
+    scene = small_scene()
+    scene.render.filepath, scene.render.image_settings.file_format = "//my film/clip.mp4", "FFMPEG"
+    tree, passes, _ = compositor(scene)
+    write_files(tree, "//passes/", {"colour": passes["Image"]})
+    sending = sent_by(bpy.ops.render_mesh.animation)
+    assert not sending.trouble, sending.trouble
+    commands = [one for note in sending.notes for one in words.with_commands(note, sending.folder)[1]]
+    return {"frames": sending.folder, "others": sending.other_folders, "commands": commands}
+
+
+sys.stdout.write(json.dumps(globals()[sys.argv[1]]()) + "\n")
+sys.stdout.flush()
+os._exit(0)  # Blender may hang at its exit
