@@ -262,10 +262,10 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     assert next(iter(stages)) == "starting the mesh on this computer"
 
     # It may be looked at later, but not as that of another project's file of this name.
-    found = ended(Finding(farm, "note", 7, str(tmp_path / "two"), ours).begin())
+    found = ended(Finding(farm, "note", 7, str(tmp_path / "two"), ours.jobs).begin())
     assert Path(found.picture).read_text() == "this is 0007"
-    assert "no frame 8 of note" in ended(Finding(farm, "note", 8, "", ours).begin()).trouble
-    assert "no frame 7 of note" in ended(Finding(farm, "note", 7, "", other).begin()).trouble
+    assert "no frame 8 of note" in ended(Finding(farm, "note", 8, "", ours.jobs).begin()).trouble
+    assert "no frame 7 of note" in ended(Finding(farm, "note", 7, "", other.jobs).begin()).trouble
 
     # What has not changed is not rendered again, and all else is.
     again = Sending(farm, "note", seventh, 7, str(tmp_path / "again"), earlier=[sending])

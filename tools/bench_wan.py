@@ -79,7 +79,13 @@ def _farm(folder: Path) -> list[Case]:
     ideal = (FRAMES * FRAME_SECONDS + line * sum(site.nodes for site in SITES[1:])) / NODES
     return [
         cost("payload of blocks into a site", came / SCENE, 1.05, "target", "of the scene"),
-        cost("first bucket of a far site", first - began, line + 2.0, "its blocks on the shared line + 2 s", "s"),
+        cost(
+            "first bucket of a far site",
+            first - began,
+            line + 2.0,
+            "its blocks on the shared line + 2 s",
+            "s",
+        ),
         rate(f"{FRAMES} frames on {NODES} nodes", ideal / (ended - began), 0.9, "target", "of ideal"),
     ]
 

@@ -115,14 +115,16 @@ def _flows(flows: Sequence[FlowStatus]) -> Table:
     table = Table.grid(padding=(0, 2, 0, 0))
     for flow in flows:
         between = " and ".join(map(site_words, dict.fromkeys(flow.sites)))
-        table.add_row(f" {between}", Text(f"{plural(flow.streams, 'stream')}, {size(flow.passed)}", QUIET))
+        table.add_row(
+            Text(f" {between}"), Text(f"{plural(flow.streams, 'stream')}, {size(flow.passed)}", QUIET)
+        )
     return table
 
 
 def _links(links: Sequence[LinkStatus]) -> Table:
     table = Table.grid(padding=(0, 2, 0, 0))
     for link in links:
-        table.add_row(f" {link.url}", Text(_limits(link), QUIET))
+        table.add_row(Text(f" {link.url}"), Text(_limits(link), QUIET))
     return table
 
 

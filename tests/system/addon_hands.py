@@ -95,4 +95,4 @@ def play(steps: Steps, facts: dict[str, object]) -> None:
     for area in bpy.context.window_manager.windows[0].screen.areas:
         if area.type == "VIEW_3D":  # which takes seconds to draw without a graphics card
             area.type = "INFO"
-    bpy.app.timers.register(tick)
+    bpy.app.timers.register(tick, persistent=True)

@@ -168,6 +168,17 @@ def test_the_render_window_says_why_it_is_empty_and_esc_cancels_an_image(
     assert said["cancelled"] == said["rendered here"] == ""
 
 
+@pytest.mark.needs("blender", "xvfb-run")
+def test_f12_shows_frames_that_were_sent_before_the_file_was_opened(tmp_path: Path, ada: NodeProcess) -> None:
+    assert in_a_window("addon_next_day.py", tmp_path, ada) == {
+        "first frame": "from the mesh",
+        "second frame": "from the mesh",
+        "beyond the end": "rendered here",
+        "something moved": "rendered here",
+        "and was saved": "rendered here",
+    }
+
+
 @pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
 def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
     said = in_a_window("addon_window.py", tmp_path, ada)

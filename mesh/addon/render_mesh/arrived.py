@@ -11,6 +11,7 @@ class Arrived:
         """Of the file `scene`, which is about to be sent."""
         self._scene = scene
         self._sent = time.time()
+        self._saved = stamp_of(scene)
         self._used = None
         """The stamps of what the scene uses, by path; None where they are not known."""
         self._frames = {}
@@ -20,27 +21,35 @@ class Arrived:
         entry = plan["manifest"]["entry"]
         home = os.path.abspath(self._scene).removesuffix(entry)
         paths = [os.path.join(home, file["path"]) for file in plan["files"] if file["path"] != entry]
-        used = {path: _stamp(path) for path in paths}
+        used = {path: stamp_of(path) for path in paths}
         # Of one that was written while the job was sent, nobody knows which version went.
         if all(stamp and stamp[0] < self._sent for stamp in used.values()):
             self._used = used
 
+    @property
+    def stamps(self):
+        """Of the scene and all that it uses, by path; None where they are not known."""
+        return None if self._used is None else {self._scene: self._saved, **self._used}
+
     def add(self, frame, picture):
-        self._frames[frame] = picture, _stamp(picture)
+        self._frames[frame] = picture, stamp_of(picture)
 
     def picture(self, frame):
         """Its file; empty where there is none, or something was written since."""
         picture, stamp = self._frames.get(frame, ("", None))
         if stamp is None or self._used is None:
             return ""
-        stamps = {picture: stamp, **self._used}
-        return picture if all(_stamp(path) == then for path, then in stamps.items()) else ""
+        return picture if still_hold({picture: stamp, **self._used}) else ""
 
 
-def _stamp(path):
+def still_hold(stamps):
+    return all(stamp_of(path) == then for path, then in stamps.items())
+
+
+def stamp_of(path):
     """When a file was written, and its size; None where it is gone."""
     try:
         found = os.stat(path)
     except OSError:
         return None
-    return found.st_mtime, found.st_size
+    return [found.st_mtime, found.st_size]

@@ -9,6 +9,8 @@ from contextlib import contextmanager
 
 import bpy
 
+from .arrived import stamp_of
+
 
 class _Seen:
     changes = 0
@@ -16,6 +18,8 @@ class _Seen:
     windows = 1
     on_disk = None
     """The state in which the file was opened or saved."""
+    opened = None, None
+    """The state in which it was opened, and the stamp that it had."""
 
 
 def state(scene):
@@ -35,6 +39,12 @@ def unsaved_images():
 
 def is_saved(scene):
     return not bpy.data.is_dirty and state(scene) == _Seen.on_disk
+
+
+def as_opened(scene):
+    """The stamp of the file that was opened, if nothing has changed since; else None."""
+    then, stamp = _Seen.opened
+    return stamp if state(scene) == then else None
 
 
 @contextmanager
@@ -78,12 +88,20 @@ def _as_on_disk(*_):
     _Seen.on_disk = state(bpy.context.scene)
 
 
+@bpy.app.handlers.persistent
+def _opened(read=None, *_):
+    """An automatic save that is recovered has the path of its file, and other contents. Blender 3.4 does not say what it `read`."""
+    is_that_file = not bpy.data.is_dirty and read in (None, bpy.data.filepath)
+    _Seen.opened = state(bpy.context.scene), stamp_of(bpy.data.filepath) if is_that_file else None
+
+
 _HANDLERS = (
     (bpy.app.handlers.depsgraph_update_post, _updated),
     (bpy.app.handlers.undo_post, _changed),
     (bpy.app.handlers.redo_post, _changed),
     (bpy.app.handlers.load_post, _changed),
     (bpy.app.handlers.load_post, _as_on_disk),
+    (bpy.app.handlers.load_post, _opened),
     (bpy.app.handlers.save_post, _as_on_disk),
 )
 

@@ -82,6 +82,8 @@ class Sending(Errand):
         super().__init__(farm, name)
         self.job = ""
         self.is_animation = frame is None
+        self.is_repeatable = {"--allow-missing", "--allow-scripts"}.isdisjoint(words)
+        """The same files give the same pictures. But what was missing may be there later, and a script may read anything."""
         self.notes = []
         """What people should know of the scene."""
         self.folder = ""
@@ -136,10 +138,10 @@ class Sending(Errand):
     def _hear(self, event):
         if event["event"] == "submitted":
             self.job, self.stage = event["job"], "waiting for a node"
-            if self._history:
-                self._history.add(self.job)
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
+            if self._history:
+                self._history.add(self.job, self.arrived.stamps if self.is_repeatable else None)
         elif event["event"] == "frame":
             picture, *others = (file["path"] for file in event["files"])
             self.folder = os.path.dirname(picture)
@@ -202,22 +204,25 @@ class Sending(Errand):
 
 
 class Finding(Errand):
-    """A frame that the mesh has rendered before, for the newest job of a `history` that has it."""
+    """A frame that the mesh has rendered before, for the first of these `jobs` that has it."""
 
-    def __init__(self, farm, name, frame, picture, history):
+    def __init__(self, farm, name, frame, picture, jobs, patience=COMING):
+        """`jobs` is called for them; `patience` are the seconds that the picture may take from other nodes."""
         super().__init__(farm, name)
         self._frame = frame
         self._picture = picture
-        self._history = history
+        self._jobs = jobs
+        self._patience = patience
 
     def do(self):
         known = {job["job"] for job in self._farm.node.get("/v1/status")["jobs"]}
         self.stage, reason = "fetching the picture", ""
-        for job in self._history.jobs():
+        for job in self._jobs():
             if job not in known:
                 continue
             try:
-                self._farm.node.save(f"/v1/jobs/{job}/frames/{self._frame}/file", self._picture, wait=COMING)
+                path = f"/v1/jobs/{job}/frames/{self._frame}/file"
+                self._farm.node.save(path, self._picture, wait=self._patience)
             except Refused as refusal:
                 if refusal.kind not in ("UnknownFrame", "FrameNotRendered", "FramesArePixels"):
                     reason = reason or str(refusal)

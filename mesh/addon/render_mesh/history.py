@@ -3,20 +3,41 @@
 nothing of Blender."""
 
 import hashlib
+import json
 import os
 from contextlib import suppress
+
+from .arrived import still_hold
 
 
 class History:
     def __init__(self, folder, blend, scene):
         """Of the scene of this name in the file `blend`; it is kept in `folder`."""
+        self._blend = blend
         self._file = os.path.join(folder, hashlib.sha256(os.fsencode(f"{blend}\0{scene}")).hexdigest())
 
-    def add(self, job):
+    def add(self, job, stamps=None):
+        """`stamps` are those of all files that its pictures depend on, where these are known."""
         with suppress(OSError):  # the job is rendered all the same
             os.makedirs(os.path.dirname(self._file), exist_ok=True)
             with open(self._file, "a", encoding="ascii") as file:
                 file.write(f"{job}\n")
+            if stamps:
+                before, jobs = self._newest()
+                with open(f"{self._file}.json", "w", encoding="ascii") as file:
+                    json.dump([stamps, [job, *jobs] if before == stamps else [job]], file)
+
+    def jobs_as_of(self, stamp):
+        """Those of the file with this stamp, of which nothing was written since; newest first."""
+        stamps, jobs = self._newest()
+        return jobs if stamp and stamps.get(self._blend) == stamp and still_hold(stamps) else []
+
+    def _newest(self):
+        try:
+            with open(f"{self._file}.json", encoding="ascii") as file:
+                return json.load(file)
+        except (OSError, ValueError):
+            return {}, []
 
     def jobs(self):
         """Newest first. Raises OSError."""

@@ -11,6 +11,8 @@ from .frames import frame_set, output_pattern
 from .window import LOOK
 from .words import unsaved_words
 
+_FROM_THE_MESH = "This frame is from the mesh. Render > Render Image renders it here"
+
 
 def file_name():
     """What jobs of the open file are called."""
@@ -97,7 +99,32 @@ class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
         session.session.send_animation(file_name(), words, scene, **start)
 
 
-class RENDER_MESH_OT_show(bpy.types.Operator):
+class Finder:
+    """Waits for a frame from the mesh. It stays meanwhile, since only an operator has a window to show the picture from."""
+
+    def wait_for(self, context, finding):
+        self._finding = finding
+        if bpy.app.background:  # a script, which wants the picture when this returns
+            while not finding.is_over:
+                time.sleep(LOOK)
+            self.take(context, finding)
+            return {"FINISHED"}
+        self._timer = context.window_manager.event_timer_add(LOOK, window=context.window)
+        context.window_manager.modal_handler_add(self)
+        return {"RUNNING_MODAL"}
+
+    def modal(self, context, event):
+        if event.type != "TIMER" or not self._finding.is_over:
+            return {"PASS_THROUGH"}
+        self.cancel(context)
+        self.take(context, self._finding)
+        return {"FINISHED"}
+
+    def cancel(self, context):
+        context.window_manager.event_timer_remove(self._timer)
+
+
+class RENDER_MESH_OT_show(Finder, bpy.types.Operator):
     """Show the current frame, if the mesh has rendered it"""
 
     bl_idname = "render_mesh.show"
@@ -108,29 +135,13 @@ class RENDER_MESH_OT_show(bpy.types.Operator):
         return session.session.farm.status is not None
 
     def execute(self, context):
-        self._finding = session.session.find(file_name(), context.scene)
-        if bpy.app.background:  # a script, which wants the picture when this returns
-            while not self._finding.is_over:
-                time.sleep(LOOK)
-            session.session.show_found(self._finding, context.scene)
-            return {"FINISHED"}
-        # It stays, since only an operator has a window to show the picture from.
-        self._timer = context.window_manager.event_timer_add(LOOK, window=context.window)
-        context.window_manager.modal_handler_add(self)
-        return {"RUNNING_MODAL"}
+        return self.wait_for(context, session.session.find(file_name(), context.scene))
 
-    def modal(self, context, event):
-        if event.type != "TIMER" or not self._finding.is_over:
-            return {"PASS_THROUGH"}
-        self.cancel(context)
-        session.session.show_found(self._finding, context.scene)
-        return {"FINISHED"}
-
-    def cancel(self, context):
-        context.window_manager.event_timer_remove(self._timer)
+    def take(self, context, finding):
+        session.session.show_found(finding, context.scene)
 
 
-class RENDER_MESH_OT_f12(bpy.types.Operator):
+class RENDER_MESH_OT_f12(Finder, bpy.types.Operator):
     """Show the mesh's frame if it is of the scene as it is now. Otherwise the key goes on to Blender"""
 
     bl_idname = "render_mesh.f12"
@@ -143,9 +154,18 @@ class RENDER_MESH_OT_f12(bpy.types.Operator):
             return {"PASS_THROUGH"}
         with session.session.telling():
             if session.session.show_arrived(context.scene):
-                self.report({"INFO"}, "This frame is from the mesh. Render > Render Image renders it here")
+                self.report({"INFO"}, _FROM_THE_MESH)
                 return {"FINISHED"}
+            if finding := session.session.find_earlier(file_name(), context.scene):
+                return self.wait_for(context, finding)
         return {"PASS_THROUGH"}
+
+    def take(self, context, finding):
+        if finding.trouble:
+            bpy.ops.render.render("INVOKE_DEFAULT")
+        else:
+            session.session.show_found(finding, context.scene)
+            self.report({"INFO"}, _FROM_THE_MESH)
 
 
 class RENDER_MESH_OT_escape(bpy.types.Operator):

@@ -17,6 +17,8 @@ from .program import Installation
 from .words import unforeseen
 
 INTERVAL = 0.25
+AT_ONCE = 3.0
+"""Seconds that F12 waits for a frame from other nodes."""
 
 
 class Session:
@@ -102,8 +104,7 @@ class Session:
 
     def _remember(self, sending, scene):
         self.sent.insert(0, sending)
-        # What was missing may be there later, and a script may read anything.
-        if not (scene.render_mesh.allow_missing or bpy.context.window_manager.render_mesh.allow_scripts):
+        if sending.is_repeatable:
             self._states[sending] = edits.state(scene)
 
     def show_arrived(self, scene):
@@ -122,7 +123,16 @@ class Session:
         """Begin to look for the current frame in the mesh."""
         self.word = ""
         return Finding(
-            self.farm, name, scene.frame_current, self._new_file("picture"), _history(scene)
+            self.farm, name, scene.frame_current, self._new_file("picture"), _history(scene).jobs
+        ).begin()
+
+    def find_earlier(self, name, scene):
+        """The same for jobs that were sent before the file was opened, and are of the scene as it is; None where there are none."""
+        jobs = list(filter(self.farm.job, _history(scene).jobs_as_of(edits.as_opened(scene))))
+        if not jobs:
+            return None
+        return Finding(
+            self.farm, name, scene.frame_current, self._new_file("picture"), jobs.copy, AT_ONCE
         ).begin()
 
     def show_found(self, finding, scene):
