@@ -9,8 +9,9 @@ import pytest
 
 from mesh.config.load import load_config
 from mesh.control.outside import FilesOutside, check_outside
-from mesh.engines.blender.project import project_of
+from mesh.engines.blender.plan import ABOVE
 from mesh.scenes.pack import SceneFile
+from mesh.scenes.project import project_of
 
 
 @pytest.fixture(autouse=True)
@@ -38,7 +39,7 @@ def asked_about(scene: Path, files: Sequence[Path], *libraries: str) -> str:
     """The sentence for a .blend that names these files; empty where they go along."""
     named = [SceneFile(file.name, file, 1) for file in (scene, *files)]
     try:
-        check_outside(named, project_of(scene), libraries)
+        check_outside(named, project_of(scene, ABOVE), libraries)
     except FilesOutside as error:
         return str(error)
     return ""
@@ -54,12 +55,30 @@ def asked_about(scene: Path, files: Sequence[Path], *libraries: str) -> str:
         ("Downloads/strangers.blend", "lib/a/x.png", False),
         ("Downloads/strange/scene.blend", "Downloads/bill.png", False),
         ("strangers.blend", ".ssh/id_rsa", False),
+        ("strangers.blend", "film/textures/wood.png", False),
+        ("Downloads/strangers.blend", "Downloads/bill.png", False),
+        ("/tmp/strangers.blend", "/tmp/notes.txt", False),
+        ("/tmp/film/shot.blend", "/tmp/film/wood.png", True),
+        ("/strangers.blend", "/etc/passwd", False),
     ],
 )
 def test_a_project_is_the_folders_around_a_file_but_never_where_everything_lies(
     home: Path, scene: str, file: str, goes: bool
 ) -> None:
     assert bool(asked_about(home / scene, [home / file])) is not goes
+
+
+def test_a_home_is_no_project_by_another_name_either(home: Path, tmp_path: Path) -> None:
+    (tmp_path / "link").symlink_to(home)
+
+    assert asked_about(tmp_path / "link" / "strangers.blend", [home / "lib/a/x.png"])
+
+
+def test_scenes_of_other_engines_have_no_project_there_either(home: Path) -> None:
+    files = [SceneFile(name, home / "Downloads" / name, 1) for name in ("strangers.gltf", "bill.png")]
+
+    with pytest.raises(FilesOutside, match=r"bill\.png\. Move it into a folder of its own"):
+        check_outside(files, None, ())
 
 
 def test_what_is_installed_for_everybody_goes_along(home: Path) -> None:
@@ -82,6 +101,8 @@ def test_a_library_is_asked_about_until_its_folder_stands_in_the_settings(home: 
 
 
 def test_folders_that_hold_too_much_are_not_proposed(home: Path) -> None:
-    asked = asked_about(home / "film" / "shot.blend", [home / "lib/a/x.png", home / "Downloads/bill.png"])
+    asked = asked_about(home / "film" / "shot.blend", [home / "lib/a/x.png", home / "maps/z.png"])
 
-    assert asked.endswith(f'libraries = ["{home}/Downloads", "{home}/lib/a"]')
+    assert asked.endswith(f'libraries = ["{home}/lib/a", "{home}/maps"]')
+    for private in ("taxes.txt", "Downloads/bill.png"):
+        assert asked_about(home / "film" / "shot.blend", [home / private]).endswith("--allow-outside.")

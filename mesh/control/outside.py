@@ -7,24 +7,33 @@ By itself it takes what lies in its project (`Plan.project`), what is installed 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from mesh.config.paths import Paths
 from mesh.errors import MeshError
 from mesh.scenes.pack import SceneFile, counted, listed
+from mesh.scenes.project import holds_anything, project_of
 
 _INSTALLED = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
 """Fonts and what comes with programs."""
 
 
 class FilesOutside(MeshError):
-    """{file} uses {count} from outside of its project {project}: {names}. Send them along with --allow-outside; or with every scene from now on, by this line at the top of {settings}: libraries = [{folders}]"""
+    """{file} uses {count} from outside of its project {project}: {names}. Send them along with --allow-outside{always}"""
 
 
-def check_outside(files: Sequence[SceneFile], project: Path, libraries: Iterable[str]) -> None:
+class NoProject(FilesOutside):
+    """{file} lies in {folder} among things of all kinds, so that nothing there counts as its own, and it uses {count}: {names}. Move it into a folder of its own with them, or send them along with --allow-outside{always}"""
+
+
+def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: Iterable[str]) -> None:
     """`files` are those that nobody named but the scene, which is the first. Raises FilesOutside for those that are to be asked
     about."""
+    if len(files) == 1:
+        return
+    scene = Path(os.path.abspath(files[0].local))
+    project = project or project_of(scene)
     places = [_real(project), *map(_real, (*_INSTALLED, *libraries))]
     outside = {
         file: real
@@ -32,13 +41,13 @@ def check_outside(files: Sequence[SceneFile], project: Path, libraries: Iterable
         if not any(_holds(place, real := _real(file.local)) for place in places)
     }
     if outside:
-        raise FilesOutside(
-            file=files[0].local.name,
+        raise (NoProject if project == scene else FilesOutside)(
+            file=scene.name,
+            folder=scene.parent,
             count=counted(list(outside), "file"),
             project=project,
             names=listed([_told(file, real) for file, real in outside.items()]),
-            settings=Paths.locate().config_file,
-            folders=", ".join(f'"{folder}"' for folder in _folders(outside.values(), files[0].local)),
+            always=_for_always(outside.values(), scene),
         )
 
 
@@ -57,9 +66,20 @@ def _told(file: SceneFile, real: Path) -> str:
     return str(real) if real == said else f"{file.tree_path} (a link to {real})"
 
 
-def _folders(files: Iterable[Path], scene: Path) -> Iterator[str]:
+def _for_always(files: Iterable[Path], scene: Path) -> str:
+    """The end of the sentence, with the line that lets them go along unasked, unless that would let anything go."""
+    folders = _folders(files, scene)
+    if any(map(holds_anything, folders)):
+        return "."
+    line = "libraries = [" + ", ".join(f'"{folder}"' for folder in folders) + "]"
+    return (
+        f"; or with every scene from now on, by this line at the top of {Paths.locate().config_file}: {line}"
+    )
+
+
+def _folders(files: Iterable[Path], scene: Path) -> list[Path]:
     """The fewest that have them all, but none that holds the scene or the user's home as well."""
     parents = sorted({file.parent for file in files})
     whole = Path(os.path.commonpath(parents))
     too_much = any(one.is_relative_to(whole) for one in (Path.home(), _real(scene)))
-    yield from map(str, parents if too_much else [whole])
+    return parents if too_much or holds_anything(whole) else [whole]

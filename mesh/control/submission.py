@@ -136,7 +136,7 @@ def prepare(job: JobWish) -> Prepared:
         files = found.files
         if not job.allow_outside:
             by_scene = [file for file in files if file.tree_path not in found.extras or file is files[0]]
-            check_outside(by_scene, plan.project or scene.absolute().parent, job.libraries)
+            check_outside(by_scene, plan.project, job.libraries)
         plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
     mistakes.tell()
     assert plan is not None, "there would be a mistake"

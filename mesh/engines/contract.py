@@ -99,7 +99,7 @@ class Plan(Generic[Options]):
     options: Options
     """With paths as they are in the scene's folder."""
     project: Path | None = None
-    """The folder on this machine whose files surely belong to the scene; None for the one that it lies in."""
+    """The folder on this machine whose files surely belong to the scene, as `project_of` gives it; None for the one that it lies in."""
     notes: tuple[str, ...] = ()
     """What the user should know before anything is rendered, as continuations of `Note: `."""
     problems: tuple[MeshError, ...] = ()

@@ -21,14 +21,16 @@ from mesh.engines.blender.colors import config_files
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.tried import CUTS_SINCE
 from mesh.engines.blender.program import Program
-from mesh.engines.blender.project import project_of
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file
 from mesh.engines.contract import Build, Needed, Plan, Wish
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import counted, listed
+from mesh.scenes.project import project_of
 
+ABOVE = 2
+"""Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
 _SMALL = 256
 """Pixels of a frame's longer side up to which it is not cut."""
 _SIDES = (64, 128, 256)
@@ -93,7 +95,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         frames=frames,
         picture=_picture(facts, whole=is_small or bool(whole)),
         options=options,
-        project=project_of(scene),
+        project=project_of(scene, ABOVE),
         notes=tuple(notes),
         problems=tuple(NotAsItIs(file=scene.name, reason=problem) for problem in problems),
         needs=tuple(_needs(facts, options)),

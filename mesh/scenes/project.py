@@ -1,0 +1,39 @@
+"""The project that a scene belongs to, whose files go along without a question."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from pathlib import Path
+
+
+def project_of(scene: Path, above: int = 0) -> Path:
+    """The folder of a scene, or one up to so many `above` it, but never one that `holds_anything`. A scene that lies right in
+    such a folder has no project but itself."""
+    project = scene
+    for folder in scene.parents[: above + 1]:
+        if holds_anything(folder):
+            break
+        project = folder
+    return project
+
+
+def holds_anything(folder: Path) -> bool:
+    """Whether things of all kinds come together there, as in the user's home, his downloads, or on a whole disk. Links count as
+    what they lead to."""
+    import platformdirs  # slow to load, and seldom wanted
+
+    known = (
+        *(tempfile.gettempdir(), "/tmp", "/var/tmp"),
+        Path.home(),
+        *Path.home().parents,
+        *Path(os.path.realpath(Path.home())).parents,
+        platformdirs.user_desktop_path(),
+        platformdirs.user_documents_path(),
+        platformdirs.user_downloads_path(),
+        platformdirs.user_music_path(),
+        platformdirs.user_pictures_path(),
+        platformdirs.user_videos_path(),
+    )
+    real = os.path.realpath(folder)
+    return os.path.ismount(real) or real in map(os.path.realpath, known)
