@@ -15,6 +15,7 @@ from .pieces import about, kept_whole_by, scenes_of
 from .sequencer import shot_of
 from .settle import check_camera, open_file, settle, size_of, write_images
 from .simulate import fluids, unbaked
+from .styles import style_modules
 
 
 def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
@@ -49,7 +50,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(fluids()),
         "gpu": "gpu" in map(device_of, of_cycles(scene)),
-        "scripts": sorted(set(_blocked())),
+        "scripts": sorted(set(_blocked(scene))),
         "simulated": sorted(set(unbaked())),
         "missing_bakes": sorted(set(missing_bakes())),
         "files": files(),
@@ -71,8 +72,9 @@ def _undefined() -> Iterator[str]:
             yield owner.name
 
 
-def _blocked() -> Iterator[str]:
-    """Texts that run as the file is opened, and drivers that are Python, without which things stand still."""
+def _blocked(scene: Any) -> Iterator[str]:
+    """Texts that run as the file is opened or draw its lines, and drivers that are Python, without which things stand still."""
+    yield from (f"the Freestyle module {name}" for one in scenes_of(scene) for name in style_modules(one))
     yield from (f"the text {text.name}" for text in bpy.data.texts if text.use_module)
     for owner, driver in drivers():
         if driver.type == "SCRIPTED" and not driver.is_simple_expression:
