@@ -28,5 +28,21 @@ with saved("styled") as scene:
     freestyle.mode = "SCRIPT"
     freestyle.modules.new().script = style
 
+with saved("edit") as scene:
+    scene.render.resolution_x, scene.render.resolution_y = 128, 96
+    grid = bpy.data.images.new("grid", 128, 96)
+    grid.generated_type = "COLOR_GRID"
+    grid.save_render(os.path.join(FOLDER, "grid.png"))
+    editor = scene.sequence_editor_create()
+    strips = editor.strips if hasattr(editor, "strips") else editor.sequences
+    strips.new_image("grid", os.path.join(FOLDER, "grid.png"), 1, 1)
+
+with saved("layers") as scene:
+    scene.view_layers.new("Second")
+    scene.use_nodes = True
+
+with saved("stamped") as scene:
+    scene.render.use_stamp = True
+
 sys.stdout.flush()
 os._exit(0)

@@ -204,6 +204,16 @@ def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
         )
     if facts["undefined"]:
         yield f"nodes of an add-on that the mesh has not do nothing, in {listed(facts['undefined'])}"
+    if facts["empty_layers"]:
+        yield (
+            f"the compositor reads the view layer {listed(facts['empty_layers'])}, which is not rendered: "
+            "what it makes of that is empty"
+        )
+    if facts["stamps_path"]:
+        yield (
+            "the stamp in the picture shows the path of the file on the node that renders it, and not yours. "
+            "Under Output > Metadata, switch off Filename, and write the name into Note"
+        )
     own = next(iter(facts["renderers"].values()))
     for name, renderer in facts["renderers"].items():
         if renderer != own and name not in facts["foreign"]:

@@ -13,17 +13,21 @@ from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
 from .sequencer import shot_of
-from .settle import check_camera, open_file, settle, size_of, write_images
+from .settle import check_camera, open_file, scene_called, settle, size_of, write_images
 from .simulate import fluids, unbaked
 from .styles import style_modules
+from .wishes import against_layers, against_size, empty_layers
 
 
 def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     """All that has to be known of it. Raises RuntimeError where it cannot be opened, or has not what is wished for."""
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
+    problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     scene = settle(**wishes)
+    if wishes.get("view_layers"):
+        problems.append(against_layers(scene))
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
-    problems, moved = [], {}
+    moved = {}
     try:
         check_camera(scene)
     except RuntimeError as error:
@@ -43,7 +47,9 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "whole": whole,
         "movie": movie,
         "moved": moved,
-        "problems": problems,
+        "problems": list(filter(None, problems)),
+        "empty_layers": empty_layers(scene),
+        "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,
         "renderers": renderers,
         "undefined": sorted(set(_undefined())),
         "draws": any(renderer != "CYCLES" for renderer in renderers.values()),

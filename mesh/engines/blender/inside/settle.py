@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import Any
 
 import bpy
@@ -18,6 +19,7 @@ _FORMATS = {
     "exr-layers": "OPEN_EXR_MULTILAYER",
 }
 _MOVIES = ("FFMPEG", "AVI_JPEG", "AVI_RAW", "FRAMESERVER")
+_MOST_PERCENT = 32767
 
 
 def open_file(path: str, *, scripts: bool) -> None:
@@ -60,8 +62,7 @@ def settle(
         chosen.cycles.samples = samples
         chosen.eevee.taa_render_samples = samples
     if size and tuple(size) != size_of(chosen):
-        chosen.render.resolution_x, chosen.render.resolution_y = size
-        chosen.render.resolution_percentage = 100
+        _resize(chosen, size)
     add_passes(chosen, passes)
     if passes and chosen.render.image_settings.file_format != _FORMATS["exr-layers"]:
         file_format = "exr-layers"  # no other holds them
@@ -98,9 +99,26 @@ def write_images(scene: Any) -> float:
 
 def size_of(scene: Any) -> tuple[int, int]:
     """Of the whole picture, as Blender rounds it."""
+    return size_at(scene, scene.render.resolution_percentage)
+
+
+def size_at(scene: Any, percent: int) -> tuple[int, int]:
+    return scene.render.resolution_x * percent // 100, scene.render.resolution_y * percent // 100
+
+
+def percent_for(scene: Any, size: tuple[int, int]) -> int:
+    """The least at which its picture is as large as that."""
     render = scene.render
-    part = render.resolution_percentage
-    return render.resolution_x * part // 100, render.resolution_y * part // 100
+    least = max(100 * size[0] / render.resolution_x, 100 * size[1] / render.resolution_y)
+    return min(math.ceil(least), _MOST_PERCENT)
+
+
+def _resize(scene: Any, size: tuple[int, int]) -> None:
+    """By its percentage where one gives that size: only then does Blender scale strips, and all else that is measured in pixels."""
+    render, percent = scene.render, percent_for(scene, size)
+    if size_at(scene, percent) != tuple(size):
+        (render.resolution_x, render.resolution_y), percent = size, 100
+    render.resolution_percentage = percent
 
 
 def _write_as(scene: Any, name: str) -> None:

@@ -1,0 +1,52 @@
+"""Wishes that Blender would grant, with another picture than people expect. Each is told in a sentence, or by nothing where all is well."""
+
+from __future__ import annotations
+
+import shlex
+from typing import Any
+
+from .outputs import compositing_nodes
+from .sequencer import is_sequence
+from .settle import percent_for, size_at
+
+
+def against_size(scene: Any, size: tuple[int, int] | None) -> str:
+    """Of a scene as it was saved. At another resolution its strips keep their pixels, and are cropped or get a border."""
+    if not size or not is_sequence(scene):
+        return ""
+    percent = percent_for(scene, size)
+    if size_at(scene, percent) == tuple(size):
+        return ""
+    whole, *near = ("{}x{}".format(*size_at(scene, one)) for one in (100, percent - 1, percent) if one)
+    return (
+        f"Its strips would not fit {size[0]}x{size[1]}: Blender scales them only by whole percents of {whole}. "
+        f"Ask for --resolution {' or '.join(near)}."
+    )
+
+
+def against_layers(scene: Any) -> str:
+    """Of a settled scene, whose view layers were chosen. An EXR with layers holds those that are rendered in any case."""
+    read = _layers_read(scene)
+    if not read or any(read.values()) or scene.render.image_settings.file_format == "OPEN_EXR_MULTILAYER":
+        return ""
+    flags = " ".join(f"--view-layer {shlex.quote(name)}" for name in read)
+    return (
+        "Its compositor reads none of the view layers that are asked for, so that frames would be empty. "
+        f"Add {flags}, or have the layers themselves by --file-format exr-layers."
+    )
+
+
+def empty_layers(scene: Any) -> list[str]:
+    """The view layers that its compositor reads, and that are not rendered."""
+    return [name for name, is_rendered in _layers_read(scene).items() if not is_rendered]
+
+
+def _layers_read(scene: Any) -> dict[str, bool]:
+    """Those of its own that the compositor reads, and whether each is rendered."""
+    nodes = () if is_sequence(scene) else compositing_nodes(scene)
+    read = {
+        node.layer
+        for node in nodes
+        if node.type == "R_LAYERS" and node.scene == scene and any(one.is_linked for one in node.outputs)
+    }
+    return {layer.name: layer.use for layer in scene.view_layers if layer.name in read}
