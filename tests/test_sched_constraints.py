@@ -197,7 +197,7 @@ def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
         (JobPolicy(), ""),
         (JobPolicy(paused=True), "it is paused; go on with: mesh resume"),
         (JobPolicy(tags=("big",)), "no node that is here may render it: 1 lacks the tag big;"),
-        (JobPolicy(on=(B,)), "1 is not grace; start one that may, or: mesh edit"),
+        (JobPolicy(on=(B,)), "1 is left out as it is for grace only; start one that may, or: mesh edit"),
         (JobPolicy(memory_bytes=64_000_000_000), "1 has less than 64 GB of memory; start one that may"),
         (JobPolicy(memory_bytes=16_000_000_000_000), "1 has less than 16000 GB of memory"),
     ],
@@ -232,7 +232,7 @@ def test_a_job_whose_renderer_was_upgraded_says_how_it_is_rendered_anew() -> Non
     assert sentence(bench, job).startswith("the renderer has changed since it was submitted")
     assert sentence(bench, job).endswith(f"render it anew with: mesh resubmit {short(job)}")
     bench.tell(PeerUp(replace(FIT, node=B, engines=())))
-    assert f"1 has another build of it than {ENGINE.build}" in sentence(bench, job)
+    assert f"1 lacks {ENGINE.name} {ENGINE.build}" in sentence(bench, job)
     assert sentence(bench, job).endswith(f"start one that may, or: mesh resubmit {short(job)}")
 
 

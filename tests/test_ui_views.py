@@ -288,3 +288,16 @@ def test_a_bar_has_its_width_and_is_full_only_at_the_end(fraction: float, width:
 def test_a_hundred_percent_is_all_and_none_is_nothing(fraction: float) -> None:
     assert (percent(fraction) == "100 %") == (fraction == 1)
     assert (percent(fraction) == "  0 %") == (fraction == 0)
+
+
+def test_names_are_shown_as_they_are_whatever_rich_could_read_in_them() -> None:
+    node = node_status("ada[b]", site="x[i]", engines=("e [u]",))
+    share = ShareStatus(node=node.node, name=node.name, frames=1, buckets=40, seconds=1.0, redone=0)
+    job = job_status("Film [v2] [/]", submitter="bo[b]@:cat:", shares=(share,))
+    mesh = mesh_status(nodes=(node,), jobs=(job,))
+
+    status = "".join(text(render_status(mesh, 160), 160))
+
+    assert all(name in status for name in (job.name, job.submitter, node.name, node.site, "e [u]"))
+    for view in (render_progress(job, mesh, (), 0, "out", 100), shares_table(job)):
+        assert node.name in "".join(text(view, 100))

@@ -190,15 +190,14 @@ class Reasons:
                 verb = "does" if singular else "do"
                 return f"{count} {verb} not render with the engine {manifest.engine}"
             case Obstacle.BUILD:
-                verb = "has" if singular else "have"
-                return f"{count} {verb} another build of it than {manifest.build}"
+                return f"{count} {'lacks' if singular else 'lack'} {manifest.engine} {manifest.build}"
             case Obstacle.NEEDS:
                 return f"{count} {'has' if singular else 'have'} no {' and '.join(manifest.needs)} for it"
             case Obstacle.QUARANTINED:
                 return f"{count} {'is' if singular else 'are'} in quarantine, for coming and going"
             case Obstacle.NODES:
-                names = " or ".join(map(self.node_name, view.on))
-                return f"{count} {'is' if singular else 'are'} not {names}"
+                names = " and ".join(map(self.node_name, view.on))
+                return f"{count} {'is' if singular else 'are'} left out as it is for {names} only"
             case Obstacle.TAGS:
                 tags = " and ".join(view.tags)
                 return f"{count} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"

@@ -80,7 +80,7 @@ def _workers(job: JobStatus, mesh: MeshStatus, width: int) -> RenderableType:
         count = plural(share.frames, "frame") if share else ""
         mine = _for(job, node)
         doing = activity_cells(node, mine or node.activities, 10 if width < 100 else 24, with_job=not mine)
-        table.add_row(node_dot(node.state), node.name, *doing, Text(count, QUIET))
+        table.add_row(node_dot(node.state), Text(node.name), *doing, Text(count, QUIET))
     hidden = len(nodes) - _MAX_NODES
     return Group(table, Text(f"and {plural(hidden, 'more node')}", QUIET)) if hidden > 0 else table
 
@@ -97,5 +97,5 @@ def shares_table(job: JobStatus) -> RenderableType:
         table.add_column(title, justify="right")
     for share in sorted(job.shares, key=lambda share: (-share.buckets, share.name)):
         cells = (str(share.frames), str(share.buckets), duration(share.seconds), str(share.redone))
-        table.add_row(share.name, *cells)
+        table.add_row(Text(share.name), *cells)
     return table

@@ -209,12 +209,12 @@ def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> Ren
             name.append(" here", QUIET)
         cells: list[RenderableType] = [node_dot(node.state)]
         if with_sites:  # told once for all that stand there
-            cells.append("" if node.site == before else node.site)
+            cells.append("" if node.site == before else Text(node.site))
             before = node.site
         cells.append(name)
         if wide:
             ping = "" if node.rtt_ms is None else f"{node.rtt_ms:.1f} ms"
-            cells += [engine_words(node.engines), ping]
+            cells += [Text(engine_words(node.engines)), ping]
         gone = node.state in (NodeState.DEAD, NodeState.LEFT)
         doing = activity_cells(node, node.activities, 20 if wide else 10)
         if narrow:
@@ -248,10 +248,10 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0) -> Render
         frames = Text(f"{job.frames_done}/{job.frames_total}")
         if job.frames_failed:
             frames.append(f" {job.frames_failed} failed", "red")
-        cells: list[RenderableType] = [Text(job.short, QUIET), job.name]
+        cells: list[RenderableType] = [Text(job.short, QUIET), Text(job.name)]
         if wide:
             safe = Text("yes", "green") if job.durable else Text("not yet", "yellow")
-            cells += [job.submitter, ", ".join(picture(job.width, job.height, job.samples)), safe]
+            cells += [Text(job.submitter), ", ".join(picture(job.width, job.height, job.samples)), safe]
         if width >= _WIDEST:
             cells.append(f"{job.usage:.1f}" if job.usage > 0 else "")
         cells += [Text(job.state.value, style)]
