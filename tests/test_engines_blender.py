@@ -33,6 +33,7 @@ from mesh.model.units import Unit
 from mesh.scenes.folder import NotOfScene
 from mesh.scenes.pack import gather
 from tests.blender_stand_in import write_stand_in
+from tests.statuses import mesh_status, node_status
 
 
 class Control:
@@ -225,7 +226,10 @@ FACTS = {
     "files": ["HOME/wood.png"],
     **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "missing_bakes", "whole"), ()),
     "empty_layers": (),
-    **dict.fromkeys(("draws", "denoises", "flows", "gpu", "absolute", "movie", "stamps_path"), False),
+    "beside": (),
+    **dict.fromkeys(
+        ("draws", "denoises", "flows", "gpu", "absolute", "movie", "sound", "stamps_path"), False
+    ),
     "renderers": {"Scene": "CYCLES"},
     "pieces": None,
     "moved": {},
@@ -281,7 +285,7 @@ def test_an_older_file_is_cut_unless_another_version_renders_it_than_has_looked(
     prepared = Prepared("shot", Blender(), plan, gather(plan.files[0].local, names_of(plan)).files, ())
 
     assert prepared.request((), "4.5.9", "ada").picture.has_last_step
-    assert not prepared.warnings_of("4.5.9")
+    assert prepared.warnings_of("4.5.9") == ("Blender 4.5.9 renders this file, which 4.2 has saved",)
     assert prepared.request((), "4.2.3", "ada").picture == Picture(640, 360, files=("*.exr",))
     assert "--blender 4.5" in prepared.warnings_of("4.2.3")[0]
 
@@ -295,6 +299,38 @@ def test_who_asks_for_an_older_blender_than_has_saved_the_file_is_told(
     notes = looked(asked=Options(blender=version), saved_by=[4, 5, 87]).notes
 
     assert ["is older than 4.5, which saved the file" in note for note in notes] == [True] * told
+
+
+def test_a_blender_of_an_older_generation_than_the_file_is_refused(
+    looked: Callable[..., Plan[Options]],
+) -> None:
+    (problem,) = looked(asked=Options(blender="3.4")).problems
+
+    assert "4.5 has saved it, and 3.4 is too old" in str(problem)
+    assert not looked(asked=Options(blender="4.2")).problems
+
+
+def test_it_is_told_what_the_version_lacks_that_has_saved_the_file(
+    looked: Callable[..., Plan[Options]],
+) -> None:
+    node = node_status("ada", engines=("blender 3.4.1", "blender 4.5.9"), offers=("eevee", "eevee denoiser"))
+    mesh = mesh_status(nodes=(node,))
+    plan = looked(saved_by=[3, 4, 6], denoises=True, draws=True)
+
+    (note,) = Prepared("shot", Blender(), plan, (), ()).warnings_of("4.5.9", mesh)
+
+    assert note == "Blender 4.5.9 renders this file, which 3.4 has saved: no node has 3.4.1 with denoiser"
+    assert not Blender().unexpected(Options(blender="4.5", saved_by=(3, 4)), "4.5.9"), "it was asked for"
+    assert "switch denoising off" in Blender().without(plan.options, plan.needs)
+
+
+@pytest.mark.parametrize("sound", [False, True])
+def test_it_is_told_that_the_movie_of_the_frames_lacks_the_sound(
+    looked: Callable[..., Plan[Options]], sound: bool
+) -> None:
+    (note,) = looked(movie=24, sound=sound).notes
+
+    assert ("none of its sound" in note) is sound
 
 
 def test_builds_whose_pictures_differ_have_different_names() -> None:

@@ -23,7 +23,7 @@ from mesh.control.client import Client
 from mesh.control.collection import Collector, FrameWritten, Looked, PayloadsLost
 from mesh.control.errors import NodeGone
 from mesh.control.outputs import FolderLost, Format, OutputDiskFull, OutputPattern, work_folder
-from mesh.engines.writer_client import WriterClient
+from mesh.engines.writer_client import NameTaken, WriterClient
 from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import short
 from mesh.model.look import Look, Remark
@@ -43,6 +43,10 @@ class NoRoomForFrames(MeshError):
 
 class FolderGone(MeshError):
     """Frames cannot be written to {folder} any more: {reason}. See to that{first}, then fetch what is missing with `{command}`."""
+
+
+class FramesKept(MeshError):
+    """{reason} Nothing is lost: what is rendered stays in the mesh. Fetch it{first} into another folder with `{elsewhere}`, or replace such files with `{command} --overwrite`."""
 
 
 class FramesHeldUp(MeshError):
@@ -95,6 +99,14 @@ def follow(following: Following) -> ExitCode:
         first = " and start a node with `mesh join`" if following.own_node else ""
         command = _command(following, short(bytes.fromhex(following.job)))
         raise kind(**{**error.details, "first": first, "command": command}) from error
+    except NameTaken as error:
+        name, formats, look = short(bytes.fromhex(following.job)), following.formats, following.look
+        raise FramesKept(
+            reason=error,
+            first=", after `mesh join`," if following.own_node else "",
+            elsewhere=collect_command(name, "FOLDER", formats, look),
+            command=collect_command(name, following.output, formats, look),
+        ) from error
     except PayloadsLost as error:
         command = _command(following, short(bytes.fromhex(following.job)))
         raise FramesHeldUp(reason=error, command=command) from error

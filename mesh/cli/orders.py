@@ -29,6 +29,11 @@ class Order(Protocol):
         ...
 
     @property
+    def beside(self) -> tuple[str, ...]:
+        """See `Plan.beside`."""
+        ...
+
+    @property
     def frame_bytes(self) -> int:
         """Of a frame as it is put together; 0 where that is not known."""
         ...
@@ -65,6 +70,10 @@ class ReadyOrder:
         return self.prepared.plan.picture.files
 
     @property
+    def beside(self) -> tuple[str, ...]:
+        return self.prepared.plan.beside
+
+    @property
     def frame_bytes(self) -> int:
         """That are put together here; a finished frame comes as its files."""
         picture = self.prepared.plan.picture
@@ -99,6 +108,10 @@ class LateOrder:
 
     @property
     def files(self) -> tuple[str, ...]:
+        return ()
+
+    @property
+    def beside(self) -> tuple[str, ...]:
         return ()
 
     @property

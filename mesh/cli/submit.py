@@ -259,7 +259,7 @@ def submit(
             output, name or scene.stem, formats, len(wanted), () if order is None else order.files
         )
         if not detach:
-            wanted = frames_to_write(pattern, wanted, policy)
+            wanted = frames_to_write(pattern, wanted, policy, () if order is None else order.beside)
             with work_folder(pattern) as work:
                 check_room(work.parent, 0 if order is None else order.frame_bytes)
     with mistakes:

@@ -107,6 +107,11 @@ class OutputPattern:
         numbers = {int(found[1]) for found in map(numbered.match, names) if found}
         return [frame for frame in frames if frame in numbers]
 
+    def beside(self, file: str) -> OutputPattern:
+        """That of other files of its frames, as in `Plan.beside`."""
+        path = self.folder / file
+        return OutputPattern(path.parent, path.stem, (path.suffix,))
+
     def __str__(self) -> str:
         if len(self.endings) == 1:
             return f"{self.folder / self.stem}{self.endings[0]}"
@@ -156,15 +161,18 @@ def _file_name(name: str) -> str:
     return re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
 
 
-def frames_to_write(pattern: OutputPattern, frames: Iterable[int], existing: Existing) -> tuple[int, ...]:
-    """The frames to render or fetch. Raises OutputExists where some are there and nothing allows that."""
-    wanted = tuple(frames)
-    likely = pattern.listed(wanted)
+def frames_to_write(
+    pattern: OutputPattern, frames: Iterable[int], existing: Existing, beside: Sequence[str] = ()
+) -> tuple[int, ...]:
+    """The frames to render or fetch; `beside` are their other files, as in `Plan.beside`. Raises OutputExists where some are
+    there and nothing allows that."""
+    wanted, patterns = tuple(frames), (pattern, *map(pattern.beside, beside))
     if existing is Existing.SKIP:
-        whole = set(filter(pattern.exists, likely))
+        whole = set.intersection(*(set(filter(one.exists, one.listed(wanted))) for one in patterns))
         return tuple(frame for frame in wanted if frame not in whole)
     if existing is Existing.REFUSE:
-        there = [file.name for frame in likely for file in pattern.files(frame) if file.exists()]
+        likely = (file for one in patterns for frame in one.listed(wanted) for file in one.files(frame))
+        there = [str(file.relative_to(pattern.folder)) for file in likely if file.exists()]
         if there:
             names = ", ".join(there[:3]) + (f" and {len(there) - 3} more files" if len(there) > 3 else "")
             raise OutputExists(names=names, folder=pattern.folder)

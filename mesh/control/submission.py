@@ -89,12 +89,25 @@ class Prepared:
             terms=self.terms,
         )
 
-    def warnings_of(self, build: str) -> tuple[str, ...]:
-        """Those that are known only once a build is chosen."""
-        plan = self.plan
+    def warnings_of(self, build: str, mesh: MeshStatus | None = None) -> tuple[str, ...]:
+        """Those that are known only once a build is chosen; with the `mesh` that it was chosen of, they say why."""
+        plan, warnings = self.plan, []
+        if other := self.engine.unexpected(plan.options, build):
+            warnings.append(other + (self._passed_over(build, mesh) if mesh else ""))
         why = self.engine.kept_whole_by(plan.options, build)
         is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1
-        return (f"one node renders all of this frame, because of {why}",) if why and is_cut_still else ()
+        if why and is_cut_still:
+            warnings.append(f"one node renders all of this frame, because of {why}")
+        return tuple(warnings)
+
+    def _passed_over(self, build: str, mesh: MeshStatus) -> str:
+        """The build that would render it but for its needs, as the end of a sentence."""
+        name, needs = self.engine.name, self.plan.needs
+        first = self.engine.choose(self.plan.options, (*_builds(name, (), mesh), build))
+        if first in (build, *_builds(name, needs, mesh)):
+            return ""
+        lacking = [need for need in needs if first not in _builds(name, (need,), mesh)]
+        return f": no node has {first} with {' and '.join(lacking or needs)}"
 
 
 def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str) -> Picture:
@@ -225,7 +238,7 @@ def submit(
     """
     client.check(CheckRequest(prepared.terms))
     build = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
-    for warning in prepared.warnings_of(build):
+    for warning in prepared.warnings_of(build, client.status()):
         warn(warning)
     files: list[SceneFile] = []
     marks = tuple(mark_of(file.local) for file in prepared.files)

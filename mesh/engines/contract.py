@@ -108,6 +108,9 @@ class Plan(Generic[Options]):
     """Bytes without which it cannot be rendered; 0 where that is not known."""
     needs: tuple[str, ...] = ()
     """What only some machines have: see `Build.offers`."""
+    beside: tuple[str, ...] = ()
+    """Files that every frame has under names of their own, as far as these are known, so that the user's folder can be looked at
+    beforehand. One run of hashes stands for the frame's number: `masks/####.png`."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -292,6 +295,10 @@ class Engine(ABC, Generic[Options]):
     def kept_whole_by(self, options: Options, build: str) -> str:  # noqa: ARG002 - most builds cut alike
         """What keeps the chosen build from rendering the pieces of a picture that `has_last_step`, as a continuation of
         `because of `: its frames are rendered whole then. Nothing where it can."""
+        return ""
+
+    def unexpected(self, options: Options, build: str) -> str:  # noqa: ARG002 - most scenes ask for no version
+        """Which build renders it, where people expect another, as a continuation of `Note: `. Else nothing."""
         return ""
 
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing

@@ -37,7 +37,7 @@ class BadFiles(MeshError):
 
 
 class FileInTheWay(MeshError):
-    """{file} exists, and frame {frame} has a file of that name. Add --overwrite to replace such files, or choose another folder with -o."""
+    """{file} exists, and frame {frame} has a file of that name."""
 
 
 @dataclass(frozen=True, slots=True)

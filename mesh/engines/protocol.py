@@ -283,6 +283,8 @@ class WriteFailed(Message):
     exit_code: int
     useless: bool = False
     """The payloads are no frame of the job: whoever rendered them is to blame, and other frames may well be written."""
+    in_the_way: bool = False
+    """A file of the user's has the name of one of the frame's."""
 
 
 _TYPES: tuple[type[Message], ...] = (

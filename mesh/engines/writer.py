@@ -10,7 +10,7 @@ import hashlib
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from mesh.engines.finished import BadFiles, is_finished, unpack
+from mesh.engines.finished import BadFiles, FileInTheWay, is_finished, unpack
 from mesh.engines.memory import FrameTooLarge, limit_memory, machine_memory
 from mesh.engines.protocol import (
     CheckLook,
@@ -46,7 +46,7 @@ def _report(what: str, write: Callable[[], Written]) -> Message:
     except (BadFiles, BadPixels) as error:
         return WriteFailed(str(error), int(error.exit_code), useless=True)
     except MeshError as error:
-        return WriteFailed(str(error), int(error.exit_code))
+        return WriteFailed(str(error), int(error.exit_code), in_the_way=isinstance(error, FileInTheWay))
     except MemoryError:
         large = FrameTooLarge(what=what[0].upper() + what[1:], total=machine_memory() / 1e9)
         return WriteFailed(str(large), int(large.exit_code))

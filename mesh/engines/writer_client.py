@@ -34,6 +34,10 @@ class PayloadUseless(WriterRefused):
     """{reason}"""
 
 
+class NameTaken(WriterRefused):
+    """{reason}"""
+
+
 class WriterDied(MeshError):
     """The process that writes frames ended by itself while writing {what} ({how}). Nothing half-written
     was left; run the command again with --skip-existing, and with --debug to see its messages."""
@@ -96,7 +100,7 @@ class WriterClient:
             self._give_up(request)
             raise
         if isinstance(answer, WriteFailed):
-            refusal = PayloadUseless if answer.useless else WriterRefused
+            refusal = PayloadUseless if answer.useless else NameTaken if answer.in_the_way else WriterRefused
             raise refusal(reason=answer.reason, code=answer.exit_code)
         if not isinstance(answer, Written):
             self._process.kill()

@@ -23,7 +23,7 @@ def holds_anything(folder: Path) -> bool:
     what they lead to."""
     import platformdirs  # slow to load, and seldom wanted
 
-    known = (
+    known: tuple[str | Path, ...] = (
         *(tempfile.gettempdir(), "/tmp", "/var/tmp"),
         Path.home(),
         *Path.home().parents,
@@ -36,4 +36,4 @@ def holds_anything(folder: Path) -> bool:
         platformdirs.user_videos_path(),
     )
     real = os.path.realpath(folder)
-    return os.path.ismount(real) or real in map(os.path.realpath, known)
+    return os.path.ismount(real) or any(real == os.path.realpath(one) for one in known)

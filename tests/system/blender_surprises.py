@@ -20,6 +20,21 @@ def saved(name: str) -> Iterator[object]:
     bpy.ops.wm.save_as_mainfile(filepath=os.path.join(FOLDER, f"{name}.blend"), relative_remap=False)
 
 
+def compositor(scene: object) -> tuple[object, object]:
+    """One that passes the first view layer on, and the socket of its picture."""
+    if bpy.app.version < (5, 0):
+        scene.use_nodes = True
+        return scene.node_tree, scene.node_tree.nodes["Render Layers"].outputs[0]
+    tree = scene.compositing_node_group = bpy.data.node_groups.new("compositor", "CompositorNodeTree")
+    tree.interface.new_socket("Image", in_out="OUTPUT", socket_type="NodeSocketColor")
+    image = tree.nodes.new("CompositorNodeRLayers").outputs[0]
+    tree.links.new(image, tree.nodes.new("NodeGroupOutput").inputs[0])
+    return tree, image
+
+
+with saved("eevee") as scene:
+    scene.render.engine = "BLENDER_EEVEE_NEXT" if (4, 2) <= bpy.app.version < (5, 0) else "BLENDER_EEVEE"
+
 with saved("styled") as scene:
     scene.render.use_freestyle = True
     style = bpy.data.texts.new("style.py")
@@ -39,7 +54,28 @@ with saved("edit") as scene:
 
 with saved("layers") as scene:
     scene.view_layers.new("Second")
-    scene.use_nodes = True
+    compositor(scene)
+
+with saved("files") as scene:
+    tree, image = compositor(scene)
+    for folder, name, form in (
+        ("//masks", "a", "PNG"),
+        ("/studio/deep", "b_##_c", "OPEN_EXR"),
+        ("//", "sub/", "JPEG"),
+        ("//layers/", "all", "OPEN_EXR_MULTILAYER"),
+        ("//unforeseen", "d_#.png", "PNG"),
+    ):
+        node = tree.nodes.new("CompositorNodeOutputFile")
+        if hasattr(node, "directory"):
+            node.format.media_type = "MULTI_LAYER_IMAGE" if name == "all" else "IMAGE"
+            node.directory, node.file_name = folder, ""
+            for item in (name, "unlinked"):
+                node.file_output_items.new("RGBA", item)
+        else:
+            node.base_path, node.file_slots[0].path = folder + name * (name == "all"), name
+            node.file_slots.new("unlinked")
+        node.format.file_format = form
+        tree.links.new(image, node.inputs[0])
 
 with saved("stamped") as scene:
     scene.render.use_stamp = True

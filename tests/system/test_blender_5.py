@@ -6,7 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.system import test_addon, test_blender, test_blender_devices, test_blender_pieces
+from tests.system import (
+    test_addon,
+    test_blender,
+    test_blender_devices,
+    test_blender_pieces,
+    test_blender_surprises,
+)
 from tests.system.test_blender import alone, scene
 from tools.system_blender import NEWEST, set_up
 
@@ -38,3 +44,7 @@ def test_eevee_is_tried_by_the_name_that_it_has_again(blender: Path) -> None:
 
 def test_the_button_brings_the_passes_of_f12(blender: Path, tmp_path: Path) -> None:
     test_addon.test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(tmp_path, blender)
+
+
+def test_the_files_of_nodes_are_foreseen(blender: Path, tmp_path: Path) -> None:
+    test_blender_surprises.test_the_files_of_nodes_are_foreseen_as_blender_writes_them(blender, tmp_path)

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
+from mesh.control.outputs import OutputPattern
 from mesh.engines.blender import Blender
+from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Plan, Wish
 from tests.system.test_blender import opened, pixels, render
+from tests.system.test_blender_submit import submit
+from tests.test_mesh_commands import mesh_command
 
 SCRIPT = Path(__file__).with_name("blender_surprises.py")
 
@@ -30,11 +35,18 @@ def planned(
     return Blender().plan(Wish(scene, options, size=size, settings={"programs": [str(blender)]}))
 
 
+@pytest.fixture
+def debians(tmp_path: Path) -> Path:
+    """Blender 3.4, which has saved the scenes into the test's folder."""
+    program = Path(shutil.which("blender") or "")
+    subprocess.run([program, "-b", "--python", SCRIPT, "--", tmp_path], check=True, capture_output=True)
+    return program
+
+
 @pytest.mark.needs("blender")
-def test_style_modules_of_freestyle_are_scripts_like_any_other(tmp_path: Path) -> None:
+def test_style_modules_of_freestyle_are_scripts_like_any_other(debians: Path, tmp_path: Path) -> None:
     """Debian's Blender runs them whatever it is told of scripts."""
-    debians, scene = Path(shutil.which("blender") or ""), tmp_path / "styled.blend"
-    subprocess.run([debians, "-b", "--python", SCRIPT, "--", tmp_path], check=True, capture_output=True)
+    scene = tmp_path / "styled.blend"
 
     for allowed in (False, True):
         session = opened(debians, scene, tmp_path / "work", Options(allow_scripts=allowed), (64, 48))
@@ -83,3 +95,47 @@ def test_it_is_told_that_a_stamp_shows_the_path_on_the_node(blender: Path, scene
     (note,) = planned(blender, scenes / "stamped.blend").notes
 
     assert "stamp" in note
+
+
+@pytest.mark.needs("blender")
+def test_a_version_is_blamed_for_whole_frames_only_where_another_would_cut_them(
+    debians: Path, tmp_path: Path
+) -> None:
+    with Program(str(debians), "inspect", tmp_path) as program:
+        for name, why in (("eevee", "another renderer than Cycles"), ("stamped", "from 4.2 on")):
+            assert why in program.ask("look", file=str(tmp_path / f"{name}.blend"), wishes={})["whole"][0]
+
+
+def test_the_files_of_nodes_are_foreseen_as_blender_writes_them(blender: Path, tmp_path: Path) -> None:
+    subprocess.run([blender, "-I", SCRIPT, tmp_path], check=True)
+    frames = OutputPattern(Path(), "####", (".png",))
+
+    beside = planned(blender, tmp_path / "files.blend").beside
+
+    session = opened(blender, tmp_path / "files.blend", tmp_path / "work", size=(64, 48))
+    written = set(render(session, 7)) - {"*.png", "unforeseen/d_7.png"}
+    session.close()
+    assert {str(frames.beside(file).files(7)[0]) for file in beside} == written
+    assert len(written) == 4
+
+
+def test_files_of_nodes_count_like_frames_and_nothing_is_lost_where_one_is_in_the_way(
+    node: Path, scenes: Path, tmp_path: Path
+) -> None:
+    scene, mask = scenes / "files.blend", tmp_path / "masks" / "a0001.png"
+    submit(node, scene, tmp_path)
+
+    mask.unlink()
+    submit(node, scene, tmp_path, "--skip-existing")
+    assert mask.exists()
+
+    early = mesh_command(node, "submit", str(scene), "-o", str(tmp_path / "other.####"))
+    assert re.search(r"masks/a0001\.png.* would be overwritten", early.stderr)
+
+    (tmp_path / "late").mkdir()
+    (tmp_path / "unforeseen").rename(tmp_path / "late" / "unforeseen")
+    late = mesh_command(node, "submit", str(scene), "-o", str(tmp_path / "late"))
+    elsewhere, replacing = re.findall("`mesh (.*?)`", late.stderr.replace("FOLDER", str(tmp_path / "new")))
+    for command, folder in ((elsewhere, "new"), (replacing, "late")):
+        assert mesh_command(node, *command.split()).returncode == 0
+        assert (tmp_path / folder / "files.0001.png").exists()

@@ -74,15 +74,23 @@ class Blender(Engine[Options]):
 
         return other_than_looked(options, build)
 
+    def unexpected(self, options: Options, build: str) -> str:
+        from mesh.engines.blender.versions import other_than_saved
+
+        return other_than_saved(options, build)
+
     def without(self, options: Options, needs: Sequence[str]) -> str:
-        from mesh.engines.blender.builds import FLOWS
+        from mesh.engines.blender.builds import DENOISES, FLOWS
         from mesh.engines.blender.versions import how_to_get
 
         if FLOWS in needs:
             return "`mesh engines` lists what each has. Smoke and liquids take a Blender from blender.org, in PATH or /opt."
         if any(device.value in needs for device in Device):
             return "`mesh engines` lists what each has. To render it on processors, add --device cpu."
-        return f"`mesh engines` lists what each has. {how_to_get(options)}"
+        plain = (
+            " Or switch denoising off in the file, and mute its Denoise nodes." if DENOISES in needs else ""
+        )
+        return f"`mesh engines` lists what each has. {how_to_get(options)}{plain}"
 
     def traits(self, options: Options) -> Traits:
         # What a script has done to its Blender, nobody can know or undo.

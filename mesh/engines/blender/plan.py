@@ -22,7 +22,7 @@ from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.tried import CUTS_SINCE
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
-from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file
+from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
 from mesh.engines.contract import Build, Needed, Plan, Wish
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
@@ -99,6 +99,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes=tuple(notes),
         problems=tuple(NotAsItIs(file=scene.name, reason=problem) for problem in problems),
         needs=tuple(_needs(facts, options)),
+        beside=tuple(facts["beside"]),
     )
 
 
@@ -140,15 +141,21 @@ def _bucket_side(about: Any, pixels: int) -> int:
     return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
 
-def movie_note(scene: str, rate: float) -> str:
+def movie_note(scene: str, rate: float, *, has_sound: bool) -> str:
     """What to do for a file that asks for a movie, with so many frames a second."""
     name = shlex.quote(f"{PurePosixPath(scene).stem}.mp4")
     # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
     frames = shlex.quote(re.sub(r"[^\w.+-]+", "?", PurePosixPath(scene).stem) + ".*.png")
     # Most players want even sides and this way of storing colours.
     even = "-vf 'pad=ceil(iw/2)*2:ceil(ih/2)*2' -pix_fmt yuv420p"
+    silent = (
+        " They have none of its sound: write that by Render > Render Audio in Blender, and give it to ffmpeg by a second -i."
+        if has_sound
+        else ""
+    )
     return (
-        "the file asks for a movie, and images are rendered. If they have their usual names, make them one in their folder with: "
+        f"the file asks for a movie, and images are rendered.{silent} "
+        "If they have their usual names, make them one in their folder with: "
         f"ffmpeg -framerate {rate:g} -pattern_type glob -i {frames} {even} {name}"
     )
 
@@ -165,6 +172,8 @@ def _look(program: str, scene: Path, wish: Wish[Options]) -> Any:
 
 def _problems(facts: Any, options: Options) -> Iterator[str]:
     yield from facts["problems"]
+    if sentence := too_old(options):
+        yield sentence
     foreign, (own, *others) = facts["foreign"], facts["renderers"]
     if own in foreign and not options.renderer:
         yield f"It asks for the renderer {foreign[own]}, an add-on that nodes have not. Choose another with --renderer."
@@ -222,7 +231,7 @@ def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
         where = f"in the folder {place!r} beside the frames" if place else "beside the frames"
         yield f"what File Output nodes write to {said} lands {where}"
     if facts["movie"]:
-        yield movie_note(scene.name, facts["movie"])
+        yield movie_note(scene.name, facts["movie"], has_sound=facts["sound"])
 
 
 def _needs(facts: Any, options: Options) -> Iterator[str]:

@@ -59,6 +59,25 @@ def other_than_looked(options: Options, build: str) -> str:
     return f"Blender {renders} where {looked} has looked through the file (--blender {looked} takes that)"
 
 
+def other_than_saved(options: Options, build: str) -> str:
+    """In words, where nobody has asked for a version, and it is not the one that saved the file."""
+    saved = options.saved_by[:2]
+    if options.blender or saved in ((), numbers(build)[:2]):
+        return ""
+    return f"Blender {build} renders this file, which {dotted(saved)} has saved"
+
+
+def too_old(options: Options) -> str:
+    """A sentence, where the version that is asked for is of an older generation than the file: such Blenders crash on it."""
+    asked, saved = numbers(options.blender)[:2], options.saved_by[:2]
+    if len(asked) < 2 or asked[:1] >= saved[:1]:
+        return ""
+    return (
+        f"Blender {dotted(saved)} has saved it, and {dotted(asked)} is too old for such files. "
+        f"Leave out --blender, or save it with {dotted(asked)}."
+    )
+
+
 def older_than_file(options: Options) -> str:
     """In words, where the version that is asked for may not know all that is in the file."""
     asked, saved = numbers(options.blender)[:2], options.saved_by[:2]

@@ -8,11 +8,11 @@ from typing import Any
 import bpy
 
 from .bakes import missing_bakes
-from .files import files, has_absolute, node_trees
+from .files import files, has_absolute, node_trees, strips
 from .machine import device_of, of_cycles
-from .outputs import compositing_nodes, main_files, redirect
+from .outputs import compositing_nodes, main_files, node_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
-from .sequencer import shot_of
+from .sequencer import is_sequence, shot_of
 from .settle import check_camera, open_file, scene_called, settle, size_of, write_images
 from .simulate import fluids, unbaked
 from .styles import style_modules
@@ -27,13 +27,14 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     if wishes.get("view_layers"):
         problems.append(against_layers(scene))
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
-    moved = {}
+    moved, beside = {}, []
     try:
         check_camera(scene)
     except RuntimeError as error:
         problems.append(str(error))
     try:
         moved = redirect(scene, "/")
+        beside = [] if is_sequence(scene) else node_files(scene, "/")
     except RuntimeError as error:
         problems.append(str(error))
     movie = write_images(scene)
@@ -46,7 +47,10 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "sound": any(strip.type == "SOUND" for strip in strips(scene))
+        or any(thing.type == "SPEAKER" for thing in scene.objects),
         "moved": moved,
+        "beside": beside,
         "problems": list(filter(None, problems)),
         "empty_layers": empty_layers(scene),
         "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,

@@ -16,6 +16,16 @@ from .files import strips
 
 _PICTURE, _NODES = "picture", "nodes"
 """Folders for the picture, and for what nodes write."""
+_ENDINGS = {
+    "PNG": ".png",
+    "JPEG": ".jpg",
+    "TIFF": ".tif",
+    "WEBP": ".webp",
+    "OPEN_EXR": ".exr",
+    "OPEN_EXR_MULTILAYER": ".exr",
+}
+_FORESEEN = re.compile(r"[^#{}]*(#+[^#{}./]*)?")
+"""Names of which it is sure what Blender makes: without templates, and without what it could take for an ending."""
 
 
 def main_files(scene: Any) -> list[str]:
@@ -46,6 +56,36 @@ def redirect(scene: Any, folder: str) -> dict[str, str]:
         _check_names(node)
         _send(node, os.path.join(folder, _NODES, place))
     return moved
+
+
+def node_files(scene: Any, folder: str) -> list[str]:
+    """What the scene's own nodes write of every frame once it is redirected to `folder`, by the names below the user's and with
+    hashes for the frame's number. Those that cannot be foreseen are left out."""
+    found = []
+    for node in () if scene.render.use_multiview else compositing_nodes(scene):
+        for path, form in _files_of(node) if node.type == "OUTPUT_FILE" else ():
+            name = os.path.relpath(path if "#" in path else path + "####", os.path.join(folder, _NODES))
+            if form.file_format in _ENDINGS and _FORESEEN.fullmatch(name):
+                found.append(name + _ENDINGS[form.file_format])
+    return found
+
+
+def _files_of(node: Any) -> Iterator[tuple[str, Any]]:
+    """The path of each, without number and ending, and its format."""
+    linked = [place for place, socket in enumerate(node.inputs) if socket.is_linked]
+    if node.format.file_format == "OPEN_EXR_MULTILAYER":
+        path = os.path.join(node.directory, node.file_name) if hasattr(node, "directory") else node.base_path
+        yield from [(path, node.format)] if linked else ()
+    elif hasattr(node, "directory"):
+        for item in (node.file_output_items[place] for place in linked):
+            form = item.format if item.override_node_format else node.format
+            yield os.path.join(node.directory, node.file_name + item.name), form
+    else:
+        for slot in (node.file_slots[place] for place in linked):
+            yield (
+                os.path.join(node.base_path, slot.path),
+                node.format if slot.use_node_format else slot.format,
+            )
 
 
 def written(folder: str) -> list[tuple[str, str]]:

@@ -36,10 +36,11 @@ def kept_whole_by(scene: Any) -> list[str]:
 
 def _against_shot(scene: Any) -> list[str]:
     render, cycles = scene.render, scene.cycles
-    if not CUTS_SINCE <= bpy.app.version < CUTS_BEFORE:
-        return [f"Blender {bpy.app.version_string}"]
     if render.engine != "CYCLES":
         return ["another renderer than Cycles"]
+    if not CUTS_SINCE <= bpy.app.version < CUTS_BEFORE:
+        since, before = ("{}.{}".format(*version) for version in (CUTS_SINCE, CUTS_BEFORE))
+        return [f"Blender {bpy.app.version_string} (versions from {since} on and before {before} cut frames)"]
     layers = [layer for layer in scene.view_layers if layer.use]
     has = {
         "no view layer": not layers,

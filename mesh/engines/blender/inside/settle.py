@@ -109,7 +109,7 @@ def size_at(scene: Any, percent: int) -> tuple[int, int]:
 def percent_for(scene: Any, size: tuple[int, int]) -> int:
     """The least at which its picture is as large as that."""
     render = scene.render
-    least = max(100 * size[0] / render.resolution_x, 100 * size[1] / render.resolution_y)
+    least: float = max(100 * size[0] / render.resolution_x, 100 * size[1] / render.resolution_y)
     return min(math.ceil(least), _MOST_PERCENT)
 
 
