@@ -109,13 +109,68 @@ def test_a_frame_that_was_cut_comes_denoised_and_composited_with_the_passes_of_f
     assert [name for name in alone | meshed if alone.get(name) != meshed.get(name)] == []
 
 
-@pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
-def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
+def with_files(case: str, folder: Path, blender: Path, node: NodeProcess) -> Any:
+    return press([blender, HERE / "addon_files.py", case, addon(node.home, folder)], folder, {})
+
+
+def test_a_file_allows_itself_neither_scripts_nor_files_from_outside(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    troubles = with_files("stranger", tmp_path, blender, ada)
+
+    assert "“Run Scripts”" in troubles["opened"]
+    # Each is allowed once the artist has ticked it.
+    assert "“Files from Anywhere”" in troubles["allow_scripts"]
+    assert troubles["allow_outside"] == ""
+
+
+def test_images_that_are_painted_on_are_named_and_not_written(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("painted", tmp_path, blender, ada)
+
+    assert said["kept"]
+    assert "Changes to “sketch”, “wood” are not saved" in said["refusal"]
+    assert (said["sent"], said["once saved"]) == (0, "")
+
+
+@pytest.mark.needs("ffmpeg")
+def test_it_is_told_where_the_files_of_a_movie_are_and_the_copied_command_makes_it(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("movie", tmp_path, blender, ada)
+
+    (command,), frames = said["commands"], Path(said["frames"])
+    subprocess.run(command, shell=True, cwd=tmp_path, stdin=subprocess.DEVNULL, check=True)
+    assert frames.name == "my film"
+    assert (frames / "Küche 1.mp4").stat().st_size
+    assert said["others"] == [str(frames / "passes")]
+    assert len(list((frames / "passes").glob("*.exr"))) == 2
+
+
+def in_a_window(script: str, folder: Path, node: NodeProcess) -> Any:
     screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]
     window = [*screen, "blender", "--factory-startup", "--enable-event-simulate"]
-    said = press(
-        [*window, "--python", HERE / "addon_window.py", "--", addon(ada.home, tmp_path)], tmp_path, {}
-    )
+    return press([*window, "--python", HERE / script, "--", addon(node.home, folder)], folder, {})
+
+
+@pytest.mark.needs("blender", "xvfb-run")
+def test_the_render_window_says_why_it_is_empty_and_esc_cancels_an_image(
+    tmp_path: Path, ada: NodeProcess
+) -> None:
+    said = in_a_window("addon_waiting.py", tmp_path, ada)
+
+    assert "later" in said["waiting"]
+    assert said["waiting"].endswith("Esc cancels")
+    with ada.connect() as client:
+        assert client.job(said["escaped"]).status.state is JobState.CANCELLED
+    assert "“Without Missing Files”" in said["refused"]
+    assert said["cancelled"] == said["rendered here"] == ""
+
+
+@pytest.mark.needs("blender", "xvfb-run", "ffmpeg")
+def test_an_artist_works_in_a_window_and_closes_it(tmp_path: Path, ada: NodeProcess) -> None:
+    said = in_a_window("addon_window.py", tmp_path, ada)
 
     # The window goes on while the node hangs, and the frame comes when that is back.
     assert said["waits"]

@@ -1,6 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What the mesh says, in words for people who sit before Blender. Pure."""
 
+import re
+import shlex
+import textwrap
+import time
+
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
     "--allow-missing": "Without Missing Files",
@@ -12,8 +17,37 @@ SETTINGS = {
 def for_blender(text):
     """A sentence of the program, which names options, for somebody who has buttons."""
     for option, name in SETTINGS.items():
-        text = text.replace(f"with {option}", f"with “{name}” below").replace(option, f"“{name}” below")
+        text = text.replace(option, f"“{name}”")
     return text
+
+
+def options_in(text):
+    """Those whose checkboxes such a sentence names."""
+    return [option for option, name in SETTINGS.items() if f"“{name}”" in text]
+
+
+def with_commands(text, folder=""):
+    """A sentence as it is shown, and the commands that it proposes. That for a movie is too long to be read in a panel, and is
+    for the `folder` of the frames. Sentences hold names that strangers chose: nothing is taken that a shell makes more of."""
+    words, _, command = text.partition(" with: ")
+    if not re.fullmatch(r"""ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""", command):
+        return text, re.findall(r"`(mesh [\w .-]+)`", text)
+    return f"{words} with this command:", [f"cd {shlex.quote(folder)} && {command}" if folder else command]
+
+
+def lines_of(text, width):
+    """Broken between words; a path that is too long for a line, after its slashes."""
+    lines = []
+    for word in text.split():
+        parts = [word] if len(word) <= width else re.findall(r"[^/]*/|[^/]+", word)
+        gap = " "
+        for piece in (piece for part in parts for piece in textwrap.wrap(part, width)):
+            if lines and len(lines[-1] + gap + piece) <= width:
+                lines[-1] += gap + piece
+            else:
+                lines.append(piece)
+            gap = ""
+    return lines
 
 
 def unforeseen(error):
@@ -21,6 +55,15 @@ def unforeseen(error):
     return (
         f"The add-on has failed ({type(error).__name__}: {str(error).strip()}). "
         "If the mesh was updated, install the add-on anew from `mesh addon`."
+    )
+
+
+def unsaved_words(images):
+    """For images with changes that only this Blender has."""
+    names = ", ".join(f"“{name}”" for name in images)
+    return (
+        f"Changes to {names} are not saved, so the mesh cannot see them. "
+        "Save them, or drop them with Image > Reload."
     )
 
 
@@ -47,6 +90,14 @@ def at_words(job):
         return job["state"]
     done = f"{job['frames_done']} of {job['frames_total']} frames" if job["frames_total"] > 1 else "rendering"
     return done if job["eta_seconds"] is None else f"{done}, {duration(job['eta_seconds'])} left"
+
+
+def ended_words(job, now):
+    """What tells a job that is over from others of its name: `14:05, took 1:35`, with the day where that is another."""
+    sent = time.localtime(job["submitted_ms"] / 1000)
+    when = time.strftime("%H:%M" if sent[:3] == time.localtime(now)[:3] else "%d %b %H:%M", sent)
+    end = f"took {duration(job['elapsed_seconds'])}" if job["state"] == "done" else job["state"]
+    return f"{when}, {end}"
 
 
 def counted(count, word):
