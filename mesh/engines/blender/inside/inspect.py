@@ -8,27 +8,33 @@ from typing import Any
 import bpy
 
 from .bakes import missing_bakes
-from .files import files, has_absolute, node_trees
+from .files import files, has_absolute, node_trees, strips
 from .machine import device_of, of_cycles
-from .outputs import compositing_nodes, main_files, redirect
+from .outputs import compositing_nodes, main_files, node_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
-from .sequencer import shot_of
-from .settle import check_camera, open_file, settle, size_of, write_images
+from .sequencer import is_sequence, shot_of
+from .settle import check_camera, open_file, scene_called, settle, size_of, write_images
 from .simulate import fluids, unbaked
+from .styles import style_modules
+from .wishes import against_layers, against_size, empty_layers
 
 
 def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     """All that has to be known of it. Raises RuntimeError where it cannot be opened, or has not what is wished for."""
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
+    problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     scene = settle(**wishes)
+    if wishes.get("view_layers"):
+        problems.append(against_layers(scene))
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
-    problems, moved = [], {}
+    moved, beside = {}, []
     try:
         check_camera(scene)
     except RuntimeError as error:
         problems.append(str(error))
     try:
         moved = redirect(scene, "/")
+        beside = [] if is_sequence(scene) else node_files(scene, "/")
     except RuntimeError as error:
         problems.append(str(error))
     movie = write_images(scene)
@@ -41,15 +47,20 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "sound": any(strip.type == "SOUND" for strip in strips(scene))
+        or any(thing.type == "SPEAKER" for thing in scene.objects),
         "moved": moved,
-        "problems": problems,
+        "beside": beside,
+        "problems": list(filter(None, problems)),
+        "empty_layers": empty_layers(scene),
+        "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,
         "renderers": renderers,
         "undefined": sorted(set(_undefined())),
         "draws": any(renderer != "CYCLES" for renderer in renderers.values()),
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(fluids()),
         "gpu": "gpu" in map(device_of, of_cycles(scene)),
-        "scripts": sorted(set(_blocked())),
+        "scripts": sorted(set(_blocked(scene))),
         "simulated": sorted(set(unbaked())),
         "missing_bakes": sorted(set(missing_bakes())),
         "files": files(),
@@ -71,8 +82,9 @@ def _undefined() -> Iterator[str]:
             yield owner.name
 
 
-def _blocked() -> Iterator[str]:
-    """Texts that run as the file is opened, and drivers that are Python, without which things stand still."""
+def _blocked(scene: Any) -> Iterator[str]:
+    """Texts that run as the file is opened or draw its lines, and drivers that are Python, without which things stand still."""
+    yield from (f"the Freestyle module {name}" for one in scenes_of(scene) for name in style_modules(one))
     yield from (f"the text {text.name}" for text in bpy.data.texts if text.use_module)
     for owner, driver in drivers():
         if driver.type == "SCRIPTED" and not driver.is_simple_expression:

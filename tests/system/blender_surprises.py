@@ -1,0 +1,84 @@
+"""Run by any Blender, also 3.4: small scenes that would come out otherwise than people expect. The last argument is the folder."""
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import bpy
+
+FOLDER = sys.argv[-1]
+
+
+@contextmanager
+def saved(name: str) -> Iterator[object]:
+    bpy.ops.wm.read_factory_settings()
+    scene = bpy.context.scene
+    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
+    scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 64, 48, 1
+    yield scene
+    bpy.ops.wm.save_as_mainfile(filepath=os.path.join(FOLDER, f"{name}.blend"), relative_remap=False)
+
+
+def compositor(scene: object) -> tuple[object, object]:
+    """One that passes the first view layer on, and the socket of its picture."""
+    if bpy.app.version < (5, 0):
+        scene.use_nodes = True
+        return scene.node_tree, scene.node_tree.nodes["Render Layers"].outputs[0]
+    tree = scene.compositing_node_group = bpy.data.node_groups.new("compositor", "CompositorNodeTree")
+    tree.interface.new_socket("Image", in_out="OUTPUT", socket_type="NodeSocketColor")
+    image = tree.nodes.new("CompositorNodeRLayers").outputs[0]
+    tree.links.new(image, tree.nodes.new("NodeGroupOutput").inputs[0])
+    return tree, image
+
+
+with saved("eevee") as scene:
+    scene.render.engine = "BLENDER_EEVEE_NEXT" if (4, 2) <= bpy.app.version < (5, 0) else "BLENDER_EEVEE"
+
+with saved("styled") as scene:
+    scene.render.use_freestyle = True
+    style = bpy.data.texts.new("style.py")
+    style.write(f"open({os.path.join(FOLDER, 'ran')!r}, 'w').close()")
+    freestyle = scene.view_layers[0].freestyle_settings
+    freestyle.mode = "SCRIPT"
+    freestyle.modules.new().script = style
+
+with saved("edit") as scene:
+    scene.render.resolution_x, scene.render.resolution_y = 128, 96
+    grid = bpy.data.images.new("grid", 128, 96)
+    grid.generated_type = "COLOR_GRID"
+    grid.save_render(os.path.join(FOLDER, "grid.png"))
+    editor = scene.sequence_editor_create()
+    strips = editor.strips if hasattr(editor, "strips") else editor.sequences
+    strips.new_image("grid", os.path.join(FOLDER, "grid.png"), 1, 1)
+
+with saved("layers") as scene:
+    scene.view_layers.new("Second")
+    compositor(scene)
+
+with saved("files") as scene:
+    tree, image = compositor(scene)
+    for folder, name, form in (
+        ("//masks", "a", "PNG"),
+        ("/studio/deep", "b_##_c", "OPEN_EXR"),
+        ("//", "sub/", "JPEG"),
+        ("//layers/", "all", "OPEN_EXR_MULTILAYER"),
+        ("//unforeseen", "d_#.png", "PNG"),
+    ):
+        node = tree.nodes.new("CompositorNodeOutputFile")
+        if hasattr(node, "directory"):
+            node.format.media_type = "MULTI_LAYER_IMAGE" if name == "all" else "IMAGE"
+            node.directory, node.file_name = folder, ""
+            for item in (name, "unlinked"):
+                node.file_output_items.new("RGBA", item)
+        else:
+            node.base_path, node.file_slots[0].path = folder + name * (name == "all"), name
+            node.file_slots.new("unlinked")
+        node.format.file_format = form
+        tree.links.new(image, node.inputs[0])
+
+with saved("stamped") as scene:
+    scene.render.use_stamp = True
+
+sys.stdout.flush()
+os._exit(0)
