@@ -27,9 +27,14 @@ def test_a_site_comes_back_after_an_hour() -> None:
     play("cut-for-an-hour", seed=1, nodes=6, check_every=100)
 
 
-@pytest.mark.parametrize("seed", [10, 13, 68])
+@pytest.mark.parametrize("seed", [8, 10, 31])
 def test_all_levels_settle_on_their_relays_after_storms_of_deaths_and_returns(seed: int) -> None:
     assert play("elections-in-churn", seed=seed, check_every=100)["settled"] <= 5.0
+
+
+@pytest.mark.parametrize("seed", [2, 6])
+def test_a_starved_node_that_suspects_all_of_its_small_site_declares_nobody_dead(seed: int) -> None:
+    assert play("starved-in-sites", seed=seed, check_every=100)["recovered"] <= 30.0
 
 
 @pytest.mark.parametrize("story", ["join", "crash", "loss", "partition", "grey", "churn"])

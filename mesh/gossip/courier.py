@@ -21,6 +21,7 @@ from mesh.gossip.table import News, Table
 from mesh.gossip.timers import Timers
 from mesh.model.ids import NodeId
 from mesh.model.sites import child_of, is_in, parent_of, parting
+from mesh.model.status import NodeState
 from mesh.wire.gossip import SYNC_ACCUSATIONS, SYNC_RECORDS, Accusation, Bulletin, Handle, Record, handle_of
 
 _DEPTH = 4096.0
@@ -156,15 +157,16 @@ class Courier:
             self._outbox.timer(Clock.RELAY, now + self._config.relay_interval)
 
     def _fill(self, satchel: _Satchel, now: float) -> Bulletin:
-        """The urgent first. What is told of a member is whatever is newest by now."""
+        """The urgent first, and of that suspects: where relays change, much is told again that most know. What is told of a member is
+        whatever is newest by now."""
         gained = (now - satchel.refilled) * self._config.relay_rate
         satchel.allowance, satchel.refilled = min(_DEPTH, satchel.allowance + gained), now
         records: list[Record] = []
         accusations: list[Accusation] = []
         for row in (satchel.urgent, satchel.usual):
-            for handle, news in list(row.items()):
+            for handle in sorted(row, key=lambda each: self._table.state(each) is not NodeState.SUSPECT):
                 known = self._table.get(handle)
-                claim = [known.record] if known is not None and News.CLAIM in news else []
+                claim = [known.record] if known is not None and News.CLAIM in row[handle] else []
                 charges = self._suspicions.accusations_of(handle)
                 size = sum(map(self._size_of, (*claim, *charges)))
                 if size > satchel.allowance or len(records) == SYNC_RECORDS:

@@ -109,7 +109,10 @@ class Detector:
 
     def suspicion_over(self, token: GossipTimer, firing: Firing, now: float) -> None:
         handle = Handle(token.key if isinstance(token.key, bytes) else b"")
-        if firing is Firing.LATE:
+        # Who suspects all that it still hears from is behind with its mail, in which their objections lie.
+        lately = now - self._awareness.scale(self._config.probe_interval)
+        behind = self._suspicions.is_lonely(handle) and self._prober.has_heard(lately)
+        if firing is Firing.LATE or behind:
             self._suspicions.postpone(handle, now)
             return
         self._outcome(handle, self._suspicions.expired(handle, now), now)

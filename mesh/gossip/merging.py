@@ -43,7 +43,9 @@ class Merger:
         for record in batch.records:
             handle = handle_of(claims.node_of(record.public_key))
             state = self._table.state(handle)
-            self._registrar.learn(record, now, rumour=state in (NodeState.ALIVE, NodeState.SUSPECT))
+            # Of one that is back at another site, ours may hear no other word: the relays' will be no news to us.
+            far = state is not None and not self._table.is_here(handle)
+            self._registrar.learn(record, now, rumour=far or state in (NodeState.ALIVE, NodeState.SUSPECT))
             strangers += state is None
             dead = state is NodeState.DEAD and self._table.state(handle) is NodeState.DEAD
             if dead and self._table.is_here(handle):

@@ -95,6 +95,9 @@ class Prober:
         """Any datagram came in: we are not cut off."""
         self._heard_anyone = now
 
+    def has_heard(self, since: float) -> bool:
+        return self._heard_anyone > since
+
     def forget(self, handle: Handle) -> None:
         self._rtt.pop(handle, None)
 

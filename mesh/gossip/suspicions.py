@@ -131,6 +131,11 @@ class Suspicions:
     def quorum(self, target: Handle) -> int:
         return quorum_of(self._config.quorum, self._electorate(target))
 
+    def is_lonely(self, target: Handle) -> bool:
+        """Whether a verdict on one of this site would rest on our word alone, and only because all others here are suspect too."""
+        alone = self._cases[target].accusations.keys() == {self._table.me} and self.quorum(target) == 1
+        return alone and quorum_of(self._config.quorum, self._table.live_in(self._table.own.site) - 1) > 1
+
     def expired(self, handle: Handle, now: float) -> Outcome:
         """The suspicion of a member has run out."""
         target, case = self._table[handle], self._cases[handle]

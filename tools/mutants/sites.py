@@ -9,6 +9,7 @@ _ROUTES = "tests/test_gossip_routes.py"
 _RELAYS = "tests/test_gossip_relays.py"
 _GREETING = "tests/test_gossip_greeting.py"
 _SITES = "tests/test_gossip_sites.py"
+_STORMS = f"{_SITES} -k storms"
 _CALLS = "tests/test_net_relay.py"
 _REACH = "tests/test_sites_reachability.py"
 _FITNESS = "tests/test_sites_fitness.py"
@@ -57,6 +58,9 @@ MUTANTS = (
         "return True",
         _RELAYS,
     ),
+    Mutant("suspects-wait-behind-old-news", "gossip/courier", "is not NodeState.SUSPECT", "is None", _STORMS),
+    Mutant("returns-kept-to-oneself", "gossip/merging", "rumour=far or ", "rumour=", _STORMS),
+    Mutant("the-starved-judge-alone", "gossip/detector", " or behind:", ":", f"{_SITES} -k starved_node"),
     Mutant("links-without-a-budget", "gossip/courier", "if size > satchel.allowance or", "if", _RELAYS),
     Mutant(
         "lost-bulletins-stay-lost",
