@@ -16,6 +16,7 @@ from mesh.config.settings import DiscoveryConfig
 from mesh.model.bounds import AtMost
 from mesh.model.ids import NodeId
 from mesh.net.loudspeaker import Loudspeaker, open_loudspeaker
+from mesh.sites.addresses import is_on_link
 from mesh.wire import codec
 from mesh.wire.admission import Port
 from mesh.wire.effects import Address
@@ -129,7 +130,8 @@ class Beacons:
 async def listen_for_meshes(
     config: DiscoveryConfig, seconds: float, enough: Callable[[Heard], bool] = lambda _heard: False
 ) -> tuple[Heard, ...]:
-    """Every node of any mesh that answers within `seconds`, or until one is `enough`; each once."""
+    """Every node of any mesh that answers within `seconds`, or until one is `enough`; each once, and by a link-local
+    address only where it has no other."""
     heard: dict[NodeId, Heard] = {}
     if not config.enabled:
         return ()
@@ -144,7 +146,13 @@ async def listen_for_meshes(
                     beacon = decode_beacon(data)
                     if beacon is None:
                         continue
-                    new = heard.setdefault(beacon.node, Heard(beacon, (host, beacon.port)))
+                    new = Heard(beacon, (host, beacon.port))
+                    if is_on_link(
+                        host
+                    ):  # such an address cannot be used for a second after its network came up
+                        heard.setdefault(beacon.node, new)
+                        continue
+                    heard[beacon.node] = new
                     if enough(new):
                         nursery.cancel_scope.cancel()
                         break

@@ -121,7 +121,7 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         assert not unseen(nodes, PATIENCE)
         # and a job of home's, of which berlin renders a part
         with nodes["home/1"].connect() as home, nodes["berlin/1"].connect() as berlin:
-            job = _submit(home, tmp_path, 6_000_000, Options(100, last_step=1))
+            job = _submit(home, tmp_path, 6_000_000, Options(500, last_step=1))
             status = wait_for(berlin, lambda status: _is_at_work(status, "berlin-2", job))
             assert next(node for node in status.nodes if node.name == "home-1").through == "paris-1"
             # when the line of home is dead in the middle of it

@@ -117,8 +117,8 @@ MUTANTS = (
     Mutant(
         "late-verdict",
         "gossip/detector",
-        "if firing is Firing.LATE:\n            self._suspicions.postpone(handle, now)",
-        "if False:\n            self._suspicions.postpone(handle, now)",
+        "if firing is Firing.LATE or behind:",
+        "if behind:",
         _PROBING,
     ),
     Mutant(
