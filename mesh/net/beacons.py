@@ -147,9 +147,8 @@ async def listen_for_meshes(
                     if beacon is None:
                         continue
                     new = Heard(beacon, (host, beacon.port))
-                    if is_on_link(
-                        host
-                    ):  # such an address cannot be used for a second after its network came up
+                    # Such an address cannot be used for a second after its network came up.
+                    if is_on_link(host):
                         heard.setdefault(beacon.node, new)
                         continue
                     heard[beacon.node] = new

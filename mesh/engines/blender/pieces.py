@@ -15,9 +15,9 @@ from mesh.engines.contract import Control, GivenUp
 from mesh.model.units import Unit
 from mesh.render.pixels import Payload, Pixels
 
-_AREA_SECONDS, _WITH_MARGINS = 0.25, 2.0
-"""Buckets of a row that take less than this are rendered together: an area costs some 6 ms, and its margins where sampling is
-adaptive. But the next buckets may take ten times as long as the last, and nobody can take over a part of an area."""
+_AREA_SECONDS = 2.0
+"""Buckets of a row that take less than this are rendered together: an area costs some 10 ms, and its margins. But never more than
+half of a unit: the next buckets may take ten times as long as the last, and nobody can take over a part of an area."""
 
 
 Ask = Callable[..., Any]
@@ -33,15 +33,15 @@ class Pieces:
         self._work = work
         self._file = work / "pixels"
         """In which they come from Blender and go there: one pass after the other, rows from the bottom."""
-        self._area_seconds = _WITH_MARGINS if cut.adaptive else _AREA_SECONDS
-        self._seconds = self._area_seconds
+        self._seconds = _AREA_SECONDS
         """That the last bucket took."""
 
     def render(self, unit: Unit, control: Control) -> Payload:
         """As `Session.render`. What is under way is rendered to its end, since the frame would be closed else."""
         at, buckets = unit.start, list[Pixels]()
         while at < min(unit.stop, control.limit()):
-            stop = self._cut.run_end(at, unit.stop, int(self._area_seconds / self._seconds))
+            most = min(int(_AREA_SECONDS / self._seconds), (unit.size + 1) // 2)
+            stop = self._cut.run_end(at, unit.stop, most)
             done, size = (at - unit.start) / unit.size, (stop - at) / unit.size
 
             def tell(fraction: float, done: float = done, size: float = size) -> None:
