@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import tracemalloc
+
 import numpy as np
 import pytest
 from hypothesis import given, settings
@@ -12,7 +14,7 @@ from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture
 from mesh.model.units import Grid, Unit
 from mesh.render.layers import ALWAYS, Layer, channels_of, exact_of, in_order
-from mesh.render.pixels import BadPixels, Notes, Payload, Pieces, decode, encode, same_piece
+from mesh.render.pixels import BadPixels, Notes, Payload, Pieces, decode, encode, pack, same_piece
 
 NOTHING = Notes()
 
@@ -104,7 +106,36 @@ def test_what_says_that_it_is_of_a_huge_frame_is_not_unpacked(monkeypatch: pytes
     assert not same_piece(said, theirs.unit, again, ours.unit)
     with pytest.raises(BadPixels, match="another picture"):
         next(plain(said, Picture(12, 8, 4, ALWAYS), ("R",)))
-    assert max(sizes) == ours.buckets[0].nbytes
+    assert max(sizes) <= ours.buckets[0].nbytes
+
+
+@pytest.mark.parametrize("field", ["planes", "facts", "mattes"])
+def test_notes_cost_a_node_no_more_than_their_bytes(field: str) -> None:
+    """As JSON, these few packed bytes would be a hundred megabytes of objects."""
+    ours = payload(Grid(12, 8, 4), 1, 2)
+    again, empty = encode(ours), '{"planes":["R","G","B"],"facts":[],"exact":[],"mattes":[]}'
+    notes = empty.replace(
+        f'"{field}":[', f'"{field}":[' + "{}," * (2 << 20) + "{}" + "," * (field == "planes")
+    )
+    said = pack(again[:28], [notes.encode()])
+    tracemalloc.start()
+    try:
+        assert not same_piece(said, ours.unit, again, ours.unit)
+        with pytest.raises(BadPixels):
+            next(plain(said, Picture(12, 8, 4, ALWAYS), ("R",)))
+        assert tracemalloc.get_traced_memory()[1] < 3 * len(notes)
+    finally:
+        tracemalloc.stop()
+
+
+def test_a_unit_may_show_very_many_names() -> None:
+    names = tuple(f'leaf {number},"mattes":' for number in range(100_000))
+    sent = payload(
+        Grid(4, 4, 4), 0, 1, notes=Notes((("mattes", names[0]),), mattes=(("CryptoObject", names),))
+    )
+    data = encode(sent)
+    assert decode(data).notes == sent.notes
+    assert same_piece(data, sent.unit, data, sent.unit)
 
 
 def test_a_piece_is_the_same_only_bit_for_bit_and_in_its_place() -> None:

@@ -31,6 +31,10 @@ _LENGTH = struct.Struct("<I")
 _LARGEST_SIDE = 1 << 17
 _LARGEST_BUCKET = 4096
 _MOST_PLANES = 1024
+_MATTES = b',"mattes":'
+"""Where the last part of the notes begins; within a text JSON has no bare quotes."""
+_MOST_BEFORE_MATTES = 256 << 10
+"""Bytes of the notes, with the planes' names."""
 _LEVEL = 3
 Pixels = NDArray[np.float32]
 
@@ -99,12 +103,14 @@ def _pieces_of(payload: Payload) -> Iterator[bytes]:
 def decode(data: bytes) -> Payload:
     """Raises BadPixels unless every byte is in its place."""
     head, buckets = unfold(data)
-    return replace(head, buckets=tuple(buckets))
+    mattes = _mattes_of_bytes(Pieces(data, _HEADER.size).next(None))
+    return replace(head, buckets=tuple(buckets), notes=replace(head.notes, mattes=mattes))
 
 
 def unfold(data: bytes) -> tuple[Payload, Iterator[Pixels]]:
     """A payload without its buckets, and these one by one: a megabyte may unpack to any size, so look first of what it says it is.
-    Both raise as `decode` does."""
+    The names in its mattes are left out: only files need them, and a few packed kilobytes of them can be gigabytes once
+    they are parsed. Both raise BadPixels."""
     if len(data) < _HEADER.size:
         raise BadPixels(reason="it is cut short")
     magic, frame, start, stop, width, height, bucket = _HEADER.unpack_from(data)
@@ -184,21 +190,19 @@ def same_piece(whole: bytes, unit: Unit, piece: bytes, of: Unit, tolerance: Tole
     """Whether the payload `whole`, said to be of `unit`, shows in the buckets of `of` what the payload `piece` does: the
     very bits, or pixels within `tolerance`. A payload that is damaged, or of something else, does not."""
     try:
-        ours, (theirs, buckets) = decode(piece), unfold(whole)
+        (ours, rendered), (theirs, buckets) = unfold(piece), unfold(whole)
         if (theirs.unit, theirs.grid, theirs.planes, ours.unit) != (unit, ours.grid, ours.planes, of):
             return False
         claimed = [pixels for index, pixels in enumerate(buckets, unit.start) if of.start <= index < of.stop]
+        again = list(rendered)
     except BadPixels:
         return False
     if len(claimed) != of.size:
         return False
+    pairs = zip(claimed, again, strict=True)
     if tolerance == EXACT:
-        pairs = zip(claimed, ours.buckets, strict=True)
         return all(one.tobytes() == other.tobytes() for one, other in pairs)
-    return all(
-        alike(_values(one), _values(other), tolerance)
-        for one, other in zip(claimed, ours.buckets, strict=True)
-    )
+    return all(alike(_values(one), _values(other), tolerance) for one, other in pairs)
 
 
 def _values(pixels: Pixels) -> NDArray[np.float64]:
@@ -216,16 +220,23 @@ def _notes_to_bytes(planes: tuple[str, ...], notes: Notes) -> bytes:
 
 
 def _notes_of_bytes(raw: bytes) -> tuple[tuple[str, ...], Notes]:
+    """Without the mattes."""
     try:
-        value = json.loads(raw)
+        value = json.loads(raw[: raw.index(_MATTES, 0, _MOST_BEFORE_MATTES)] + b"}")
         planes, exact = _texts(value["planes"]), _texts(value["exact"])
         facts = tuple((_text(key), _text(fact)) for key, fact in value["facts"])
-        mattes = tuple((_text(matte), _texts(seen)) for matte, seen in value["mattes"])
     except (ValueError, KeyError, TypeError, RecursionError) as error:
         raise BadPixels(reason="its notes are not understood") from error
     if not 3 <= len(planes) <= _MOST_PLANES or len(set(planes)) != len(planes):
         raise BadPixels(reason=f"it names {len(planes)} planes, which no picture has")
-    return planes, Notes(facts, exact, mattes)
+    return planes, Notes(facts, exact)
+
+
+def _mattes_of_bytes(raw: bytes) -> tuple[tuple[str, tuple[str, ...]], ...]:
+    try:
+        return tuple((_text(matte), _texts(seen)) for matte, seen in json.loads(raw)["mattes"])
+    except (ValueError, KeyError, TypeError, RecursionError) as error:
+        raise BadPixels(reason="the names in its mattes are not understood") from error
 
 
 def _texts(value: object) -> tuple[str, ...]:
