@@ -191,7 +191,8 @@ class FakeService:
             return ResultPage(0, (), status)
         entries = tuple(self.entries[job][after : after + 2])
         false = next((found for cursor, found in self.false.items() if after >= cursor), ())
-        return ResultPage(after + len(entries), entries, self.details[job].status, false, self.lost)
+        status, picture = self.details[job].status, self.submitted[job].picture
+        return ResultPage(after + len(entries), entries, status, false, self.lost, picture)
 
     def attempts(self, job: JobId, frame: int | None) -> AttemptList:
         assert job in self.details
@@ -258,12 +259,11 @@ class FakeService:
     async def submit(self, request: SubmitRequest) -> SubmitReceipt:
         job = JobId(hashlib.sha256(repr((len(self.requests), request)).encode()).digest())
         self.requests.append(request)
-        self.submitted[job] = request
         self.render(job, request)
         return SubmitReceipt(job, ("render2",))
 
     def render(self, job: JobId, request: SubmitRequest) -> None:
-        picture = request.picture
+        self.submitted[job], picture = request, request.picture
         count = picture.grid.count
         entries: list[ResultEntry] = []
         for frame in request.frames:

@@ -131,6 +131,18 @@ def test_a_frame_that_is_none_keeps_no_other_from_disk(bench: Bench) -> None:
     assert writer.asked == 1, "it stays what it is"
 
 
+@pytest.mark.parametrize(("said", "reason"), [(3, "longer than"), (1 << 40, "more than any frame")])
+def test_no_more_is_fetched_than_a_result_says_and_its_picture_can_have(
+    bench: Bench, said: int, reason: str
+) -> None:
+    job = bench.submit((1, 2))
+    entries = bench.service.entries[JobId(bytes.fromhex(job))]
+    entries[0] = replace(entries[0], size=said)
+    with pytest.raises(PayloadsLost, match=reason):
+        bench.collect(job, (1, 2), patience=0.0)
+    assert sorted(bench.files()) == ["shot.0002.exr", "shot.0002.png"]
+
+
 def test_only_the_frames_asked_for_are_fetched(bench: Bench) -> None:
     job = bench.submit((1, 2, 3))
     bench.collect(job, (3,))

@@ -28,6 +28,7 @@ from mesh.engines.protocol import (
 from mesh.engines.replay import answer as replay_answer
 from mesh.engines.writer import answer
 from mesh.errors import ExitCode
+from mesh.model.traits import Picture
 from tests.gltf_builder import triangle
 from tools.jobs import traced_job
 
@@ -146,7 +147,7 @@ def test_a_frame_that_does_not_fit_is_told_by_the_writer_which_goes_on(
         raise MemoryError
 
     monkeypatch.setattr("mesh.render.output.assemble", too_large)
-    said = answer(WriteFrame(3, (), ("a.exr",)))
+    said = answer(WriteFrame(3, Picture(8, 8), (), ("a.exr",)))
     assert isinstance(said, WriteFailed)
     assert said.reason.startswith("Frame 3 does not fit into this machine's ")
     assert said.exit_code == ExitCode.REFUSED

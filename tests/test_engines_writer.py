@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import struct
 from collections.abc import Iterator
 from pathlib import Path
 from typing import IO
@@ -18,11 +19,14 @@ from mesh.engines.protocol import WriteFrame
 from mesh.engines.writer_client import PayloadUseless, WriterClient, WriterRefused
 from mesh.errors import ExitCode
 from mesh.model.look import Look, OcioView
+from mesh.model.traits import Picture
 from mesh.model.unfinished import unfinished
-from mesh.model.units import Grid, Unit
+from mesh.model.units import Unit
 from mesh.render.layers import Layer, channels_of
 from mesh.render.pixels import Notes, Payload, encode
 from mesh.wire.base import Message
+
+PICTURE = Picture(8, 8, 4, channels_of(Layer))
 
 
 @pytest.fixture(scope="module")
@@ -33,11 +37,10 @@ def writer() -> Iterator[WriterClient]:
 
 def payload(folder: Path, stop: int) -> str:
     """A file with the first `stop` of four buckets, with every layer."""
-    grid = Grid(8, 8, 4)
     buckets = tuple(np.ones((4, 4, len(channels_of(Layer))), np.float32) for _ in range(stop))
     notes = Notes((("mesh:camera", "Front"),), mattes=(("CryptoObject", ("tree",)),))
     path = folder / "payload"
-    path.write_bytes(encode(Payload(Unit(1, 0, stop), grid, channels_of(Layer), buckets, notes)))
+    path.write_bytes(encode(Payload(Unit(1, 0, stop), PICTURE.grid, channels_of(Layer), buckets, notes)))
     return str(path)
 
 
@@ -45,7 +48,9 @@ def test_a_frame_is_written_with_what_its_job_and_its_engine_say(
     writer: WriterClient, tmp_path: Path
 ) -> None:
     target = str(tmp_path / "f.exr")
-    written = writer.write(WriteFrame(1, (payload(tmp_path, 4),), (target,), (("mesh:job", "shot"),)))
+    written = writer.write(
+        WriteFrame(1, PICTURE, (payload(tmp_path, 4),), (target,), (("mesh:job", "shot"),))
+    )
 
     assert [file for file, _ in written.files] == [target]
     spec = OpenImageIO.ImageInput.open(target).spec()
@@ -57,8 +62,8 @@ def test_a_frame_is_written_with_what_its_job_and_its_engine_say(
 def test_a_frame_that_cannot_be_written_is_refused_with_its_sentence(
     writer: WriterClient, tmp_path: Path
 ) -> None:
-    with pytest.raises(WriterRefused, match="buckets 3 are missing") as refusal:
-        writer.write(WriteFrame(1, (payload(tmp_path, 3),), (str(tmp_path / "f.exr"),)))
+    with pytest.raises(PayloadUseless, match="buckets 3 are missing") as refusal:
+        writer.write(WriteFrame(1, PICTURE, (payload(tmp_path, 3),), (str(tmp_path / "f.exr"),)))
     assert refusal.value.exit_code is ExitCode.REFUSED
 
 
@@ -70,8 +75,21 @@ def test_what_is_no_frame_of_the_job_is_told_from_a_disk_that_takes_none(
     (tmp_path / "payload").write_bytes(data)
     target = tmp_path / "out" / "f"
     with pytest.raises(PayloadUseless):
-        writer.write(WriteFrame(1, (str(tmp_path / "payload"),), (f"{target}.png",), name=str(target)))
+        writer.write(
+            WriteFrame(1, PICTURE, (str(tmp_path / "payload"),), (f"{target}.png",), name=str(target))
+        )
     assert not target.parent.exists()
+
+
+@pytest.mark.parametrize("claim", [(2, 0, 4, 8, 8, 4), (1, 0, 4, 1 << 17, 1 << 17, 4), (1, 0, 4, 16, 4, 4)])
+def test_a_payload_is_not_believed_which_frame_it_is_and_how_large(
+    writer: WriterClient, tmp_path: Path, claim: tuple[int, ...]
+) -> None:
+    file = Path(payload(tmp_path, 4))
+    data = file.read_bytes()
+    file.write_bytes(data[:4] + struct.pack("<6I", *claim) + data[28:])
+    with pytest.raises(PayloadUseless, match="another picture"):
+        writer.write(WriteFrame(1, PICTURE, (str(file),), (str(tmp_path / "f.exr"),)))
 
 
 def test_a_look_that_cannot_be_had_is_refused_before_any_frame_is_there(writer: WriterClient) -> None:
@@ -99,8 +117,8 @@ def test_whoever_is_interrupted_waits_for_no_frame_and_may_ask_for_another(
         with monkeypatch.context() as patch:
             patch.setattr(writer_client, "read_message", interrupted)
             with pytest.raises(KeyboardInterrupt):
-                client.write(WriteFrame(1, (str(tmp_path / "slow"),), (str(target),)))
+                client.write(WriteFrame(1, PICTURE, (str(tmp_path / "slow"),), (str(target),)))
         # then nothing of it is left, and the answer to the next request is that request's
         assert not part.exists()
-        written = client.write(WriteFrame(2, (payload(tmp_path, 4),), (str(target),)))
+        written = client.write(WriteFrame(1, PICTURE, (payload(tmp_path, 4),), (str(target),)))
         assert [file for file, _ in written.files] == [str(target)]

@@ -146,6 +146,8 @@ class ResultPage:
     """Pixels given out before that were found false since: frames made of them must be made again."""
     lost: tuple[Digest, ...] = ()
     """Pixels given out before that no node has at the moment: frames made of them are good, and others cannot be."""
+    picture: Picture | None = None
+    """What the job's manifest says of every frame, whatever a payload does; None while the job waits for its files."""
 
 
 @dataclass(frozen=True, slots=True)

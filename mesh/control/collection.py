@@ -15,6 +15,7 @@ from typing import Protocol
 import mesh
 from mesh.control.bodies import ResultEntry, ResultPage
 from mesh.control.client import Client
+from mesh.control.download import downloaded
 from mesh.control.errors import DownloadBroken, RefusedByNode
 from mesh.control.outputs import OutputPattern, disk_error
 from mesh.control.outstanding import Outstanding
@@ -25,6 +26,7 @@ from mesh.model import units
 from mesh.model.ids import Digest
 from mesh.model.look import Look, Remark
 from mesh.model.status import ENDED, JobStatus, MeshStatus
+from mesh.model.traits import Picture
 
 _PAUSE = 0.1
 """Seconds between two looks at the node at least."""
@@ -32,8 +34,6 @@ _LARGE = 256 << 20
 """Bytes of payloads from which on people are told that a frame is being written: minutes would pass in silence."""
 _WAIT = 1.0
 """Seconds to wait for a change at most, so that ages and estimates stay fresh."""
-_SOON = 0.5
-"""Seconds in which a payload comes to this machine's node, or other frames are looked after meanwhile."""
 
 
 class Writer(Protocol):
@@ -120,8 +120,7 @@ class Collector:
     _outstanding: Outstanding = field(default_factory=Outstanding)
     _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
     """Of what frames cannot be made: it is not tried again."""
-    _promised: tuple[str, ...] = ()
-    """The files that the job's renderer writes of each frame."""
+    _picture: Picture | None = None
     _false: set[int] = field(default_factory=set)
     """Frames that were written of pixels found false since."""
 
@@ -167,7 +166,7 @@ class Collector:
     def _remember(self, page: ResultPage) -> None:
         """Note results, and which frames they complete."""
         self.name, self.job = page.status.name, page.status.job
-        self._promised = page.status.files
+        self._picture = page.picture
         if page.false:
             self._forget(frozenset(page.false))
         count = page.status.buckets_total // max(1, page.status.frames_total)
@@ -225,28 +224,12 @@ class Collector:
         """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
         payload cannot be had for now, PayloadUseless where they are no frame."""
         entries = self._ready[frame]
-        replace = self.replace or frame in self._false
-        payloads: list[Path] = []
+        assert self._picture is not None, "a job that has results has begun"
         try:
-            for number, entry in enumerate(entries):
-                payloads.append(self.work / f"{frame}-{number}")
-                with payloads[-1].open("wb") as stream:
-                    stream.writelines(self.client.get_blob(entry.pixels, self.job, _SOON))
-            written = write_frame(
-                self.writer,
-                self.name,
-                frame,
-                payloads,
-                self.pattern,
-                self.look,
-                replace=replace,
-                promised=self._promised,
-            )
+            with downloaded(self.client, self.job, self._picture, entries, self.work) as payloads:
+                written = self.writer.write(self._request(frame, self._picture, payloads))
         except OSError as error:
             raise disk_error(error, self.pattern.folder, self.job[:8]) from error
-        finally:
-            for payload in payloads:
-                payload.unlink(missing_ok=True)
         del self._ready[frame], self._entries[frame]
         self._outstanding.forget(frame)
         self._missing.discard(frame)
@@ -254,6 +237,20 @@ class Collector:
         self.written += 1
         nodes = tuple(dict.fromkeys(entry.node for entry in entries))
         return FrameWritten(frame, written.files, nodes, written.remark, written.suits)
+
+    def _request(self, frame: int, picture: Picture, payloads: Sequence[Path]) -> WriteFrame:
+        """What is noted in the file beside what the engine says depends on the job's name alone, so that equal pixels are
+        equal files, whoever rendered them and when."""
+        return WriteFrame(
+            frame,
+            picture,
+            tuple(map(str, payloads)),
+            tuple(map(str, self.pattern.files(frame))),
+            (("Software", f"render-mesh {mesh.__version__}"), ("mesh:job", self.name)),
+            self.look,
+            str(self.pattern.name(frame)),
+            self.replace or frame in self._false,
+        )
 
     def _give_up(self, job: JobStatus) -> PayloadsLost:
         count = "A frame" if len(self._ready) == 1 else f"{len(self._ready)} frames"
@@ -263,24 +260,3 @@ class Collector:
 
 def _made_of(entries: Sequence[ResultEntry]) -> frozenset[Digest]:
     return frozenset(entry.pixels for entry in entries)
-
-
-def write_frame(
-    writer: Writer,
-    name: str,
-    frame: int,
-    payloads: Sequence[Path],
-    pattern: OutputPattern,
-    look: Look,
-    *,
-    replace: bool,
-    promised: tuple[str, ...],
-) -> Written:
-    """One frame through the writer. What it notes in the file beside what the engine says depends on the job's
-    name alone, so that equal pixels are equal files, whoever rendered them and when."""
-    metadata = (("Software", f"render-mesh {mesh.__version__}"), ("mesh:job", name))
-    files = tuple(str(file) for file in pattern.files(frame))
-    where = str(pattern.name(frame))
-    return writer.write(
-        WriteFrame(frame, tuple(map(str, payloads)), files, metadata, look, where, replace, promised)
-    )

@@ -28,7 +28,7 @@ def result_page(node: Node, view: JobView, after: int) -> ResultPage:
         for result in results
     )
     false, lost = views.false_results(view.job), views.lost_results(view.job)
-    return ResultPage(cursor, entries, job_status(node, view), false, lost)
+    return ResultPage(cursor, entries, job_status(node, view), false, lost, picture)
 
 
 def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:

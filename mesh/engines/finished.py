@@ -75,12 +75,6 @@ def _size(file: File) -> int:
     return len(file.content) if isinstance(file.content, bytes) else file.content.stat().st_size
 
 
-def is_finished(payload: Path) -> bool:
-    """Whether it holds files, and no pixels."""
-    with payload.open("rb") as stream:
-        return stream.read(len(MARK)) == MARK
-
-
 def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
     """What is in a payload of `total` bytes from anywhere: yields how many bytes it wants next, and is sent them. Raises
     BadFiles."""

@@ -21,7 +21,7 @@ from typing import IO, Annotated, Any, BinaryIO
 from mesh.model.bounds import AtMost, Range
 from mesh.model.look import Look, Remark
 from mesh.model.manifest import Manifest
-from mesh.model.traits import MAX_OPTIONS, MAX_PIECES
+from mesh.model.traits import MAX_OPTIONS, MAX_PIECES, Picture
 from mesh.model.units import Unit
 from mesh.scenes.findings import Findings
 from mesh.wire.base import Message
@@ -237,6 +237,8 @@ class WriteFrame(Message):
     """
 
     frame: int
+    picture: Picture
+    """The job's. Any member may have made the payloads: those that show something else are useless."""
     payloads: Annotated[tuple[Text, ...], AtMost(65536)]
     files: Annotated[tuple[Text, ...], AtMost(8)]
     metadata: Annotated[tuple[tuple[Text, Text], ...], AtMost(64)] = ()
@@ -244,8 +246,6 @@ class WriteFrame(Message):
     name: Text = ""
     replace: bool = False
     """Of the renderer's own files also those that are not called after the frame."""
-    promised: Annotated[tuple[Text, ...], AtMost(MOST_FILES)] = ()
-    """The files that the job's renderer writes itself. Where there are none, a payload of files is a stranger's, who wants them here."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ import hashlib
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from mesh.engines.finished import BadFiles, FileInTheWay, is_finished, unpack
+from mesh.engines.finished import BadFiles, FileInTheWay, unpack
 from mesh.engines.memory import FrameTooLarge, limit_memory, machine_memory
 from mesh.engines.protocol import (
     CheckLook,
@@ -22,7 +22,7 @@ from mesh.engines.protocol import (
 )
 from mesh.errors import ExitCode, MeshError
 from mesh.render import ocio, output
-from mesh.render.pixels import BadPixels, decode
+from mesh.render.pixels import BadPixels, Payload, decode, unfold
 from mesh.render.preview import write_preview
 from mesh.wire.base import Message
 
@@ -43,7 +43,7 @@ def answer(request: Message) -> Message:
 def _report(what: str, write: Callable[[], Written]) -> Message:
     try:
         return write()
-    except (BadFiles, BadPixels) as error:
+    except (BadFiles, BadPixels, output.FrameIncomplete) as error:
         return WriteFailed(str(error), int(error.exit_code), useless=True)
     except MeshError as error:
         return WriteFailed(str(error), int(error.exit_code), in_the_way=isinstance(error, FileInTheWay))
@@ -56,12 +56,10 @@ def _report(what: str, write: Callable[[], Written]) -> Message:
 
 def _write_frame(request: WriteFrame) -> Written:
     payloads = [Path(payload) for payload in request.payloads]
-    if payloads and is_finished(payloads[0]):
-        if not request.promised:
-            raise BadFiles(reason="they hold other files than the job's renderer writes")
+    if request.picture.files:
         return _write_files(request, payloads)
     scratch = payloads[0].parent if payloads else None
-    assembled = output.assemble((decode(payload.read_bytes()) for payload in payloads), scratch)
+    assembled = output.assemble((_pixels(payload, request) for payload in payloads), scratch)
     remarks = [
         output.write_frame(assembled, Path(file), request.metadata, request.look) for file in request.files
     ]
@@ -69,9 +67,18 @@ def _write_frame(request: WriteFrame) -> Written:
     return Written(_named(request.files), remark, assembled.notes.exposure)
 
 
+def _pixels(payload: Path, request: WriteFrame) -> Payload:
+    """Raises BadPixels before any room is made for what it claims to be."""
+    data, picture = payload.read_bytes(), request.picture
+    head, _ = unfold(data)
+    if (head.unit.frame, head.grid, head.planes) != (request.frame, picture.grid, picture.planes):
+        raise BadPixels(reason=f"they are of another picture than frame {request.frame} of their job")
+    return decode(data)
+
+
 def _write_files(request: WriteFrame, payloads: list[Path]) -> Written:
     try:
-        files = unpack(payloads, Path(request.name), replace=request.replace, promised=request.promised)
+        files = unpack(payloads, Path(request.name), replace=request.replace, promised=request.picture.files)
     except OSError as error:
         raise output.FrameNotWritten(path=request.name, reason=error.strerror or error) from error
     return Written(_named(map(str, files)))

@@ -48,8 +48,8 @@ class FrameNotWritten(MeshError):
 
 
 class FrameIncomplete(MeshError):
-    """The frame cannot be assembled: buckets {missing} are missing. They have not been rendered yet, or their
-    holder has gone; `mesh show` tells which."""
+    """The frame cannot be assembled: buckets {missing} are missing. Its results are damaged, and must be
+    rendered again."""
 
 
 class FormatUnknown(MeshError):

@@ -22,7 +22,7 @@ from mesh.identity.identity import Identity
 from mesh.model.ids import Boot, Digest
 from mesh.model.status import JobState, NodeState
 from mesh.model.traits import Picture, Traits
-from mesh.model.units import Unit
+from mesh.model.units import Grid, Unit
 from mesh.net.websocket import HungUp
 from mesh.render import pixels
 from mesh.sched.config import SchedConfig
@@ -199,6 +199,28 @@ def test_who_collects_gets_no_program_and_nothing_outside_his_folder(
     assert [file.name for file in tmp_path.rglob("*") if file.is_file()] == arrives
     assert bool(refusal) != bool(arrives)
     assert "does not send it" not in refusal
+
+
+@pytest.mark.parametrize(
+    ("parts", "grid"),
+    [
+        (NOISE | {"traits": Traits()}, Grid(16, 16, 16)),
+        (NOISE | {"traits": Traits()}, PICTURE.grid),
+        (NAPS, Grid(16, 16, 16)),
+    ],
+    ids=["another size", "a part", "for files"],
+)
+def test_what_is_not_the_job_s_picture_is_not_written_and_ends_no_collecting(
+    studio: Studio, tmp_path: Path, parts: Mapping[str, Any], grid: Grid
+) -> None:
+    liar, job = invited(studio.ada, "framer"), studio.paused(parts)
+    payload = pixels.Payload(Unit(1, 0, 1), grid, PICTURE.planes, (np.zeros((16, 16, 4), np.float32),))
+    result = studio.result(Unit(1, 0, parts["picture"].positions), pixels.encode(payload))
+    says(liar, studio.ada, written(liar, job, Entry(result=result)))
+    assert job_once(studio.ada, job).frames_done == 1
+
+    assert "damaged" in collects(studio.ada, job, tmp_path / "out")
+    assert not list(tmp_path.iterdir())
 
 
 # --- work ---------------------------------------------------------------------------------------------
