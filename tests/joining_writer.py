@@ -6,7 +6,7 @@ import hashlib
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from mesh.engines.protocol import WriteFrame, Written
+from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.model.look import Remark
 
 
@@ -29,8 +29,9 @@ class JoiningWriter:
         if self.error is not None:
             raise self.error
         data = b"|".join(Path(payload).read_bytes() for payload in request.payloads)
-        for file in request.files:
+        kept = tuple(one for one in request.files if request.existing is Existing.SKIP and Path(one).exists())
+        for file in set(request.files) - set(kept):
             Path(file).write_bytes(data)
         self.written.append(request)
         files = tuple((file, hashlib.sha256(data).hexdigest()) for file in request.files)
-        return Written(files, self.remark, -9.5 if self.remark else None)
+        return Written(files, self.remark, -9.5 if self.remark else None, kept)

@@ -214,6 +214,18 @@ def test_nobody_waits_for_a_node_or_a_job_that_is_gone_and_every_end_has_words(
     assert "KeyError: 'job'" in trouble_after(event="submitted")
 
 
+@pytest.mark.parametrize(("kept", "shown"), [("out/1.png", ""), ("out/masks/1.png", "out/1.png")])
+def test_a_picture_that_was_left_as_it_was_is_not_shown_as_the_mesh_s(
+    monkeypatch: pytest.MonkeyPatch, kept: str, shown: str
+) -> None:
+    farm = Farm(Installation())
+    files = [{"path": "out/1.png"}, {"path": "out/masks/1.png"}]
+    event = {"event": "frame", "frame": 1, "files": files, "kept": [kept]}
+    monkeypatch.setattr(farm.installation, "run", lambda _words, hear, *_: hear(event))
+    sending = ended(Sending(farm, "shot", ["shot.blend"]).begin())
+    assert (sending.trouble, sending.picture, sending.folder) == ("", shown, "out")
+
+
 # --- all of it ----------------------------------------------------------------------------------------------
 
 

@@ -18,7 +18,6 @@ from mesh.control.client import Client
 from mesh.control.collection import Collector, FrameWritten, Looked, PayloadsLost, Update, Writing, cover
 from mesh.control.outputs import (
     BadOutput,
-    Existing,
     Format,
     OutputDiskFull,
     OutputExists,
@@ -28,7 +27,7 @@ from mesh.control.outputs import (
     work_folder,
 )
 from mesh.engines.builtin.settings import RenderSettings
-from mesh.engines.protocol import WriteFrame, Written
+from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.engines.writer_client import PayloadUseless
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
@@ -49,6 +48,7 @@ class Bench:
     client: Client
     folder: Path
     writer: JoiningWriter = field(default_factory=JoiningWriter)
+    existing: Existing = Existing.REFUSE
 
     def submit(self, frames: tuple[int, ...]) -> str:
         settings = RenderSettings(width=128, height=128)
@@ -59,7 +59,16 @@ class Bench:
         pattern = parse_output(str(self.folder), "shot", (), len(frames))
         with work_folder(pattern) as work:
             return list(
-                Collector(self.client, self.writer, job, frames, pattern, work, patience=patience).run()
+                Collector(
+                    self.client,
+                    self.writer,
+                    job,
+                    frames,
+                    pattern,
+                    work,
+                    patience=patience,
+                    existing=self.existing,
+                ).run()
             )
 
     def files(self) -> dict[str, bytes]:
@@ -156,11 +165,16 @@ def test_a_frame_whose_pixels_were_found_false_is_written_again_from_others(benc
     false = replace(entries[0], pixels=bench.service.keep(b"false pixels"))
     bench.service.entries[JobId(bytes.fromhex(job))] = [false, entries[1], entries[0]]
     bench.service.false = {2: (false.pixels,)}
+    # and a file of it that is the user's
+    bench.existing = Existing.SKIP
+    bench.folder.mkdir()
+    (bench.folder / "shot.0001.png").write_bytes(b"retouched")
     # when all is collected
     updates = bench.collect(job, (1, 2))
     # then frame 1 was written twice, and what stays is true
     assert [update.frame for update in updates if isinstance(update, FrameWritten)] == [1, 2, 1]
     assert bench.files()["shot.0001.exr"] == b"pixels of 1, 0-4"
+    assert bench.files()["shot.0001.png"] == b"retouched"
     last = updates[-1]
     assert isinstance(last, Looked)
     assert last.written == 2

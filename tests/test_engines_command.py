@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import threading
 import time
 from dataclasses import dataclass, field, replace
@@ -17,6 +18,7 @@ from mesh.engines.command.templates import read_templates, template_of, write_te
 from mesh.engines.contract import File, Files, GivenUp, NoBuild, Plan, Scene, Session, Wish
 from mesh.engines.finished import BadFiles, pack, unpack
 from mesh.engines.programs import ProgramFailed
+from mesh.engines.protocol import Existing
 from mesh.errors import BadConfig, ExitCode, MeshError
 from mesh.model.units import Unit
 from tests.command_lab import as_toml, settings_for, write_program
@@ -268,7 +270,7 @@ def test_only_pictures_come_into_the_user_s_folder(tmp_path: Path, name: str) ->
     payload, frame = tmp_path / "payload", tmp_path / "out" / "shot.0001"
     payload.write_bytes(data.replace(b"x" * (len(name) - 4) + b".png", name.encode()))
     with pytest.raises(BadFiles, match="no name of a picture"):
-        unpack([payload], frame, replace=True)
+        unpack([payload], frame, Existing.OVERWRITE)
     assert not frame.parent.exists()
 
 
@@ -284,10 +286,10 @@ def test_damaged_files_are_refused_and_nothing_is_written(tmp_path: Path, damage
     }
     payload.write_bytes(changed[damage])
     with pytest.raises(BadFiles):
-        unpack([payload], frame, replace=True)
+        unpack([payload], frame, Existing.OVERWRITE)
     assert not frame.parent.exists()
     payload.write_bytes(data)
-    unpack([payload], frame, replace=True)
+    unpack([payload], frame, Existing.OVERWRITE)
     assert (frame.parent / "shot.0001.txt").read_bytes() == b"hello"
     assert (frame.parent / "masks" / "one.exr").read_bytes() == b"there"
 
@@ -313,6 +315,14 @@ def test_a_machine_renders_by_the_command_in_its_settings(tmp_path: Path, node: 
     # and what is there already is the user's
     again = mesh_command(home, "submit", str(scene), *asked, "-o", str(output))
     assert "would be overwritten" in again.stderr
+    # and stays his where another file of its frame is missing
+    (output / "note.0001.depth.txt").write_text("retouched")
+    (output / "note.0001.txt").unlink()
+    rest = mesh_command(home, "submit", str(scene), *asked, "-o", str(output), "--skip-existing", "--json")
+    assert (output / "note.0001.txt").exists()
+    assert (output / "note.0001.depth.txt").read_text() == "retouched"
+    (event,) = (one for one in map(json.loads, rest.stdout.splitlines()) if one["event"] == "frame")
+    assert sorted(Path(file).name for file in event["kept"]) == ["note.0001.depth.txt", "note.0001.light.log"]
     # and nobody is led to believe that a look changes it
     dark = mesh_command(home, "submit", str(scene), *asked, "--exposure", "-1", "-o", str(tmp_path / "dark"))
     assert "--exposure -1 cannot change the .txt files that this renderer writes itself" in dark.stderr
@@ -331,6 +341,4 @@ def test_what_is_called_after_a_frame_is_no_program_and_no_other_frame(
 ) -> None:
     payload = tmp_path / "payload"
     payload.write_bytes(b"".join(pack([File(name, b"bytes")])))
-    assert unpack([payload], tmp_path / "shot.1", replace=False, promised=("*.vrimg",)) == (
-        tmp_path / written,
-    )
+    assert unpack([payload], tmp_path / "shot.1", Existing.REFUSE, ("*.vrimg",)) == {tmp_path / written: True}

@@ -11,6 +11,7 @@ from mesh.engines.contract import Build, Files, Scene
 from mesh.engines.finished import unpack
 from mesh.engines.host import EngineHost
 from mesh.engines.news import EngineDone, EngineWarned
+from mesh.engines.protocol import Existing
 from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture
@@ -61,7 +62,7 @@ class Lab:
     def frame(self, payload: bytes) -> tuple[str, str]:
         """What a finished frame shows, and the pieces that it was made of."""
         (self.folder / "payload").write_bytes(payload)
-        shown, pieces = unpack([self.folder / "payload"], self.folder / "frame", replace=True)
+        shown, pieces = unpack([self.folder / "payload"], self.folder / "frame", Existing.OVERWRITE)
         return shown.read_text(), pieces.read_text()
 
 

@@ -15,7 +15,7 @@ import pytest
 from mesh.engines import writer_client
 from mesh.engines.contract import File
 from mesh.engines.finished import pack
-from mesh.engines.protocol import WriteFrame
+from mesh.engines.protocol import Existing, WriteFrame
 from mesh.engines.writer_client import PayloadUseless, WriterClient, WriterRefused
 from mesh.errors import ExitCode
 from mesh.model.look import Look, OcioView
@@ -57,6 +57,14 @@ def test_a_frame_is_written_with_what_its_job_and_its_engine_say(
     assert spec.getattribute("mesh:job") == "shot"
     assert spec.getattribute("mesh:camera") == "Front"
     assert set(spec.channelnames) == set(channels_of(Layer))
+
+
+def test_a_file_that_is_there_is_skipped_where_that_is_asked(writer: WriterClient, tmp_path: Path) -> None:
+    exr, png = tmp_path / "f.exr", tmp_path / "f.png"
+    png.write_bytes(b"retouched")
+    files = (str(exr), str(png))
+    written = writer.write(WriteFrame(1, PICTURE, (payload(tmp_path, 4),), files, existing=Existing.SKIP))
+    assert (exr.exists(), png.read_bytes(), written.kept) == (True, b"retouched", (str(png),))
 
 
 def test_a_frame_that_cannot_be_written_is_refused_with_its_sentence(

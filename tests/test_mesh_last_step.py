@@ -8,6 +8,7 @@ from mesh.control.bodies import SceneFile, SubmitRequest
 from mesh.control.client import Client
 from mesh.engines.contract import Build, Files, Scene
 from mesh.engines.finished import unpack
+from mesh.engines.protocol import Existing
 from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
@@ -65,7 +66,7 @@ def test_a_still_is_finished_of_pieces_though_a_node_dies_over_it(tmp_path: Path
         page = client.results(job, 0)
         (finished,) = (entry for entry in page.entries if entry.finished)
         (tmp_path / "payload").write_bytes(b"".join(client.get_blob(finished.pixels, job)))
-        frame, pieces = unpack([tmp_path / "payload"], tmp_path / "still", replace=True)
+        frame, pieces = unpack([tmp_path / "payload"], tmp_path / "still", Existing.OVERWRITE)
         assert frame.read_bytes() == rendered_alone(tmp_path)
         assert len(pieces.read_text().split()) > 1
         assert {entry.node for entry in page.entries} >= {"ada", "grace"}

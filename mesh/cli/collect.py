@@ -12,7 +12,8 @@ from mesh.cli.common import connect
 from mesh.cli.look import check_look, look_options, read_look
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.config.paths import Paths
-from mesh.control.outputs import Existing, Format, OutputPattern, frames_to_write, parse_output
+from mesh.control.outputs import Format, OutputPattern, frames_to_write, parse_output
+from mesh.engines.protocol import Existing
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
@@ -118,10 +119,9 @@ def collect(
         nothing_to_write(status, pattern, as_json)
         return
     report = choose_report(as_json, str(pattern), len(frames))
-    replace = policy is not Existing.REFUSE
     # A node that is there for commands alone stays for this one, too.
     with using(Paths.locate().home), connect() as client:
         code = follow(
-            Following(client, status.job, frames, pattern, report, output, formats, look, replace=replace)
+            Following(client, status.job, frames, pattern, report, output, formats, look, existing=policy)
         )
     sys.exit(code)

@@ -23,6 +23,7 @@ from mesh.control.client import Client
 from mesh.control.collection import Collector, FrameWritten, Looked, PayloadsLost
 from mesh.control.errors import NodeGone
 from mesh.control.outputs import FolderLost, Format, OutputDiskFull, OutputPattern, work_folder
+from mesh.engines.protocol import Existing
 from mesh.engines.writer_client import NameTaken, WriterClient
 from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import short
@@ -78,10 +79,9 @@ class Following:
     """Of a job that was submitted just now, which is to be told."""
     own_node: bool = False
     """The node ends with this command, so that nothing renders after it."""
-    replace: bool = False
-    """What is in the way of a frame's files may be replaced."""
     whole_mesh: bool = False
     """So does every other node, and all they have: there is no choice after Ctrl-C, and nothing to collect."""
+    existing: Existing = Existing.REFUSE
 
 
 def follow(following: Following) -> ExitCode:
@@ -129,7 +129,7 @@ def _follow(following: Following) -> ExitCode:
             pattern,
             work,
             following.look,
-            replace=following.replace,
+            existing=following.existing,
         )
         if following.receipt is not None:
             if following.own_node:

@@ -116,7 +116,7 @@ class JsonReport(_Quiet):
     def update(self, update: Update) -> None:
         if isinstance(update, FrameWritten):
             files = [{"path": path, "sha256": digest} for path, digest in update.files]
-            self._print("frame", frame=update.frame, files=files, nodes=update.nodes)
+            self._print("frame", frame=update.frame, files=files, kept=update.kept, nodes=update.nodes)
             return
         if isinstance(update, Writing):
             self._print("writing", frame=update.frame, bytes=update.size)

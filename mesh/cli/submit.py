@@ -28,7 +28,6 @@ from mesh.control.bodies import CheckRequest, SubmitReceipt
 from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from mesh.control.outputs import (
-    Existing,
     Format,
     OutputPattern,
     check_room,
@@ -38,6 +37,7 @@ from mesh.control.outputs import (
 )
 from mesh.control.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.engines.contract import Wish
+from mesh.engines.protocol import Existing
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import parse_frames
@@ -275,8 +275,7 @@ def submit(
     if not wanted:
         nothing_to_write(None, pattern, as_json)
         return
-    replaces = policy is not Existing.REFUSE
-    sys.exit(_watched(order, wanted, pattern, output, formats, look, replaces, as_json))
+    sys.exit(_watched(order, wanted, pattern, output, formats, look, policy, as_json))
 
 
 def _ask_node(request: CheckRequest, job: JobWish | None, order: Order | None, detach: bool) -> None:
@@ -336,7 +335,7 @@ def _watched(
     output: str | None,
     formats: tuple[Format, ...],
     look: Look,
-    replace: bool,
+    existing: Existing,
     as_json: bool,
 ) -> ExitCode:
     """Submit the `wanted` frames and stay until they are written."""
@@ -349,6 +348,6 @@ def _watched(
         job = receipt.job.hex()
         return follow(
             Following(
-                client, job, wanted, pattern, report, output, formats, look, receipt, own, replace=replace
+                client, job, wanted, pattern, report, output, formats, look, receipt, own, existing=existing
             )
         )

@@ -19,7 +19,7 @@ from mesh.control.download import downloaded
 from mesh.control.errors import DownloadBroken, RefusedByNode
 from mesh.control.outputs import OutputPattern, disk_error
 from mesh.control.outstanding import Outstanding
-from mesh.engines.protocol import WriteFrame, Written
+from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.engines.writer_client import PayloadUseless
 from mesh.errors import MeshError
 from mesh.model import units
@@ -57,6 +57,8 @@ class FrameWritten:
     """What people should be told of the picture."""
     suits: float | None = None
     """Stops of exposure that suit the job; None where nobody knows."""
+    kept: tuple[str, ...] = ()
+    """Those of `files` that were there already, and are left as they were."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,8 +107,7 @@ class Collector:
     look: Look = field(default_factory=Look)
     patience: float = 60.0
     """Seconds to wait, once the job has ended, for payloads that nobody has at the moment."""
-    replace: bool = False
-    """Also files of the renderer's own that are not called after their frame."""
+    existing: Existing = Existing.REFUSE
     name: str = ""
     """The job's, once the node has told it."""
     written: int = 0
@@ -121,8 +122,8 @@ class Collector:
     _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
     """Of what frames cannot be made: it is not tried again."""
     _picture: Picture | None = None
-    _false: set[int] = field(default_factory=set)
-    """Frames that were written of pixels found false since."""
+    _own: dict[int, list[str]] = field(default_factory=dict)
+    """The files that were written of each frame. Where it is found false they make way, whatever else is kept."""
 
     def __post_init__(self) -> None:
         self._missing = set(self.frames)
@@ -192,7 +193,6 @@ class Collector:
         for frame, used in list(self._used.items()):
             if used & false:
                 del self._used[frame]
-                self._false.add(frame)
                 self._missing.add(frame)
                 self.written -= 1
         for frame in [*self._entries]:
@@ -227,6 +227,8 @@ class Collector:
         assert self._picture is not None, "a job that has results has begun"
         try:
             with downloaded(self.client, self.job, self._picture, entries, self.work) as payloads:
+                for false in self._own.pop(frame, ()):
+                    Path(false).unlink(missing_ok=True)
                 written = self.writer.write(self._request(frame, self._picture, payloads))
         except OSError as error:
             raise disk_error(error, self.pattern.folder, self.job[:8]) from error
@@ -234,9 +236,10 @@ class Collector:
         self._outstanding.forget(frame)
         self._missing.discard(frame)
         self._used[frame] = _made_of(entries)
+        self._own[frame] = [file for file, _ in written.files if file not in written.kept]
         self.written += 1
         nodes = tuple(dict.fromkeys(entry.node for entry in entries))
-        return FrameWritten(frame, written.files, nodes, written.remark, written.suits)
+        return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)
 
     def _request(self, frame: int, picture: Picture, payloads: Sequence[Path]) -> WriteFrame:
         """What is noted in the file beside what the engine says depends on the job's name alone, so that equal pixels are
@@ -249,7 +252,7 @@ class Collector:
             (("Software", f"render-mesh {mesh.__version__}"), ("mesh:job", self.name)),
             self.look,
             str(self.pattern.name(frame)),
-            self.replace or frame in self._false,
+            self.existing,
         )
 
     def _give_up(self, job: JobStatus) -> PayloadsLost:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
 
+from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import FRAME_IN_MEMORY
 
@@ -61,14 +62,6 @@ class NoRoomForFrame(MeshError):
 class Format(StrEnum):
     EXR = "exr"
     PNG = "png"
-
-
-class Existing(StrEnum):
-    """What to do about frames that are on disk already."""
-
-    REFUSE = "refuse"
-    OVERWRITE = "overwrite"
-    SKIP = "skip"
 
 
 @dataclass(frozen=True, slots=True)

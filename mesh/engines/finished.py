@@ -17,7 +17,7 @@ from typing import BinaryIO
 from mesh.blocks.errors import BadTree
 from mesh.blocks.tree import check_path
 from mesh.engines.contract import File
-from mesh.engines.protocol import MOST_FILES
+from mesh.engines.protocol import MOST_FILES, Existing
 from mesh.errors import MeshError
 
 MARK = b"MFF1"
@@ -115,20 +115,24 @@ def read_table(payload: BinaryIO) -> tuple[Packed, ...]:
 
 
 def unpack(
-    payloads: Sequence[Path], frame: Path, *, replace: bool, promised: Sequence[str] = ()
-) -> tuple[Path, ...]:
+    payloads: Sequence[Path], frame: Path, existing: Existing, promised: Sequence[str] = ()
+) -> dict[Path, bool]:
     """Put the files of a frame where they belong: all of them, or none where one cannot be written. `frame` is what the user
     calls it, a path without an ending; `promised` are the files that the job says each frame has.
 
-    Files that are called after the frame are the user's to overwrite, as he was asked; others are replaced only with
-    `replace`. Raises BadFiles, FileInTheWay, OSError.
+    Gives each file, and whether it was written: one that is there already may be skipped. Those that are called after the
+    frame are never refused, for the user was asked about them. Raises BadFiles, FileInTheWay, OSError.
     """
+    files: list[Path] = []
     ready: dict[Path, Path] = {}
     for payload in payloads:
         with payload.open("rb") as source:
             for number, file in enumerate(read_table(source)):
                 target = place_of(_harmless(file.name, promised), frame)
-                if not (replace or file.name.startswith("*")) and target.exists():
+                files.append(target)
+                if existing is Existing.SKIP and target.exists():
+                    continue
+                if existing is Existing.REFUSE and not file.name.startswith("*") and target.exists():
                     raise FileInTheWay(file=target, frame=frame.name)
                 ready[target] = payload.with_name(f"{payload.name}-{number}{target.suffix}")
                 source.seek(file.start)
@@ -139,7 +143,7 @@ def unpack(
     for target, written in ready.items():
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.move(written, target)
-    return tuple(ready)
+    return {file: file in ready for file in files}
 
 
 def _copy(source: BinaryIO, target: BinaryIO, size: int) -> None:

@@ -16,6 +16,7 @@ import struct
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import IO, Annotated, Any, BinaryIO
 
 from mesh.model.bounds import AtMost, Range
@@ -229,6 +230,14 @@ class TooLarge(Message):
 # --- the frame writer's part: `python -m mesh.engines.writer`, a child of whoever collects --------------
 
 
+class Existing(StrEnum):
+    """What to do about files that are on disk already."""
+
+    REFUSE = "refuse"
+    OVERWRITE = "overwrite"
+    SKIP = "skip"
+
+
 @dataclass(frozen=True, slots=True)
 class WriteFrame(Message):
     """Put a frame together from its payload files. Pixels are written to each of `files`, by their endings; `metadata` goes
@@ -244,8 +253,8 @@ class WriteFrame(Message):
     metadata: Annotated[tuple[tuple[Text, Text], ...], AtMost(64)] = ()
     look: Look = Look()  # noqa: RUF009 - frozen
     name: Text = ""
-    replace: bool = False
-    """Of the renderer's own files also those that are not called after the frame."""
+    existing: Existing = Existing.REFUSE
+    """Only those are refused here that are not called after the frame: the others were looked for before."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -273,6 +282,8 @@ class Written(Message):
     remark: Remark | None = None
     suits: float | None = None
     """Stops of exposure that suit its job; None where nobody knows."""
+    kept: Annotated[tuple[Text, ...], AtMost(MOST_FILES)] = ()
+    """Those of `files` that were there already, and are left as they were."""
 
 
 @dataclass(frozen=True, slots=True)

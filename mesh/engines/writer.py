@@ -14,6 +14,7 @@ from mesh.engines.finished import BadFiles, FileInTheWay, unpack
 from mesh.engines.memory import FrameTooLarge, limit_memory, machine_memory
 from mesh.engines.protocol import (
     CheckLook,
+    Existing,
     MakePreview,
     WriteFailed,
     WriteFrame,
@@ -60,11 +61,14 @@ def _write_frame(request: WriteFrame) -> Written:
         return _write_files(request, payloads)
     scratch = payloads[0].parent if payloads else None
     assembled = output.assemble((_pixels(payload, request) for payload in payloads), scratch)
+    kept = tuple(file for file in request.files if request.existing is Existing.SKIP and Path(file).exists())
     remarks = [
-        output.write_frame(assembled, Path(file), request.metadata, request.look) for file in request.files
+        output.write_frame(assembled, Path(file), request.metadata, request.look)
+        for file in request.files
+        if file not in kept
     ]
     remark = next(filter(None, remarks), None)
-    return Written(_named(request.files), remark, assembled.notes.exposure)
+    return Written(_named(request.files), remark, assembled.notes.exposure, kept)
 
 
 def _pixels(payload: Path, request: WriteFrame) -> Payload:
@@ -78,10 +82,11 @@ def _pixels(payload: Path, request: WriteFrame) -> Payload:
 
 def _write_files(request: WriteFrame, payloads: list[Path]) -> Written:
     try:
-        files = unpack(payloads, Path(request.name), replace=request.replace, promised=request.picture.files)
+        files = unpack(payloads, Path(request.name), request.existing, request.picture.files)
     except OSError as error:
         raise output.FrameNotWritten(path=request.name, reason=error.strerror or error) from error
-    return Written(_named(map(str, files)))
+    kept = tuple(str(file) for file, written in files.items() if not written)
+    return Written(_named(map(str, files)), kept=kept)
 
 
 def _check_look(request: CheckLook) -> Written:

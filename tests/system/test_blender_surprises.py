@@ -126,8 +126,10 @@ def test_files_of_nodes_count_like_frames_and_nothing_is_lost_where_one_is_in_th
     submit(node, scene, tmp_path)
 
     mask.unlink()
+    (tmp_path / "files.0001.png").write_bytes(b"retouched")
     submit(node, scene, tmp_path, "--skip-existing")
     assert mask.exists()
+    assert (tmp_path / "files.0001.png").read_bytes() == b"retouched"
 
     early = mesh_command(node, "submit", str(scene), "-o", str(tmp_path / "other.####"))
     assert re.search(r"masks/a0001\.png.* would be overwritten", early.stderr)

@@ -147,7 +147,8 @@ class Sending(Errand):
             self.folder = os.path.dirname(picture)
             folders = {*self.other_folders, *map(os.path.dirname, others)}
             self.other_folders = sorted(folders - {self.folder})
-            self._bring(event["frame"], picture)
+            if picture not in event["kept"]:  # else it is of whatever was rendered or painted before
+                self._bring(event["frame"], picture)
         elif event["event"] == "note":
             self.notes.append(event["text"])
         elif event["event"] == "progress":
