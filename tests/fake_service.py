@@ -55,7 +55,14 @@ from mesh.model.status import (
     ShareStatus,
 )
 from mesh.model.traits import Picture
-from mesh.node.errors import BlobOnItsWay, BlobUnavailable, UnknownFrame, UnknownJob, UnknownNode
+from mesh.node.errors import (
+    BlobOnItsWay,
+    BlobUnavailable,
+    BlobWaitsForHours,
+    UnknownFrame,
+    UnknownJob,
+    UnknownNode,
+)
 from mesh.render.pixels import unfold
 from tests.statuses import job_status, mesh_status
 
@@ -128,6 +135,8 @@ class FakeService:
     """Pixels that no node has at the moment."""
     coming: dict[Digest, int] = field(default_factory=dict)
     """Pixels that are on their way when they are asked for so many times."""
+    off_hours: dict[Digest, int] = field(default_factory=dict)
+    """The same for those that wait for the hours of a link."""
     tried: list[AttemptEntry] = field(default_factory=list)
     looks: list[AttemptList] = field(default_factory=list)
     """What is answered instead to one look after the other; the last stays."""
@@ -228,6 +237,9 @@ class FakeService:
         if self.coming.get(root, 0) > 0:
             self.coming[root] -= 1
             raise BlobOnItsWay(what="Frame 1", names="render2")
+        if self.off_hours.get(root, 0) > 0:
+            self.off_hours[root] -= 1
+            raise BlobWaitsForHours(what="Frame 1", names="render2")
         if self.gone:
             raise BlobUnavailable("Frame 1", "its holders are gone")
         data = self.blobs[root]

@@ -31,6 +31,7 @@ from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.engines.writer_client import PayloadUseless
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
+from mesh.node.errors import BlobWaitsForHours
 from tests.fake_service import FakeService, serving
 from tests.joining_writer import JoiningWriter
 from tools.jobs import traced_parts
@@ -202,6 +203,17 @@ def test_frames_that_are_here_are_written_while_another_is_on_its_way(bench: Ben
     assert [update.frame for update in updates if isinstance(update, FrameWritten)] == [2, 3, 1]
     told = {update.held_up for update in updates if isinstance(update, Looked)}
     assert told == {"", "Frame 1 is on its way from render2."}
+
+
+def test_frames_that_wait_for_the_hours_of_a_link_hold_up_no_other_and_are_not_given_up(bench: Bench) -> None:
+    frames = (1, 2, 3, 4, 5, 6)
+    job = bench.submit(frames)
+    bench.service.off_hours = {one.pixels: 6 for one in bench.service.entries[JobId(bytes.fromhex(job))][:5]}
+    updates = bench.collect(job, frames, patience=0.5)
+    first, *later = (update.frame for update in updates if isinstance(update, FrameWritten))
+    assert (first, sorted(later)) == (6, [1, 2, 3, 4, 5])
+    told = {update.held_up for update in updates if isinstance(update, Looked)}
+    assert told == {"", str(BlobWaitsForHours(what="Frame 1", names="render2"))}
 
 
 def test_what_is_noted_in_a_file_is_the_same_for_every_job_and_node(bench: Bench) -> None:

@@ -149,7 +149,7 @@ class Collector:
             yield Looked(page.status, snapshot, self.written, self._outstanding.words(left))
             written = self.written
             yield from self._write_ready()
-            if self.written > written or self._outstanding.coming:
+            if self.written > written or self._outstanding.expected:
                 fruitful = time.monotonic()
             if page.entries:
                 continue
@@ -205,12 +205,12 @@ class Collector:
         """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
         began = time.monotonic()
         for frame in self._outstanding.turns(self._ready):
-            if self._outstanding.coming and time.monotonic() - began > _WAIT:
+            if self._outstanding.expected and time.monotonic() - began > _WAIT:
                 return
             if self._useless.get(frame) == _made_of(self._ready[frame]):
                 continue
             size = sum(entry.size for entry in self._ready[frame])
-            if size >= _LARGE and frame not in self._outstanding.coming:
+            if size >= _LARGE and frame not in self._outstanding.coming | self._outstanding.off_hours:
                 yield Writing(frame, size)
             try:
                 yield self._write(frame)

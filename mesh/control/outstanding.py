@@ -18,36 +18,53 @@ _AT_ONCE = 4
 class Outstanding:
     coming: dict[int, MeshError] = field(default_factory=dict)
     """From where each is on its way."""
+    off_hours: dict[int, MeshError] = field(default_factory=dict)
+    """Where each waits for the hours of a link, which may be all day: it takes no other's turn."""
     held: dict[int, MeshError] = field(default_factory=dict)
     """Why each could not be had when it was last asked for."""
+    _put_off: dict[int, int] = field(default_factory=dict)
+    """When each that is held or waits was asked for, by the count of `_asked`."""
+    _asked: int = 0
+
+    @property
+    def expected(self) -> bool:
+        """Whether any will come by itself."""
+        return bool(self.coming or self.off_hours)
 
     def turns(self, frames: Iterable[int]) -> Iterator[int]:
-        """In which order to ask for `frames`: those last that could not be had, and no more while enough are on their way."""
-        for frame in sorted(frames, key=lambda frame: (frame in self.held, frame not in self.coming, frame)):
+        """In which order to ask for `frames`: those last and by turns that could not be had, and no more while enough are on
+        their way."""
+        for frame in sorted(
+            frames, key=lambda frame: (self._put_off.get(frame, 0), frame not in self.coming, frame)
+        ):
             if frame in self.coming or len(self.coming) < _AT_ONCE:
                 yield frame
 
     def note(self, frame: int, error: MeshError) -> None:
         """What came of asking for it. Raises `error` where it is about something else."""
         self.forget(frame)
-        if isinstance(error, RefusedByNode) and error.details["kind"] in (
-            "BlobOnItsWay",
-            "BlobWaitsForHours",
-        ):
+        kind = error.details["kind"] if isinstance(error, RefusedByNode) else ""
+        if kind == "BlobOnItsWay":
             self.coming[frame] = error
-        elif isinstance(error, DownloadBroken | PayloadUseless) or error.details["kind"] == "BlobUnavailable":
+            return
+        if kind == "BlobWaitsForHours":
+            self.off_hours[frame] = error
+        elif kind == "BlobUnavailable" or isinstance(error, DownloadBroken | PayloadUseless):
             self.held[frame] = error
         else:
             raise error
+        self._asked += 1
+        self._put_off[frame] = self._asked
 
     def forget(self, frame: int) -> None:
-        self.coming.pop(frame, None)
-        self.held.pop(frame, None)
+        for frames in (self.coming, self.off_hours, self.held, self._put_off):
+            frames.pop(frame, None)
 
     def words(self, left: float | None) -> str:
         """What is waited for, and from whom; empty where nothing is. `left`: seconds after which it is given up."""
         if not self.held:
-            return str(next(iter(self.coming.values()), ""))
+            waiting = self.off_hours[min(self.off_hours)] if self.off_hours else ""
+            return str(next(iter(self.coming.values()), waiting))
         (_, reason), *others = self.held.items()
         same = f" The same goes for {frames_in_words(frame for frame, _ in others)}." if others else ""
         until = "" if left is None else f" This is tried for {max(0.0, left):.0f} s more."
