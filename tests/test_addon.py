@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import ast
 import json
+import struct
 import sys
 import time
 import zipfile
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
@@ -224,6 +226,51 @@ def test_a_picture_that_was_left_as_it_was_is_not_shown_as_the_mesh_s(
     monkeypatch.setattr(farm.installation, "run", lambda _words, hear, *_: hear(event))
     sending = ended(Sending(farm, "shot", ["shot.blend"]).begin())
     assert (sending.trouble, sending.picture, sending.folder) == ("", shown, "out")
+
+
+@pytest.mark.parametrize(
+    ("trouble", "shown"),
+    [
+        (Refused("It is gone.", "BlobUnavailable"), [2]),
+        (Refused("They are damaged.", "BadPixels"), [2]),
+        (NoNode(), [2]),
+        (Refused("It is on its way.", "BlobOnItsWay"), [2, 1]),
+    ],
+    ids=["lost", "false", "false midway", "slow"],
+)
+def test_no_piece_that_is_shown_meanwhile_fails_the_frame_or_holds_it_up(
+    monkeypatch: pytest.MonkeyPatch, trouble: Exception, shown: list[int]
+) -> None:
+    # given a job that is done at the third look, and whose first piece cannot be had when it is first asked for
+    states, troubles, waits = [JobState.RUNNING, JobState.RUNNING, JobState.DONE], [trouble], []
+
+    def get(path: str, after: int = 0) -> object:
+        if path.endswith("/plan"):
+            return {"manifest": {"entry": "shot.blend", "picture": {"planes": []}}, "files": []}
+        if path.endswith("/results"):
+            return {"cursor": 2, "entries": [{"stop": one, "pixels": one} for one in (1, 2)][after:]}
+        return {"status": to_json(job_status("shot", state=states.pop(0), buckets_total=3))}
+
+    def read(path: str, wait: float, **_: str) -> bytes:
+        waits.append(wait)
+        if troubles:
+            raise troubles.pop()
+        return struct.pack("<4I4f", int(path.split("/")[3]), 0, 1, 1, 0, 0, 0, 0)
+
+    farm = Farm(Installation())
+    monkeypatch.setattr(farm, "node", SimpleNamespace(get=get, read=read, save=lambda *_, **__: None))
+    monkeypatch.setattr(farm, "wait", lambda _: None)
+    monkeypatch.setattr(
+        farm.installation, "run", lambda _, hear, *__: hear({"event": "submitted", "job": "7f"})
+    )
+    # when somebody watches it
+    sending = Sending(farm, "shot", ["shot.blend"], 1, "frame.exr")
+    sending.watched = True
+    ended(sending.begin())
+    # then the frame comes, and before it what could be had
+    assert (sending.trouble, sending.picture) == ("", "frame.exr")
+    assert [sending.buckets.get()[0] for _ in range(sending.buckets.qsize())] == shown
+    assert max(waits) <= 1.0
 
 
 # --- all of it ----------------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@ Each errand has a thread of its own. Blender's window reads its fields whenever 
 import os
 import queue
 import threading
+import time
 import traceback
 from contextlib import suppress
 
@@ -18,6 +19,8 @@ from .words import at_words, for_blender, unforeseen
 
 COMING = 600.0
 """Seconds that a picture may take from other nodes to this computer."""
+_MOMENT = 1.0
+"""Seconds for pieces of it between two looks at its job."""
 
 
 class Errand:
@@ -170,7 +173,7 @@ class Sending(Errand):
         self.stage, self.fraction = at_words(job), job["fraction"]
 
     def _follow(self):
-        seen, planes = 0, None
+        seen, due, planes = 0, [], None
         while True:
             # The node itself is asked, so that it is an error where it or the job is gone.
             job = self._farm.node.get(f"/v1/jobs/{self.job}")["status"]
@@ -183,25 +186,44 @@ class Sending(Errand):
                 return " ".join(job["failures"]) or "It has failed."
             if self.watched and job["buckets_total"] > 1:
                 before, planes = planes, planes_of(self.shown_pass, self.content["picture"]["planes"])
-                seen = self._fetch_buckets(job["buckets_total"], planes, seen if planes == before else 0)
+                if planes != before:
+                    seen, due = 0, []
+                seen = self._list_pieces(job["buckets_total"], seen, due)
+                self._fetch_pieces(due, planes)
             self._farm.wait(1.0)
         self.stage = "fetching the picture"
         self._farm.node.save(f"/v1/jobs/{self.job}/frames/{self._frame}/file", self._picture, wait=COMING)
         self._bring(self._frame, self._picture)
         return ""
 
-    def _fetch_buckets(self, total, planes, seen):
-        """Those that are rendered since the last look, but for the finished frame."""
+    def _list_pieces(self, total, seen, due):
+        """Add to `due` those that are rendered since the last look, but for the finished frame."""
         path = f"/v1/jobs/{self.job}/results"
         while entries := (page := self._farm.node.get(path, after=seen))["entries"]:
             seen = page["cursor"]
-            for entry in entries:
-                if entry["stop"] < total:
-                    pixels = f"/v1/blobs/{entry['pixels']}/pixels"
-                    data = self._farm.node.read(pixels, wait=COMING, job=self.job, planes=",".join(planes))
-                    for bucket in buckets_of(data):
-                        self.buckets.put(bucket)
+            due += [entry["pixels"] for entry in entries if entry["stop"] < total]
         return seen
+
+    def _fetch_pieces(self, due, planes):
+        """Show those of `due` that can be had in a moment. The mesh finishes the frame whatever becomes of them here."""
+        until = time.monotonic() + _MOMENT
+        for piece in due[:]:
+            if time.monotonic() > until:
+                return
+            due.remove(piece)
+            try:
+                path = f"/v1/blobs/{piece}/pixels"
+                data = self._farm.node.read(path, wait=_MOMENT, job=self.job, planes=",".join(planes))
+            except Refused as refusal:
+                if refusal.kind in ("BlobOnItsWay", "BlobWaitsForHours"):
+                    due.append(piece)
+            except (
+                NoNode
+            ):  # damaged pixels break the answer off; whether the node is gone, the next look tells
+                pass
+            else:
+                for bucket in buckets_of(data):
+                    self.buckets.put(bucket)
 
 
 class Finding(Errand):
