@@ -77,6 +77,30 @@ def painted() -> dict[str, Any]:
     return facts | {"once saved": sent_by(bpy.ops.render_mesh.frame).trouble}
 
 
+def replaced() -> dict[str, Any]:
+    """A colleague's version takes the place of the open file."""
+    scene, other = small_scene(), BLEND.with_name("other.blend")
+    scene.frame_end = 7
+    bpy.ops.wm.save_as_mainfile(filepath=str(other), copy=True)
+    scene.frame_end = 2
+    bpy.ops.wm.save_mainfile()
+    theirs, refusals = other.read_bytes(), []
+    other.replace(BLEND)
+    for meanwhile in (
+        lambda: None,
+        lambda: scene.frame_set(2),
+        lambda: bpy.ops.wm.save_as_mainfile(filepath=str(other), copy=True),
+    ):
+        meanwhile()
+        try:
+            bpy.ops.render_mesh.frame()
+        except RuntimeError as error:
+            refusals.append(str(error))
+    facts = {"refusals": refusals, "sent": len(session.session.sent), "kept": BLEND.read_bytes() == theirs}
+    bpy.ops.wm.save_mainfile()
+    return facts | {"once saved": sent_by(bpy.ops.render_mesh.frame).trouble}
+
+
 def movie() -> dict[str, Any]:
     """With a File Output node, too."""
     scene = small_scene()

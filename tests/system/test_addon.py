@@ -134,6 +134,15 @@ def test_images_that_are_painted_on_are_named_and_not_written(
     assert (said["sent"], said["once saved"]) == (0, "")
 
 
+def test_a_file_that_was_replaced_on_disk_is_neither_sent_nor_written_over(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("replaced", tmp_path, blender, ada)
+
+    assert ["File > Revert" in refusal for refusal in said["refusals"]] == [True] * 3
+    assert (said["sent"], said["kept"], said["once saved"]) == (0, True, "")
+
+
 @pytest.mark.needs("ffmpeg")
 def test_it_is_told_where_the_files_of_a_movie_are_and_the_copied_command_makes_it(
     tmp_path: Path, blender: Path, ada: NodeProcess

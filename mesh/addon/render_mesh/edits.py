@@ -18,6 +18,8 @@ class _Seen:
     windows = 1
     on_disk = None
     """The state in which the file was opened or saved."""
+    file = "", None
+    """Its path and its stamp then."""
     opened = None, None
     """The state in which it was opened, and the stamp that it had."""
 
@@ -39,6 +41,12 @@ def unsaved_images():
 
 def is_saved(scene):
     return not bpy.data.is_dirty and state(scene) == _Seen.on_disk
+
+
+def is_replaced():
+    """Whether somebody else has written the file since it was opened or saved here."""
+    path, stamp = _Seen.file
+    return path == bpy.data.filepath and stamp_of(path) not in (stamp, None)
 
 
 def as_opened(scene):
@@ -86,6 +94,14 @@ def _changed(*_):
 @bpy.app.handlers.persistent
 def _as_on_disk(*_):
     _Seen.on_disk = state(bpy.context.scene)
+    _Seen.file = bpy.data.filepath, stamp_of(bpy.data.filepath)
+
+
+@bpy.app.handlers.persistent
+def _saved(written=None, *_):
+    """Also called for a copy. Blender 3.4 does not say what it has `written`."""
+    if written in (None, bpy.data.filepath):
+        _as_on_disk()
 
 
 @bpy.app.handlers.persistent
@@ -102,7 +118,7 @@ _HANDLERS = (
     (bpy.app.handlers.load_post, _changed),
     (bpy.app.handlers.load_post, _as_on_disk),
     (bpy.app.handlers.load_post, _opened),
-    (bpy.app.handlers.save_post, _as_on_disk),
+    (bpy.app.handlers.save_post, _saved),
 )
 
 

@@ -12,6 +12,10 @@ from .window import LOOK
 from .words import unsaved_words
 
 _FROM_THE_MESH = "This frame is from the mesh. Render > Render Image renders it here"
+_REPLACED = (
+    "The file on disk has changed since it was opened or saved here. "
+    "File > Revert opens that version, File > Save writes yours over it"
+)
 
 
 def file_name():
@@ -29,6 +33,8 @@ def save():
         os.makedirs(os.path.dirname(copy), exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
         return copy
+    if edits.is_replaced():  # else another scene would be rendered, or somebody's work written over
+        raise RuntimeError(_REPLACED)
     if not edits.is_saved(bpy.context.scene):
         bpy.ops.wm.save_mainfile()
     return bpy.data.filepath
