@@ -59,7 +59,7 @@ def _submit_again(client: Client, old: JobStatus, frames: str | None) -> JobStat
     of = plan.manifest
     renderer = engine(of.engine)
     options = unpack(renderer.options, of.options, of.engine)
-    build = find_build(renderer, options, of.needs, client)
+    build, _ = find_build(renderer, options, of.needs, client)
     receipt = client.submit(
         SubmitRequest(
             name=of.name,

@@ -212,12 +212,14 @@ def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, .
     return tuple(dict.fromkeys((*here, *(build for build, _ in elsewhere.most_common()))))
 
 
-def find_build(engine: Engine[Any], options: Any, needs: Sequence[str], client: Client) -> str:
-    """As `choose_build`, once nodes that look for their renderers have found them."""
+def find_build(
+    engine: Engine[Any], options: Any, needs: Sequence[str], client: Client
+) -> tuple[str, MeshStatus]:
+    """As `choose_build`, once nodes that look for their renderers have found them; and the mesh that it was chosen of."""
     mesh = client.status()
     while True:
         try:
-            return choose_build(engine, options, needs, mesh)
+            return choose_build(engine, options, needs, mesh), mesh
         except NoBuild:
             if not any(node.exploring for node in mesh.nodes):
                 raise
@@ -237,8 +239,8 @@ def submit(
     Raises NoBuild, UnreadableSceneFile, and what the node raises, such as DiskFull.
     """
     client.check(CheckRequest(prepared.terms))
-    build = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
-    for warning in prepared.warnings_of(build, client.status()):
+    build, mesh = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
+    for warning in prepared.warnings_of(build, mesh):
         warn(warning)
     files: list[SceneFile] = []
     marks = tuple(mark_of(file.local) for file in prepared.files)
