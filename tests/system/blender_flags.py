@@ -5,12 +5,12 @@
 
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 import bpy
 
-FOLDER = sys.argv[1]
+sys.path.append(os.path.dirname(__file__))
+from blender_small import FOLDER, saved
+
 ABORTS = """
 import bpy, os
 begun = []
@@ -21,16 +21,6 @@ def abort_the_second(*_):
         os.abort()
 bpy.app.handlers.render_pre.append(abort_the_second)
 """
-
-
-@contextmanager
-def saved(name: str) -> Iterator[object]:
-    bpy.ops.wm.read_factory_settings()
-    scene = bpy.context.scene
-    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
-    scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 64, 48, 1
-    yield scene
-    bpy.ops.wm.save_as_mainfile(filepath=os.path.join(FOLDER, f"{name}.blend"), relative_remap=False)
 
 
 def render(name: str) -> None:

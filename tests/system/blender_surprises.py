@@ -2,35 +2,12 @@
 
 import os
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 
 import bpy
 
-FOLDER = sys.argv[-1]
-
-
-@contextmanager
-def saved(name: str) -> Iterator[object]:
-    bpy.ops.wm.read_factory_settings()
-    scene = bpy.context.scene
-    scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
-    scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 64, 48, 1
-    yield scene
-    bpy.ops.wm.save_as_mainfile(filepath=os.path.join(FOLDER, f"{name}.blend"), relative_remap=False)
-
-
-def compositor(scene: object) -> tuple[object, object]:
-    """One that passes the first view layer on, and the socket of its picture."""
-    if bpy.app.version < (5, 0):
-        scene.use_nodes = True
-        return scene.node_tree, scene.node_tree.nodes["Render Layers"].outputs[0]
-    tree = scene.compositing_node_group = bpy.data.node_groups.new("compositor", "CompositorNodeTree")
-    tree.interface.new_socket("Image", in_out="OUTPUT", socket_type="NodeSocketColor")
-    image = tree.nodes.new("CompositorNodeRLayers").outputs[0]
-    tree.links.new(image, tree.nodes.new("NodeGroupOutput").inputs[0])
-    return tree, image
-
+sys.path.append(os.path.dirname(__file__))
+from blender_compositor import compositor
+from blender_small import FOLDER, saved
 
 with saved("eevee") as scene:
     scene.render.engine = "BLENDER_EEVEE_NEXT" if (4, 2) <= bpy.app.version < (5, 0) else "BLENDER_EEVEE"
@@ -57,7 +34,7 @@ with saved("layers") as scene:
     compositor(scene)
 
 with saved("files") as scene:
-    tree, image = compositor(scene)
+    tree, passes, _ = compositor(scene)
     for folder, name, form in (
         ("//masks", "a", "PNG"),
         ("/studio/deep", "b_##_c", "OPEN_EXR"),
@@ -75,7 +52,7 @@ with saved("files") as scene:
             node.base_path, node.file_slots[0].path = folder + name * (name == "all"), name
             node.file_slots.new("unlinked")
         node.format.file_format = form
-        tree.links.new(image, node.inputs[0])
+        tree.links.new(passes["Image"], node.inputs[0])
 
 with saved("stamped") as scene:
     scene.render.use_stamp = True
