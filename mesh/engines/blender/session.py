@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.engines.blender.builds import Place
 from mesh.engines.blender.changes import MoreHasChanged, changes
-from mesh.engines.blender.pace import Pace
+from mesh.engines.blender.headway import Headway
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
@@ -66,7 +66,7 @@ class BlenderSession(Session):
         self._blender: Program | None = None
         self._loaded = scene.folder
         """Of the file that it has open, which may be that of an earlier job."""
-        self._pace = Pace(1)
+        self._headway = Headway(1)
         self._files: list[str] = []
         """Those that every frame has."""
         self._devices: list[str] = []
@@ -144,7 +144,7 @@ class BlenderSession(Session):
 
     def _note(self, opened: Any) -> None:
         self._files, self._about = opened["files"], opened.get("pieces")
-        self._pace = Pace(opened["layers"])
+        self._headway = Headway(opened["layers"])
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         if self._devices:
@@ -199,21 +199,21 @@ class BlenderSession(Session):
         FrameFailed."""
         blender = self._blender or self._open()
         watch = _Watch(blender)
-        self._pace.begin(time.monotonic())
+        self._headway.begin(time.monotonic())
 
         def look() -> None:
             if not wanted():
                 raise GivenUp
             watch.look()
-            if fraction := self._pace.fraction(time.monotonic()):
+            if fraction := self._headway.fraction(time.monotonic()):
                 progress(fraction)
 
         def hear(about: str, status: Any) -> None:
             watch.heard()
             if about == "begun":  # whatever it said before was of something else
-                self._pace.begin(time.monotonic())
+                self._headway.begin(time.monotonic())
             else:
-                self._pace.hear(status)
+                self._headway.hear(status)
 
         try:
             answer = blender.ask(function, hear, look, **arguments)
@@ -223,7 +223,7 @@ class BlenderSession(Session):
         except BaseException:
             self.close()
             raise
-        self._pace.end(time.monotonic())
+        self._headway.end(time.monotonic())
         return answer
 
     def _give_back_memory(self, held: int) -> None:

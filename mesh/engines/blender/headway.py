@@ -12,7 +12,7 @@ _CREEP = 1e-5
 """Of what is left, each time it is asked: whoever works shows some progress."""
 
 
-class Pace:
+class Headway:
     """Of one frame after the other. Times are in seconds, from any clock."""
 
     def __init__(self, layers: int) -> None:
