@@ -23,7 +23,7 @@ from mesh.net.links import Links
 from mesh.net.reception import OnJoiner
 from mesh.net.tls import connected
 from mesh.net.tls_stream import TlsStream
-from mesh.net.ways import Routes
+from mesh.sites.ways import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import Address
@@ -86,8 +86,8 @@ class Network:
         self._nursery = nursery
         self._stack = stack
 
-    def routes(self, node: NodeId) -> Routes | None:
-        return Routes((self.addresses[node],)) if node in self.addresses else None
+    def directions(self, node: NodeId) -> Directions | None:
+        return Directions((self.addresses[node],)) if node in self.addresses else None
 
     async def start(self, identity: Identity, door: OnJoiner | None = None, **options: object) -> Node:
         endpoint = await open_endpoint("127.0.0.1", 0)
@@ -105,7 +105,7 @@ class Network:
         settings: dict[str, object] = {
             "on_messages": on_messages,
             "on_send_failed": on_send_failed,
-            "routes": self.routes,
+            "directions": self.directions,
             "bulk": BULK,
             "door": door,
         }

@@ -13,8 +13,8 @@ from mesh.config.settings import LinkConfig, SiteConfig
 from mesh.config.values import Proxy
 from mesh.net.mirror import Mirror, look
 from mesh.net.tls import dial
-from mesh.net.ways import Routes
 from mesh.net.websocket import Broken
+from mesh.sites.ways import Directions
 from tests.net_nodes import control, make_mesh, network, run
 
 DEAD = Proxy("127.0.0.1", 1)
@@ -53,7 +53,9 @@ def test_a_node_is_reached_through_a_proxy_that_wants_a_password(tmp_path: Path)
             nursery.start_soon(trio.serve_listeners, serve, [listener])
             proxy = Proxy("127.0.0.1", listener.socket.getsockname()[1], "ann:secret")
             bob = await net.start(bob_identity)
-            ann = await net.start(ann_identity, routes=lambda _node: Routes((bob.address,), proxies=(proxy,)))
+            ann = await net.start(
+                ann_identity, directions=lambda _node: Directions((bob.address,), proxies=(proxy,))
+            )
 
             ann.links.send(bob.id, control(1))
 
@@ -96,8 +98,8 @@ def test_a_dead_proxy_costs_its_own_link_and_no_other(tmp_path: Path) -> None:
     async def test() -> None:
         async with network() as net:
             bob = await net.start(bob_identity)
-            routes = Routes((bob.address,), proxies=site.proxies_to(bob.address))
-            ann = await net.start(ann_identity, routes=lambda _node: routes)
+            directions = Directions((bob.address,), proxies=site.proxies_to(bob.address))
+            ann = await net.start(ann_identity, directions=lambda _node: directions)
             assert await ann.links.reach(bob.id) is None
 
     run(test)
@@ -105,7 +107,7 @@ def test_a_dead_proxy_costs_its_own_link_and_no_other(tmp_path: Path) -> None:
 
 def test_a_node_is_dialled_back_in_the_way_that_it_would_be_dialled(tmp_path: Path) -> None:
     ann_identity, bob_identity = make_mesh(tmp_path, "ann", "bob")
-    mirror = Mirror(lambda: ann_identity, lambda *_: None, lambda _node: Routes(proxies=(DEAD,)))
+    mirror = Mirror(lambda: ann_identity, lambda *_: None, lambda _node: Directions(proxies=(DEAD,)))
 
     async def test() -> None:
         async with network() as net:

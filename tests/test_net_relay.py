@@ -16,9 +16,9 @@ from mesh.net.connection import Kind, Timing
 from mesh.net.meetings import CALL, GO, KNOCK, show
 from mesh.net.mirror import Mirror, look
 from mesh.net.tls import dial
-from mesh.net.ways import Routes
+from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
-from mesh.wire.relays import CALL_SIZE, CallThrough, Sight
+from mesh.wire.relays import CALL_SIZE, Called, CallThrough, Sight
 from tests.net_nodes import Network, Node, block, control, make_mesh, network, run
 
 IMPATIENT = Timing(keepalive=0.05, idle=0.1, first_backoff=0.01, longest_backoff=0.02)
@@ -29,11 +29,11 @@ class Map:
 
     def __init__(self, net: Network) -> None:
         self.net = net
-        self.routes: dict[tuple[str, NodeId], Routes] = {}
+        self.directions: dict[tuple[str, NodeId], Directions] = {}
 
     async def start(self, name: str, identity: Identity, timing: Timing | None = None) -> Node:
         return await self.net.start(
-            identity, routes=lambda node: self.routes.get((name, node), Routes()), timing=timing
+            identity, directions=lambda node: self.directions.get((name, node), Directions()), timing=timing
         )
 
 
@@ -49,8 +49,8 @@ def test_two_nodes_behind_routers_talk_through_a_third(tmp_path: Path) -> None:
             ]
             # Given that both can dial cat, and nobody can dial them
             for name, other in (("ann", bob), ("bob", ann)):
-                way.routes[name, cat.id] = Routes((cat.address,))
-                way.routes[name, other.id] = Routes((), (cat.id,))
+                way.directions[name, cat.id] = Directions((cat.address,))
+                way.directions[name, other.id] = Directions((), (cat.id,))
             ann.links.keep([cat.id])
             bob.links.keep([cat.id])
             await _connected(cat, ann.id, bob.id)
@@ -82,11 +82,11 @@ def test_a_node_that_gets_no_further_than_its_own_relay_reaches_everybody(tmp_pa
             ann, bob = await way.start("ann", ann_identity), await way.start("bob", bob_identity)
             cat, dan = await way.start("cat", cat_identity), await way.start("dan", dan_identity)
             # Given ann - cat - dan - bob, where each can dial toward the middle only
-            way.routes["ann", cat.id] = Routes((cat.address,))
-            way.routes["bob", dan.id] = Routes((dan.address,))
-            way.routes["cat", dan.id] = Routes((dan.address,))
-            way.routes["cat", bob.id] = Routes((), (dan.id,))
-            way.routes["ann", bob.id] = Routes((), (cat.id,))
+            way.directions["ann", cat.id] = Directions((cat.address,))
+            way.directions["bob", dan.id] = Directions((dan.address,))
+            way.directions["cat", dan.id] = Directions((dan.address,))
+            way.directions["cat", bob.id] = Directions((), (dan.id,))
+            way.directions["ann", bob.id] = Directions((), (cat.id,))
             bob.links.keep([dan.id])
             await _connected(dan, bob.id)
 
@@ -108,16 +108,16 @@ def test_the_straight_way_is_preferred_and_others_are_taken_where_it_leads_astra
             bob.links.keep([cat.id])
             dan.links.keep([cat.id])
             for name in ("ann", "bob", "dan"):
-                way.routes[name, cat.id] = Routes((cat.address,))
+                way.directions[name, cat.id] = Directions((cat.address,))
             await _connected(cat, bob.id, dan.id)
 
-            way.routes["ann", bob.id] = Routes((bob.address,), (cat.id,))
+            way.directions["ann", bob.id] = Directions((bob.address,), (cat.id,))
             ann.links.send(bob.id, control(1))
             assert await bob.inbox.receive() == (ann.id, control(1))
             assert ann.links.relay_to(bob.id) is None
 
             # dan is said to be where bob is, as where two networks have the same private addresses
-            way.routes["ann", dan.id] = Routes((bob.address,), (cat.id,))
+            way.directions["ann", dan.id] = Directions((bob.address,), (cat.id,))
             ann.links.send(dan.id, control(2))
             assert await dan.inbox.receive() == (ann.id, control(2))
             assert ann.links.relay_to(dan.id) == cat.id
@@ -133,14 +133,14 @@ def test_the_straight_way_is_taken_up_once_it_works(tmp_path: Path) -> None:
             way = Map(net)
             ann = await way.start("ann", ann_identity, Timing(straighten=0.0))
             bob, cat = await net.start(bob_identity), await net.start(cat_identity)
-            way.routes["ann", cat.id] = Routes((cat.address,))
-            way.routes["ann", bob.id] = Routes((), (cat.id,))
+            way.directions["ann", cat.id] = Directions((cat.address,))
+            way.directions["ann", bob.id] = Directions((), (cat.id,))
             for message in (control(1), block(1)):
                 ann.links.send(bob.id, message)
                 await bob.inbox.receive()
             assert len(cat.links.relay.flows) == 2
 
-            way.routes["ann", bob.id] = Routes((bob.address,), (cat.id,))
+            way.directions["ann", bob.id] = Directions((bob.address,), (cat.id,))
 
             while cat.links.relay.flows:
                 await trio.lowlevel.checkpoint()
@@ -159,9 +159,9 @@ def test_a_relay_that_is_gone_is_replaced_by_the_next(tmp_path: Path) -> None:
             ann, bob = await way.start("ann", ann_identity), await way.start("bob", bob_identity)
             dan = await way.start("dan", dan_identity)
             for name in ("ann", "bob"):
-                way.routes[name, cat_identity.node_id] = Routes((("127.0.0.1", 1),))
-                way.routes[name, dan.id] = Routes((dan.address,))
-            way.routes["ann", bob.id] = Routes((), (cat_identity.node_id, dan.id))
+                way.directions[name, cat_identity.node_id] = Directions((("127.0.0.1", 1),))
+                way.directions[name, dan.id] = Directions((dan.address,))
+            way.directions["ann", bob.id] = Directions((), (cat_identity.node_id, dan.id))
             bob.links.keep([dan.id])
             await _connected(dan, bob.id)
 
@@ -185,8 +185,8 @@ def test_who_has_the_address_of_a_relay_is_not_taken_for_it(
             ann, bob = await way.start("ann", ann_identity), await way.start("bob", bob_identity)
             cat, dan = await way.start("cat", cat_identity), await way.start("dan", dan_identity)
             for name in ("ann", "bob"):
-                way.routes[name, cat.id] = Routes((dan.address, cat.address))
-            way.routes["ann", bob.id] = Routes((), (cat.id,))
+                way.directions[name, cat.id] = Directions((dan.address, cat.address))
+            way.directions["ann", bob.id] = Directions((), (cat.id,))
             bob.links.keep([cat.id])
             await _connected(cat, bob.id)
 
@@ -247,8 +247,8 @@ def test_a_node_that_nobody_can_dial_dials_whom_it_keeps_a_connection_to(tmp_pat
             way = Map(net)
             ann, bob = await way.start("ann", ann_identity), await way.start("bob", bob_identity)
             # Given bob behind a firewall: he reaches ann, and at his address nobody answers her
-            way.routes["bob", ann.id] = Routes((ann.address,))
-            way.routes["ann", bob.id] = Routes((("127.0.0.1", 1),))
+            way.directions["bob", ann.id] = Directions((ann.address,))
+            way.directions["ann", bob.id] = Directions((("127.0.0.1", 1),))
             bob.links.send(ann.id, control(1))
             await ann.inbox.receive()
             # When she has something for him that wants a connection of its own
@@ -316,8 +316,8 @@ def test_a_relay_sees_only_what_is_encrypted(tmp_path: Path, monkeypatch: pytest
             way = Map(net)
             ann, bob = await way.start("ann", ann_identity), await way.start("bob", bob_identity)
             cat = await way.start("cat", cat_identity)
-            way.routes["ann", cat.id] = way.routes["bob", cat.id] = Routes((cat.address,))
-            way.routes["ann", bob.id] = Routes((), (cat.id,))
+            way.directions["ann", cat.id] = way.directions["bob", cat.id] = Directions((cat.address,))
+            way.directions["ann", bob.id] = Directions((), (cat.id,))
             bob.links.keep([cat.id])
             await _connected(cat, bob.id)
             ann.links.send(bob.id, block(50_000))
@@ -358,8 +358,8 @@ def test_a_relay_joins_nobody_with_what_is_no_node(tmp_path: Path) -> None:
             way = Map(net)
             ann, cat = await way.start("ann", ann_identity), await way.start("cat", cat_identity)
             # Given a member that has said it listens where a printer of the relay's network does
-            way.routes["cat", printer_id] = Routes((printer.socket.getsockname(),))
-            way.routes["ann", cat.id] = Routes((cat.address,))
+            way.directions["cat", printer_id] = Directions((printer.socket.getsockname(),))
+            way.directions["ann", cat.id] = Directions((cat.address,))
             # When that one is called, and the printer answers as printers do
             ann.links.send(cat.id, CallThrough(call, printer_id, 0))
             async with await dial(cat.address) as caller, await printer.accept() as printed:
@@ -368,6 +368,29 @@ def test_a_relay_joins_nobody_with_what_is_no_node(tmp_path: Path) -> None:
                 await printed.send_all(b"220 a printer")
                 # Then it gets no word of the caller's
                 assert await printed.receive_some() == KNOCK + printer_id
+                with suppress(trio.BrokenResourceError):
+                    assert await printed.receive_some() == b""
+
+    run(test)
+
+
+def test_who_is_asked_to_dial_back_says_nothing_of_the_callers_to_what_is_no_node(tmp_path: Path) -> None:
+    ann_identity, cat_identity = make_mesh(tmp_path, "ann", "cat")
+
+    async def test() -> None:
+        (printer,) = await trio.open_tcp_listeners(0, host="127.0.0.1")
+        async with network() as net, printer:
+            way = Map(net)
+            ann, cat = await way.start("ann", ann_identity), await way.start("cat", cat_identity)
+            # Given a member that has said it listens where a printer of another's network does
+            way.directions["cat", ann.id] = Directions((printer.socket.getsockname(),))
+            way.directions["ann", cat.id] = Directions((cat.address,))
+            # When it asks to be dialled, with words for the printer as the number of the call
+            ann.links.send(cat.id, Called(b"print this\n".ljust(CALL_SIZE)))
+            async with await printer.accept() as printed:
+                await printed.send_all(b"220 a printer")
+                # Then the printer hears a knock and no more
+                assert await printed.receive_some() == KNOCK + ann.id
                 with suppress(trio.BrokenResourceError):
                     assert await printed.receive_some() == b""
 

@@ -17,7 +17,7 @@ from mesh.net.connection import Timing
 from mesh.net.endpoint import open_endpoint
 from mesh.net.reception import Gate
 from mesh.net.tls_stream import TlsStream
-from mesh.net.ways import Routes
+from mesh.sites.ways import Directions
 from mesh.wire import codec
 from mesh.wire.messages import encode
 from tests.net_nodes import Node, control, make_mesh, network, raw_connection, run
@@ -61,11 +61,11 @@ def test_a_peer_that_hangs_up_and_still_listens_is_reached_again(tmp_path: Path)
         async with network() as net:
             bob = await net.start(bob_identity)
 
-            def routes(_node: NodeId) -> Routes:
+            def directions(_node: NodeId) -> Directions:
                 looked_up.set()
-                return Routes((bob.address,))
+                return Directions((bob.address,))
 
-            ann = await net.start(ann_identity, on_refused=refused_in.send_nowait, routes=routes)
+            ann = await net.start(ann_identity, on_refused=refused_in.send_nowait, directions=directions)
             async with dialled_by(bob_identity, ann) as stream:
                 await trio.aclose_forcefully(stream)
                 await looked_up.wait()
@@ -83,7 +83,7 @@ def test_a_goodbye_is_no_reason_to_look_for_a_peer(tmp_path: Path) -> None:
     async def test() -> None:
         looked_up: list[NodeId] = []
         async with network() as net:
-            ann = await net.start(ann_identity, routes=looked_up.append)
+            ann = await net.start(ann_identity, directions=looked_up.append)
             async with dialled_by(bob_identity, ann):
                 pass
             # ann has seen the end of it when her side of a second connection is the only one
@@ -102,14 +102,14 @@ def test_who_is_behind_a_dead_relay_or_proxy_has_not_vanished(tmp_path: Path) ->
         await endpoint.aclose()
         nobody = ("127.0.0.1", endpoint.port)
         ways = {
-            cat_identity.node_id: Routes((nobody,)),
-            bob_identity.node_id: Routes((), (cat_identity.node_id,)),
+            cat_identity.node_id: Directions((nobody,)),
+            bob_identity.node_id: Directions((), (cat_identity.node_id,)),
         }
         async with network() as net:
-            ann = await net.start(ann_identity, routes=ways.get, on_refused=refused.append)
+            ann = await net.start(ann_identity, directions=ways.get, on_refused=refused.append)
             ann.links.send(bob_identity.node_id, control(1))
             await ann.failed.receive()
-            ways[bob_identity.node_id] = Routes((("127.0.0.2", 7401),), proxies=(Proxy(*nobody, ""),))
+            ways[bob_identity.node_id] = Directions((("127.0.0.2", 7401),), proxies=(Proxy(*nobody, ""),))
             ann.links.redial()
             ann.links.send(bob_identity.node_id, control(2))
             await ann.failed.receive()

@@ -28,7 +28,7 @@ from mesh.net.door import Door
 from mesh.net.endpoint import open_endpoint
 from mesh.net.join import join_mesh
 from mesh.net.links import Links
-from mesh.net.ways import Routes
+from mesh.sites.ways import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
 from tools.bench_report import Case, cost, rate
@@ -136,17 +136,17 @@ async def _two_nodes(folder: Path) -> AsyncIterator[_Nodes]:
     async def failed(_node: NodeId, message: Message) -> None:
         raise RuntimeError(f"{type(message).__name__} was not delivered")
 
-    def routes(node: NodeId) -> Routes:
-        return Routes((addresses[node],))
+    def directions(node: NodeId) -> Directions:
+        return Directions((addresses[node],))
 
     door = Door(lambda: ann, office.admitting.ask)
-    links = Links(ann, ann_hears, failed, routes, (BlockData, BlockRequest), door)
+    links = Links(ann, ann_hears, failed, directions, (BlockData, BlockRequest), door)
     ann_end, bob_end = await open_endpoint("127.0.0.1", 0), await open_endpoint("127.0.0.1", 0)
     async with trio.open_nursery() as nursery:
         await nursery.start(links.serve, ann_end)
         silent = DiscoveryConfig(enabled=False)
         bob = (await join_mesh(folder / "bob", code, "bob", ("127.0.0.1", ann_end.port), silent)).identity
-        bob_links = Links(bob, bob_hears, failed, routes, (BlockData, BlockRequest))
+        bob_links = Links(bob, bob_hears, failed, directions, (BlockData, BlockRequest))
         await nursery.start(bob_links.serve, bob_end)
         addresses[bob.node_id] = ("127.0.0.1", bob_end.port)
         addresses[ann.node_id] = ("127.0.0.1", ann_end.port)

@@ -28,8 +28,9 @@ from mesh.net.meter import Meter
 from mesh.net.pace import Pace
 from mesh.net.reception import PROTOCOLS, Gate, OnAsked, OnJoiner, OnLook, Reception
 from mesh.net.relay import Relay
-from mesh.net.ways import Routes, Ways
+from mesh.net.ways import Ways
 from mesh.net.websocket import Broken, Refused, WebSocket, dialled
+from mesh.sites.ways import Directions
 from mesh.wire import codec
 from mesh.wire.base import Message
 from mesh.wire.messages import encode, encode_apart
@@ -51,7 +52,7 @@ class Links:
         identity: Identity,
         on_messages: OnMessages,
         on_send_failed: Callable[[NodeId, Message], Awaitable[None]],
-        routes: Callable[[NodeId], Routes | None],
+        directions: Callable[[NodeId], Directions | None],
         bulk: Collection[type[Message]],
         door: OnJoiner | None = None,
         desk: OnAsked | None = None,
@@ -63,7 +64,7 @@ class Links:
         asking: Collection[type[Message]] = (),
         on_bulk_lost: Callable[[NodeId], None] = lambda _node: None,
     ) -> None:
-        """`routes` knows how a node may be reached; `bulk` are the types that travel on bulk connections, and `asking`
+        """`directions` knows how a node may be reached; `bulk` are the types that travel on bulk connections, and `asking`
         those that ask for them: where there is no such connection these open it, for who answers may not be able to
         dial us, and where there is one they do not wait behind what it carries. `on_refused`
         hears of those at whose address nobody listens, as soon as a connection to them breaks or is wanted. `pace` says how fast blocks may go to a
@@ -72,7 +73,7 @@ class Links:
         self._me = identity.node_id
         self._on_messages = on_messages
         self._on_send_failed = on_send_failed
-        self._routes = routes
+        self._directions = directions
         self._bulk = frozenset(bulk)
         self._asking = frozenset(asking)
         self._gate = gate or Gate()
@@ -86,7 +87,7 @@ class Links:
         self._meter = Meter()
         self._reception = Reception(self._me, self, door, desk, mirror, self._gate)
         self._meetings = Meetings()
-        self._ways = Ways(self._me, routes, self._meetings, self.send, self._has_dialled_us)
+        self._ways = Ways(self._me, directions, self._meetings, self.send, self._has_dialled_us)
         self.relay = Relay(
             self._ways, self._meetings, self.send, self._has_dialled_us, self._reception.answer
         )

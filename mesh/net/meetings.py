@@ -20,8 +20,8 @@ from mesh.wire.relays import CALL_SIZE
 CALL = b"mesh call 1\n"
 """Begins a stream that belongs to a call; then comes the number of the call. No TLS stream begins with this."""
 KNOCK = b"knock 1\n"
-"""Begins a stream that a relay has dialled; then comes the id of whom it wants. Members may say that they listen anywhere, so
-without an answer to this they could talk to whatever the relay's machine reaches."""
+"""Begins a stream that was dialled for a call; then comes the id of who is wanted. Members may say that they listen anywhere, so
+without an answer to this they could talk to whatever the dialler's machine reaches."""
 HERE, GO = b"here\n", b"\n"
 
 MEET_SECONDS = 10.0
@@ -117,7 +117,7 @@ async def answer_knock(stream: trio.SocketStream, me: NodeId) -> None:
                 return await stream.send_all(HERE)
     except (trio.TooSlowError, trio.BrokenResourceError):
         pass
-    raise Broken("a relay has knocked for somebody else")
+    raise Broken("it has knocked for somebody else")
 
 
 async def _say_here(stream: trio.SocketStream) -> None:

@@ -20,9 +20,9 @@ from mesh.net.desk import Talk
 from mesh.net.door import hear, say
 from mesh.net.reception import MIRROR_PATH
 from mesh.net.tls import check_peer, connected, dial, shaken
-from mesh.net.ways import Routes
 from mesh.net.websocket import Broken, WebSocket, dialled
 from mesh.sites.events import NOWHERE
+from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
 from mesh.wire.relays import LookAtMe, Sight
 
@@ -40,13 +40,13 @@ class Mirror:
         self,
         identity: Callable[[], Identity],
         reached: Callable[[NodeId, Address], None],
-        routes: Callable[[NodeId], Routes | None] = lambda _node: None,
+        directions: Callable[[NodeId], Directions | None] = lambda _node: None,
     ) -> None:
         """`identity` is asked at each use, for it is renewed; `reached(node, address)` hears where others have dialled this node;
-        `routes` knows through which proxies they are dialled."""
+        `directions` knows through which proxies they are dialled."""
         self._identity = identity
         self._reached = reached
-        self._routes = routes
+        self._directions = directions
         self._looking: Counter[NodeId] = Counter()
 
     async def __call__(self, host: str, node: NodeId, websocket: WebSocket) -> None:
@@ -82,7 +82,7 @@ class Mirror:
 
         with trio.move_on_after(DIAL_SECONDS):
             async with trio.open_nursery() as nursery:
-                for place, proxy in product(answers, (self._routes(node) or Routes()).proxies):
+                for place, proxy in product(answers, (self._directions(node) or Directions()).proxies):
                     nursery.start_soon(attempt, place, proxy)
         return next((place for place, answered in answers.items() if answered), NOWHERE)
 

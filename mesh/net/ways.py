@@ -1,7 +1,6 @@
-"""The way to another node: straight to one of its addresses; by asking it to dial us, where it keeps a connection to us; or
-through relays.
+"""Tries the ways to another node (`mesh/sites/ways.py`): straight to one of its addresses; by asking it to dial us; or through relays.
 
-The ways are tried in turn, the straight ones first. The next begins when one has failed, or has taken a moment; the first that
+They are tried in turn. The next begins when one has failed, or has taken a moment; the first that
 reaches the node is taken (as RFC 8305 does with addresses). What answers at an address may be somebody else, such as a
 printer that has the same private address here, so a way counts only once TLS has shown the node's certificate; to a relay, once
 that says that it knows of the call.
@@ -13,19 +12,17 @@ import secrets
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, closing
-from dataclasses import dataclass
 from functools import partial
 from typing import TypeVar
 
 import trio
 
-from mesh.config.values import NO_PROXY, Proxies
 from mesh.model.ids import NodeId
 from mesh.net.meetings import CALL, GO, KNOCK, Meetings, show
 from mesh.net.tls import check_peer, dial, shaken
 from mesh.net.tls_stream import TlsStream
 from mesh.net.websocket import Broken, Refused
-from mesh.wire.effects import Address
+from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
 from mesh.wire.relays import CALL_SIZE, MOST_HOPS, Called, CallThrough
 
 PATIENCE = 1.0
@@ -34,30 +31,19 @@ PATIENCE = 1.0
 T = TypeVar("T")
 
 
-@dataclass(frozen=True, slots=True)
-class Routes:
-    """How a node may be reached."""
-
-    addresses: tuple[Address, ...] = ()
-    relays: tuple[NodeId, ...] = ()
-    """They know how to reach it, best first."""
-    proxies: Proxies = NO_PROXY
-    """Through which the addresses are dialled."""
-
-
 class Ways:
     def __init__(
         self,
         me: NodeId,
-        routes: Callable[[NodeId], Routes | None],
+        directions: Callable[[NodeId], Directions | None],
         meetings: Meetings,
         say: Callable[[NodeId, CallThrough | Called], None],
         has_dialled_us: Callable[[NodeId], bool],
     ) -> None:
-        """`routes` knows how a node may be reached, if it is known at all; `has_dialled_us` tells whether a connection stands
+        """`directions` knows how a node may be reached, if it is known at all; `has_dialled_us` tells whether a connection stands
         that it has dialled, over which `say` reaches it; `meetings` is where those arrive who were called."""
         self._me = me
-        self._routes = routes
+        self._directions = directions
         self._meetings = meetings
         self._say = say
         self._has_dialled_us = has_dialled_us
@@ -75,39 +61,51 @@ class Ways:
 
     async def open(self, node: NodeId, hops: int) -> trio.SocketStream:
         """A stream without TLS to who answers as `node`, over `hops` relays at most. Raises Broken."""
-        ways = self._to(node, hops)
-        tries = [partial(_shown, each, KNOCK + node) if each.is_dialled else each.open for each in ways]
-        return await first_of(tries, lambda stream: stream.socket.close())
+        return await first_of([partial(self._plain, each, node) for each in self._to(node, hops)], _hang_up)
 
     async def _secured(
-        self, way: _Way, node: NodeId, context: ssl.SSLContext
+        self, way: Way, node: NodeId, context: ssl.SSLContext
     ) -> tuple[TlsStream, bytes, NodeId | None]:
-        stream, certificate = await shaken(await way.open(), context)
+        stream, certificate = await shaken(await self._go(way, node), context)
         try:
             check_peer(certificate, node)
         except Broken:
             stream.close()
             raise
-        return stream, certificate, way.relay
+        return stream, certificate, way.relay if isinstance(way, Through) else None
 
-    def _to(self, node: NodeId, hops: int) -> list[_Way]:
+    async def _plain(self, way: Way, node: NodeId, call: bytes = b"") -> trio.SocketStream:
+        """A stream to `node`, which knows of `call` if there is one. An address is knocked at first: whatever listens there is to
+        hear nothing that a member has made up, such as the number of a call. Raises Broken."""
+        stream = await self._go(way, node)
+        try:
+            if isinstance(way, Dial):
+                await show(stream, KNOCK + node)
+            if call:
+                await show(stream, CALL + call)
+        except BaseException:
+            await trio.aclose_forcefully(stream)
+            raise
+        return stream
+
+    def _to(self, node: NodeId, hops: int) -> list[Way]:
         """Raises Broken where there is none."""
-        routes = self._routes(node)
-        if routes is None:
+        known = self._directions(node)
+        if known is None:
             raise Broken("no address is known")
-        ways = [
-            _Way(partial(dial, address, proxy), None, is_dialled=True)
-            for address in routes.addresses
-            for proxy in routes.proxies
-        ]
-        if self._has_dialled_us(node):
-            ways.append(_Way(partial(self._call, node), None))
-        if hops:
-            relays = (relay for relay in routes.relays if relay not in (node, self._me))
-            ways += [_Way(partial(self._through, relay, node, hops - 1), relay) for relay in relays]
+        ways = ways_to(node, self._me, known, hops, has_dialled_us=self._has_dialled_us(node))
         if not ways:
             raise Broken("no way to it is known")
         return ways
+
+    async def _go(self, way: Way, node: NodeId) -> trio.SocketStream:
+        match way:
+            case Dial():
+                return await dial(way.address, way.proxy)
+            case CallBack():
+                return await self._call(node)
+            case Through():
+                return await self._through(way.relay, node, way.hops)
 
     async def _call(self, node: NodeId) -> trio.SocketStream:
         """A stream that `node` dials, since we ask it to."""
@@ -123,9 +121,9 @@ class Ways:
     async def answer(self, relay: NodeId, call: bytes, hops: int = 0) -> trio.SocketStream:
         """A stream to `relay` that belongs to a call: it is joined with the other end's, or is what `relay` itself asked for.
         Raises Broken."""
-        tries = [partial(_shown, each, CALL + call) for each in self._to(relay, hops)]
+        tries = [partial(self._plain, each, relay, call) for each in self._to(relay, hops)]
         try:
-            stream = await first_of(tries, lambda stream: stream.socket.close())
+            stream = await first_of(tries, _hang_up)
         except Refused as error:  # says nothing of who is behind it
             raise Broken(f"the relay does not answer: {error}") from None
         try:
@@ -138,23 +136,8 @@ class Ways:
         return stream
 
 
-@dataclass(frozen=True, slots=True)
-class _Way:
-    open: Callable[[], Awaitable[trio.SocketStream]]
-    relay: NodeId | None
-    is_dialled: bool = False
-    """By an address, at which anything may listen."""
-
-
-async def _shown(way: _Way, words: bytes) -> trio.SocketStream:
-    """A stream to where these first words are answered. Raises Broken."""
-    stream = await way.open()
-    try:
-        await show(stream, words)
-    except BaseException:
-        await trio.aclose_forcefully(stream)
-        raise
-    return stream
+def _hang_up(stream: trio.SocketStream) -> None:
+    stream.socket.close()
 
 
 def _close(reached: tuple[TlsStream, bytes, NodeId | None]) -> None:

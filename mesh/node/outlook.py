@@ -17,10 +17,11 @@ from mesh.model.ids import NodeId, short
 from mesh.net import mirror
 from mesh.net.desk import Talk
 from mesh.net.tls import check_peer, connected
-from mesh.net.ways import Routes, first_of
+from mesh.net.ways import first_of
 from mesh.net.websocket import Broken
 from mesh.node.journal import Journal
 from mesh.sites.events import NOWHERE, AskToDial, Met, ReachChanged, ReachedAt, Seen, Unseen
+from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
 
 logger = logging.getLogger(__name__)
@@ -34,19 +35,19 @@ class Outlook:
         identity: Callable[[], Identity],
         port: int,
         advertised: Address | None,
-        routes: Callable[[NodeId], Routes | None],
+        directions: Callable[[NodeId], Directions | None],
         talk: Talk,
         proxies: Callable[[Address], Proxies],
         feed: Callable[[object], None],
         journal: Journal,
         name: Callable[[NodeId], str],
     ) -> None:
-        """This node listens on `port`, and its owner may say that it is reached where `advertised`; `routes` knows how others
+        """This node listens on `port`, and its owner may say that it is reached where `advertised`; `directions` knows how others
         may be reached, `talk` connects to them by any way, and `proxies` lead out of this site; `feed` hands the machines what is found."""
         self._identity = identity
         self._port = port
         self._advertised = advertised
-        self._routes = routes
+        self._directions = directions
         self._talk = talk
         self._proxies = proxies
         self._feed = feed
@@ -98,8 +99,8 @@ class Outlook:
                 break
 
     async def look(self, wanted: AskToDial) -> Seen | Unseen:
-        node, routes = wanted.node, self._routes(wanted.node)
-        if routes is None:
+        node, directions = wanted.node, self._directions(wanted.node)
+        if directions is None:
             return Unseen(node)
         places = (*([] if self._advertised is None else [self._advertised]), *wanted.places)
 
@@ -109,7 +110,7 @@ class Outlook:
             self._feed(Met(node, address))
             return Seen(node, sight.host, sight.dialled, round_trip)
 
-        if ways := [partial(straight, *way) for way in product(routes.addresses, routes.proxies)]:
+        if ways := [partial(straight, *way) for way in product(directions.addresses, directions.proxies)]:
             try:
                 return await first_of(ways, lambda _seen: None)
             except Broken as error:

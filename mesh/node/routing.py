@@ -8,9 +8,9 @@ from mesh.config.settings import SiteConfig
 from mesh.gossip.membership import Membership
 from mesh.model.ids import NodeId
 from mesh.net.pace import Pace
-from mesh.net.ways import Routes
 from mesh.sites.events import NOWHERE
 from mesh.sites.reachability import Reachability
+from mesh.sites.ways import Directions
 from mesh.wire.gossip import Handle
 
 
@@ -25,27 +25,27 @@ class Routing:
             if link.max_rate or link.hours is not None
         }
 
-    def to(self, node: NodeId) -> Routes | None:
+    def to(self, node: NodeId) -> Directions | None:
         """None where it is not known."""
         member, me = self._membership.view(node), self._membership.view(self._membership.me)
         if member is None or me is None:
             met = self._reach.address_of(node)
-            return None if met is None else Routes((met,), proxies=self._site.proxies_to(met))
+            return None if met is None else Directions((met,), proxies=self._site.proxies_to(met))
         relays = self._nodes(member.meta.via)
         if member.meta.site == me.meta.site:
             if me.meta.site or not self._reach.seems_outside(node):
-                return Routes((member.address,), relays)
+                return Directions((member.address,), relays)
             # That neither knows of a site yet does not make neighbours of us: the way that has led there may be the only one.
             met = self._reach.address_of(node) or member.address
             proxies = dict.fromkeys((None, *self._site.proxies_to(met)))
-            return Routes(tuple(dict.fromkeys((member.address, met))), relays, tuple(proxies))
+            return Directions(tuple(dict.fromkeys((member.address, met))), relays, tuple(proxies))
         # Where our own relays get, we get.
         relays += tuple(relay for relay in self._nodes(me.meta.via) if relay not in relays)
         address = member.meta.outside
         if address == NOWHERE:
             # Who names relays has found out that others cannot dial it.
             address = self._reach.address_of(node) or (NOWHERE if member.meta.via else member.address)
-        return Routes(() if address == NOWHERE else (address,), relays, self._site.proxies_to(address))
+        return Directions(() if address == NOWHERE else (address,), relays, self._site.proxies_to(address))
 
     def pace(self, node: NodeId) -> Pace | None:
         """How fast and when blocks may travel between this node and another: as the link says that leads to its site, else as

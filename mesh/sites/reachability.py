@@ -31,11 +31,13 @@ from mesh.sites.events import (
     Unseen,
 )
 from mesh.wire.effects import Address, Notify, SetTimer, TimerFired
+from mesh.wire.relays import MOST_PLACES
 
-MOST_VIA = 2
+KEPT_RELAYS = 2
 """Relays that a node keeps connections to: one may die."""
 MOST_WITNESSES = 8
-MOST_PLACES = 3
+_PLACES = MOST_PLACES - 1
+"""That a witness is asked to dial; the node adds the address that its owner has named."""
 _SLOWING = 4
 """Each pause between two questions is so many times the one before."""
 
@@ -240,9 +242,9 @@ class Reachability:
             return
         able = self._is_gateway if by_gateways else self._can_relay
         stay = list(filter(able, self._via))
-        if len(stay) < MOST_VIA:
+        if len(stay) < KEPT_RELAYS:
             others = [node for node in self._peers if node not in stay and able(node)]
-            stay += sorted(others, key=self._merit, reverse=True)[: MOST_VIA - len(stay)]
+            stay += sorted(others, key=self._merit, reverse=True)[: KEPT_RELAYS - len(stay)]
         self._via = tuple(stay)
 
     def _willing(self, node: NodeId) -> PeerSeen | None:
@@ -307,7 +309,7 @@ class Reachability:
         ours = (peer.outside[0] for peer in self._peers.values() if peer.site == self._told.site)
         places = dict.fromkeys((self._outside, *((host, self._address[1]) for host in ours)))
         tried = tuple(place for place in places if place[0])
-        return [AskToDial(self._rng.choice(fresh).node, tried[:MOST_PLACES])]
+        return [AskToDial(self._rng.choice(fresh).node, tried[:_PLACES])]
 
     def _is_outside(self, peer: PeerSeen) -> bool:
         """Whether it sees us from where nodes of other sites do."""
@@ -326,6 +328,6 @@ class Reachability:
         assert self._me not in self._peers, "nobody is his own peer"
         assert self._away <= self._peers.keys()
         assert len(self._seen) <= MOST_WITNESSES
-        assert len(self._via) <= MOST_VIA
+        assert len(self._via) <= KEPT_RELAYS
         assert self._told.via == self._via, "relays that nobody is told of"
         assert not self._via or self._outside == NOWHERE, "relays for a node that can be dialled"

@@ -16,18 +16,18 @@ import trio
 from mesh.cli import main
 from mesh.model.ids import NodeId
 from mesh.net import relay
-from mesh.net.ways import Routes
 from mesh.node.routing import Routing
+from mesh.sites.ways import Directions
 
 _MUCH = 100_000
 _straight, _join = Routing.to, relay._join_streams
 _changed: list[relay.Flow] = []
 
 
-def through_eve(routing: Routing, node: NodeId) -> Routes | None:
+def through_eve(routing: Routing, node: NodeId) -> Directions | None:
     members = routing._membership
     eve = tuple(one.node for one in members.members() if one.name == "eve")
-    return _straight(routing, node) if node in eve or members.me in eve else Routes((), eve)
+    return _straight(routing, node) if node in eve or members.me in eve else Directions((), eve)
 
 
 def note(name: str, data: bytes = b"") -> None:

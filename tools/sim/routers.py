@@ -1,7 +1,7 @@
 """Routers between the sites of whole nodes: nodes tell how they are reached, and connections take the ways that they know of.
 
-Whom a node would dial, and through whom, is decided by the code of real nodes (`mesh/node/routing.py`). What `mesh/net` does with
-sockets to try those ways is played here.
+Whom a node would dial, and through whom, is decided by the code of real nodes (`mesh/node/routing.py`, `mesh/sites/ways.py`).
+What `mesh/net` does with sockets to try those ways is played here.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from mesh.gossip.events import Greet, UpdateMeta
 from mesh.node.routing import Routing
 from mesh.sites.events import NOWHERE, Met, ReachChanged
 from mesh.sites.fitness import OPEN
+from mesh.sites.ways import CallBack, Dial, Through, ways_to
 from mesh.wire.gossip import handle_of
 from mesh.wire.relays import MOST_HOPS
 from tools.sim.host import Host
@@ -42,17 +43,20 @@ def put_routers(mesh: Whole, closed: set[int], walled_in: set[int]) -> None:
 def _way(mesh: Whole, source: Host, to: Host, hops: int) -> tuple[int, ...] | None:
     """The relays of the first way that works, `hops` at most; None where none does."""
     simulation, core = mesh.simulation, mesh.core(source.place.index)
-    routes = Routing(SiteConfig(), core.membership, core.reach).to(to.place.node)
-    if routes is None or not to.running:
+    directions = Routing(SiteConfig(), core.membership, core.reach).to(to.place.node)
+    if directions is None or not to.running:
         return None
-    is_called = source.place.node in mesh.core(to.place.index).reach.via
-    if is_called and simulation.dial(to, source.place.address):
-        return ()
-    if any(simulation.dial(source, address) is to for address in routes.addresses):
-        return ()
-    for relay in map(simulation.host_of, routes.relays if hops else ()):
-        there = None if relay in (source, to) else _way(mesh, source, relay, hops - 1)
-        beyond = None if there is None else _way(mesh, relay, to, hops - 1)
-        if there is not None and beyond is not None:
-            return *there, relay.place.index, *beyond
+    calls = source.place.node in mesh.core(to.place.index).reach.via
+    for way in ways_to(to.place.node, source.place.node, directions, hops, has_dialled_us=calls):
+        match way:
+            case Dial() if simulation.dial(source, way.address) is to:
+                return ()
+            case CallBack() if simulation.dial(to, source.place.address):
+                return ()
+            case Through():
+                relay = simulation.host_of(way.relay)
+                there = _way(mesh, source, relay, way.hops)
+                beyond = None if there is None else _way(mesh, relay, to, way.hops)
+                if there is not None and beyond is not None:
+                    return *there, relay.place.index, *beyond
     return None

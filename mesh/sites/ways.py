@@ -1,0 +1,54 @@
+"""The ways to another node, in the order in which they are tried: one rule, which `mesh/net/ways.py` follows with sockets and the
+simulator without."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from mesh.config.values import NO_PROXY, Proxies, Proxy
+from mesh.model.ids import NodeId
+from mesh.wire.effects import Address
+
+
+@dataclass(frozen=True, slots=True)
+class Directions:
+    """What is known of how a node may be reached."""
+
+    addresses: tuple[Address, ...] = ()
+    relays: tuple[NodeId, ...] = ()
+    """They know how to reach it, best first."""
+    proxies: Proxies = NO_PROXY
+    """Through which the addresses are dialled."""
+
+
+@dataclass(frozen=True, slots=True)
+class Dial:
+    """Straight to an address, at which anything may listen."""
+
+    address: Address
+    proxy: Proxy | None
+
+
+@dataclass(frozen=True, slots=True)
+class CallBack:
+    """The node is asked to dial us, over the connection that it keeps to us."""
+
+
+@dataclass(frozen=True, slots=True)
+class Through:
+    relay: NodeId
+    hops: int
+    """So many more relays may stand on either side of this one."""
+
+
+Way = Dial | CallBack | Through
+
+
+def ways_to(node: NodeId, me: NodeId, known: Directions, hops: int, *, has_dialled_us: bool) -> list[Way]:
+    """Over `hops` relays at most, the straight ones first. Each relay has one hop less, so no call goes round in a circle for ever."""
+    ways: list[Way] = [Dial(address, proxy) for address in known.addresses for proxy in known.proxies]
+    if has_dialled_us:
+        ways.append(CallBack())
+    if hops:
+        ways += [Through(relay, hops - 1) for relay in known.relays if relay not in (node, me)]
+    return ways
