@@ -47,7 +47,7 @@ def test_small_meshes_wait_for_no_more_accusers_than_there_are(
     assert formulas.quorum_of(2, electorate) == quorum
 
 
-@pytest.mark.parametrize(("nodes", "told"), [(1, 10), (10, 10), (300, 10), (1000, 13), (10_000, 17)])
+@pytest.mark.parametrize(("nodes", "told"), [(2, 3), (3, 6), (10, 10), (300, 10), (1000, 13), (10_000, 17)])
 def test_rumours_are_told_about_log_n_times(nodes: int, told: int) -> None:
     assert formulas.retransmit_limit(4.0, nodes) == told
 

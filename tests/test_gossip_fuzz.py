@@ -151,12 +151,19 @@ def test_rumours_are_told_newest_first_as_often_as_the_limit_and_are_bounded() -
     for number, message in enumerate(told):
         queue.put(number, message, 100)
     assert len(queue) == 3
-    assert queue.take(200, 2) == ([told[3], told[2]], 200)
-    assert queue.take(200, 2) == ([told[1], told[2]], 200)
+    assert queue.take(("10.0.0.1", 7400), 9, 200, 2) == ([told[3], told[2]], 200)
+    assert queue.take(("10.0.0.2", 7400), 9, 200, 2) == ([told[1], told[2]], 200)
     queue.put(1, told[0], 100)
-    assert queue.take(1000, 2) == ([told[0], told[3]], 200)
-    assert queue.take(1000, 2) == ([told[0]], 100)
+    assert queue.take(("10.0.0.3", 7400), 9, 1000, 2) == ([told[0], told[3]], 200)
+    assert queue.take(("10.0.0.4", 7400), 9, 1000, 2) == ([told[0]], 100)
     assert len(queue) == 0
+
+
+def test_nobody_is_told_a_rumour_again_before_all_others_were() -> None:
+    queue, (ann, bob) = RumourQueue(3), (("10.0.0.1", 7400), ("10.0.0.2", 7400))
+    queue.put(0, Nack(0, Handle(b"")), 100)
+    told = [bool(queue.take(to, 2, 200, 10)[0]) for to in (ann, ann, bob, bob, bob, ann)]
+    assert told == [True, False, True, True, False, True]
 
 
 def test_records_of_the_maximum_fit_the_wire() -> None:

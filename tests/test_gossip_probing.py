@@ -23,7 +23,7 @@ from mesh.gossip.events import (
 from mesh.gossip.timers import Firing, Timers
 from mesh.model.ids import Boot
 from mesh.model.status import NodeState
-from mesh.wire.effects import Effect, MessageReceived, Send, SendDatagram, SetTimer
+from mesh.wire.effects import Effect, MessageReceived, Send, SendDatagram, SendFailed, SetTimer
 from mesh.wire.gossip import (
     Accusation,
     Ack,
@@ -128,6 +128,24 @@ def test_a_member_whom_nobody_suspects_has_a_second_chance_and_no_third() -> Non
         assert (handle(number) in own_accusations(bench)) is accused
         again = [m.probe for m in bench.datagrams(to=number) if isinstance(m, Ping) and m.target]
         probes.append(next((probe for probe in reversed(again) if probe not in probes), 0))
+
+
+def test_a_member_that_takes_no_connection_either_has_no_second_chance() -> None:
+    bench, ping, number = probing()
+    bench.until(bench.now + 0.6)
+    bench.tell(SendFailed(node(number), ping))
+    for helper in {1, 2, 3, 4, 5} - {number}:
+        bench.hear(Nack(ping.probe, handle(helper)), source=helper)
+    bench.until(bench.now + 0.5)
+    assert handle(number) in own_accusations(bench)
+
+
+def test_that_an_earlier_life_does_not_answer_is_nobodys_fault() -> None:
+    bench, _, number = probing(config=ONE_CHANCE)
+    bench.hear(record_of(number, boot=2), source=number)
+    bench.until(bench.now + 1.0)
+    assert handle(number) not in own_accusations(bench)
+    assert bench.machine.health == 0
 
 
 def test_where_nobody_at_all_answers_we_blame_ourselves_for_a_while() -> None:

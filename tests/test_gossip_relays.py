@@ -9,11 +9,22 @@ import pytest
 from mesh.gossip.claims import open_record
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import MemberCleared, SiteBack, SiteLost, UpdateMeta
-from mesh.model.ids import Boot
-from mesh.model.sites import mark_of
+from mesh.model.ids import Boot, NodeId
+from mesh.model.sites import NEVER, mark_of
 from mesh.model.status import NodeState
 from mesh.wire.effects import MessageReceived, SendFailed
-from mesh.wire.gossip import Accusation, Ack, Bulletin, Handle, Meta, Ping, Record, Sync, handle_of
+from mesh.wire.gossip import (
+    Accusation,
+    Ack,
+    Bulletin,
+    Handle,
+    Meta,
+    Ping,
+    Record,
+    Sync,
+    SyncRecords,
+    handle_of,
+)
 from tests.gossip_lab import ME, Lab, accusation, handle, keys_of, lab, node, record_of
 from tools.sim.host import place
 
@@ -204,3 +215,76 @@ def test_the_reserve_of_a_site_says_what_its_relays_say_for_the_groups_above() -
     known = open_record(bench.machine.record, keys_of(ME))
     assert known is not None
     assert known.claim.meta.cut_off == lost
+
+
+def compared_with(bench: Lab) -> list[NodeId]:
+    return [send.to for send in bench.sends() if isinstance(send.message, Sync) and send.message.across]
+
+
+@pytest.mark.parametrize(
+    ("news", "first"),
+    [
+        (record_of(1, 1, left=True), 2),
+        (record_of(2, boot=2, meta=Meta(site="paris", fitness=PARIS[2])), 1),
+        (record_of(7, 1, left=True), 1),
+    ],
+    ids=["theirs goes", "theirs is started anew", "ours goes"],
+)
+def test_the_ends_of_a_link_compare_who_is_there_when_one_is_new(news: Record, first: int) -> None:
+    bench = relay()
+    bench.hear(record_of(4, boot=2, meta=Meta(site="paris")))
+    assert not compared_with(bench)
+    bench.hear(news)
+    assert compared_with(bench) == [node(first)]
+
+
+def test_a_node_that_is_told_news_before_it_knows_anybody_asks_who_is_there() -> None:
+    bench = lab(start=True)
+    for _ in range(2):
+        bench.tell(MessageReceived(node(1), Bulletin((), ())))
+    assert [send.to for send in bench.sends() if isinstance(send.message, Sync)] == [node(1)]
+
+
+def test_a_node_that_hears_a_rumour_before_it_knows_anybody_asks_who_is_there() -> None:
+    bench = lab(start=True)
+    bench.hear(record_of(2), source=1)
+    assert any(isinstance(said, Ping) and not said.target for said in bench.datagrams(to=1))
+
+
+def test_a_node_that_hears_of_its_first_neighbour_from_far_away_tells_it_of_itself() -> None:
+    bench = lab(start=True)
+    bench.tell(MessageReceived(node(1), SyncRecords((record_of(2),), ())))
+    bench.until(0.2)
+    assert bench.machine.record in bench.datagrams(to=2)
+
+
+def test_what_a_relay_has_heard_before_it_knew_of_other_sites_is_told_there() -> None:
+    bench = lab(start=True)
+    bench.hear(record_of(7, meta=Meta(fitness=NEVER)))
+    bench.hear(record_of(1, meta=Meta(site="paris")))
+    bench.until(1.0)
+    assert handle(7) in told_of(bulletins(bench))
+
+
+def test_who_is_back_at_another_site_is_rumoured_here_though_a_push_pull_told_of_it() -> None:
+    bench = relay()
+    bench.hear(record_of(4, 1, left=True, meta=Meta(site="paris")))
+    back = record_of(4, boot=2, meta=Meta(site="paris"))
+    bench.tell(MessageReceived(node(1), SyncRecords((back,), ())))
+    bench.until(bench.now + 0.5)
+    assert back in bench.datagrams(to=7)
+
+
+def test_a_relay_probes_the_other_one_of_its_site_in_every_round() -> None:
+    bench = relay()
+    for number in range(10, 40):
+        bench.hear(record_of(number, meta=Meta(site="berlin")))
+    probes: set[int] = set()
+    for _ in range(100):
+        bench.effects.clear()
+        bench.until(bench.now + 0.1)
+        for ping in bench.datagrams():
+            if isinstance(ping, Ping) and ping.target:
+                probes |= {ping.probe} if ping.target == handle(7) else set()
+                bench.hear(Ack(ping.probe, ping.target, ping.boot))
+    assert len(probes) >= 7

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mesh.gossip.routes import HUBS, Neighbours
+from mesh.gossip.routes import HUBS, Siblings
 from mesh.model.sites import parting
 
 
@@ -16,7 +16,7 @@ def groups(count: int) -> tuple[str, ...]:
     return tuple(f"office{number}" for number in range(count))
 
 
-def told(neighbours: Neighbours, origin: str) -> list[str]:
+def told(neighbours: Siblings, origin: str) -> list[str]:
     """Everybody who is told something that came up in `origin`, once for each time."""
     heard, ahead = [], [(origin, origin)]
     while ahead:
@@ -33,11 +33,17 @@ def told(neighbours: Neighbours, origin: str) -> list[str]:
 def test_news_comes_to_every_group_once(count: int, data: st.DataObject) -> None:
     all_groups = groups(count)
     origin = data.draw(st.sampled_from(all_groups))
-    assert sorted(told(Neighbours(all_groups), origin)) == sorted(set(all_groups) - {origin})
+    assert sorted(told(Siblings(all_groups), origin)) == sorted(set(all_groups) - {origin})
+
+
+@given(st.integers(1, 14), st.data())
+def test_news_goes_by_links_with_two_ends_whoever_is_cut_off(count: int, data: st.DataObject) -> None:
+    some = st.sampled_from(groups(count))
+    Siblings(groups(count), data.draw(st.frozensets(st.tuples(some, some)))).check(data.draw(some))
 
 
 def test_many_small_sites_need_few_links() -> None:
-    many = Neighbours(groups(100))
+    many = Siblings(groups(100))
     links = {frozenset((one, other)) for one in many.groups for other in many.linked(one)}
     assert len(links) <= 28 + 2 * 92
     assert all(one in many.linked(other) for one in many.groups for other in many.linked(one))
@@ -49,7 +55,7 @@ def test_two_that_do_not_reach_each_other_hear_of_each_other_through_a_third(
 ) -> None:
     pairs = list(combinations(groups(count), 2))
     cut = data.draw(st.sampled_from(pairs))
-    neighbours = Neighbours(groups(count), frozenset({cut}))
+    neighbours = Siblings(groups(count), frozenset({cut}))
     for origin in neighbours.groups:
         assert sorted(told(neighbours, origin)) == sorted(set(neighbours.groups) - {origin})
         assert neighbours.reached(origin) == set(neighbours.groups)
@@ -57,16 +63,16 @@ def test_two_that_do_not_reach_each_other_hear_of_each_other_through_a_third(
 
 def test_who_reaches_nobody_is_out_of_reach_for_all() -> None:
     cut = frozenset(("office0", f"office{number}") for number in range(1, 5))
-    neighbours = Neighbours(groups(5), cut)
+    neighbours = Siblings(groups(5), cut)
     assert neighbours.reached("office1") == {"office1", "office2", "office3", "office4"}
     assert neighbours.reached("office0") == {"office0"}
 
 
 def test_a_small_site_is_told_by_its_other_warden_where_one_does_not_reach_it() -> None:
-    whole = Neighbours(groups(20))
+    whole = Siblings(groups(20))
     ward = whole.groups[-1]
     first, second = whole.wardens(ward)
-    parted = Neighbours(whole.groups, frozenset({(first, ward)}))
+    parted = Siblings(whole.groups, frozenset({(first, ward)}))
     assert ward in whole.told_by(first, first)
     assert ward not in parted.told_by(first, first)
     assert ward in parted.told_by(second, first)

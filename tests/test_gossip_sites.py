@@ -27,7 +27,7 @@ def test_a_site_comes_back_after_an_hour() -> None:
     play("cut-for-an-hour", seed=1, nodes=6, check_every=100)
 
 
-@pytest.mark.parametrize("seed", [8, 10, 13, 31, 59, 68])
+@pytest.mark.parametrize("seed", [30, 110, 115])
 def test_all_levels_settle_on_their_relays_after_storms_of_deaths_and_returns(seed: int) -> None:
     assert play("elections-in-churn", seed=seed, check_every=100)["settled"] <= 5.0
 

@@ -212,7 +212,7 @@ def test_who_was_started_anew_is_shown_its_former_life_and_makes_nothing_of_it()
     again = lab(boot=2)
     again.hear(sign_claim(Claim("n0", ME.address, Boot(1), 9), keys_of(ME)))
     assert again.told(IdentityClash) == []
-    assert again.datagrams() == []
+    assert not any(isinstance(said, Accusation) for said in again.datagrams())
 
 
 def test_a_reborn_node_replaces_its_old_life_and_inherits_no_suspicion() -> None:

@@ -17,15 +17,17 @@ from mesh.gossip.events import Clock
 from mesh.gossip.outbox import Outbox, SizeOf
 from mesh.gossip.routes import Routes
 from mesh.gossip.suspicions import Suspicions
+from mesh.gossip.syncing import Syncer
 from mesh.gossip.table import News, Table
 from mesh.gossip.timers import Timers
-from mesh.model.ids import NodeId
+from mesh.model.ids import Boot, NodeId
 from mesh.model.sites import child_of, is_in, parent_of, parting
-from mesh.model.status import NodeState
 from mesh.wire.gossip import SYNC_ACCUSATIONS, SYNC_RECORDS, Accusation, Bulletin, Handle, Record, handle_of
 
 _DEPTH = 4096.0
 """Bytes that may go out at once; more than any one member's news."""
+_End = frozenset[tuple[Handle, Boot]]
+"""The active relays of a group, each in its present life."""
 
 
 @dataclass(slots=True)
@@ -57,6 +59,7 @@ class Courier:
         elections: Elections,
         routes: Routes,
         suspicions: Suspicions,
+        syncer: Syncer,
         outbox: Outbox,
         size_of: SizeOf,
     ) -> None:
@@ -66,46 +69,43 @@ class Courier:
         self._elections = elections
         self._routes = routes
         self._suspicions = suspicions
+        self._syncer = syncer
         self._outbox = outbox
         self._size_of = size_of
         self._satchels: dict[str, _Satchel] = {}
-        self._lately: dict[Handle, tuple[float, News]] = {}
-        """What was new within the last seconds, oldest first."""
+        self._lately: dict[Handle, float] = {}
+        """Of whom there was news within the last seconds, and when; oldest first."""
         self._relays: tuple[object, ...] = ()
-        self._theirs: dict[str, tuple[Handle, ...]] = {}
-        """The relay that is told first, of each group that we tell."""
+        self._ends: dict[str, tuple[_End, _End]] = {}
+        """Ours and theirs, of the link to each group that we tell."""
 
     def turned(self, now: float) -> None:
-        """Relays may be others than before. What was new of late may have gone with whoever failed: it is told once more."""
+        """Relays may be others than before, and news may have gone with whoever failed. So the ends of a link that has a new one
+        compare who is there, and claims that were new of late are told once more."""
         mine = self._elections.offices()
-        watched = {group for office in mine for group in self._routes.watched_by(office)}
+        watched = {group: office for office in mine for group in self._routes.watched_by(office)}
         self._satchels = {group: satchel for group, satchel in self._satchels.items() if group in watched}
         relays = tuple(self._elections.relays(office).active for office in mine)
         if relays != self._relays:
             self._relays = relays
-            self._share_out({handle: news for handle, (_, news) in self._lately.items()}, None, now)
-        before, self._theirs = (
-            self._theirs,
-            {group: self._elections.relays(group).active[:1] for group in sorted(watched)},
-        )
-        for group, first in self._theirs.items():
-            if before.get(group) != first:
-                self._retell(group, now)
+            self._share_out(dict.fromkeys(self._lately, News.CLAIM), None, now)
+        before = self._ends
+        self._ends = {group: (self._lives(office), self._lives(group)) for group, office in watched.items()}
+        for group, ends in self._ends.items():
+            if before.get(group) != ends and not self._routes.unreached(self._table.me, group):
+                self._syncer.open_with(self._table[self._elections.relays(group).active[0]].node)
 
-    def _retell(self, to: str, now: float) -> None:
-        """One end of this link is new. Urgent news of third groups, too, may have gone with who held it before."""
-        for handle, (at, news) in self._lately.items():
-            known = self._table.get(handle)
-            fresh = News.URGENT in news and now - at < self._config.retell
-            if fresh and known is not None and not is_in(to, known.site):
-                self._put(to, handle, news, now)
+    def _lives(self, group: str) -> _End:
+        return frozenset(
+            (each, self._table[each].claim.boot) for each in self._elections.relays(group).active
+        )
 
     def hand_on(self, news: dict[Handle, News], via: str | None, now: float) -> None:
         """Something is new of some members; word of it came from the site `via`, where that is not ours."""
-        for handle, each in news.items():
-            _, before = self._lately.pop(handle, (now, News(0)))
-            self._lately[handle] = (now, before | each)
-        while self._lately and next(iter(self._lately.values()))[0] < now - self._config.retell:
+        for handle in news:
+            self._lately.pop(handle, None)
+            self._lately[handle] = now
+        while self._lately and next(iter(self._lately.values())) < now - self._config.retell:
             del self._lately[next(iter(self._lately))]
         self._share_out(news, via, now)
 
@@ -157,14 +157,13 @@ class Courier:
             self._outbox.timer(Clock.RELAY, now + self._config.relay_interval)
 
     def _fill(self, satchel: _Satchel, now: float) -> Bulletin:
-        """The urgent first, and of that suspects: where relays change, much is told again that most know. What is told of a member is
-        whatever is newest by now."""
+        """The urgent first. What is told of a member is whatever is newest by now."""
         gained = (now - satchel.refilled) * self._config.relay_rate
         satchel.allowance, satchel.refilled = min(_DEPTH, satchel.allowance + gained), now
         records: list[Record] = []
         accusations: list[Accusation] = []
         for row in (satchel.urgent, satchel.usual):
-            for handle in sorted(row, key=lambda each: self._table.state(each) is not NodeState.SUSPECT):
+            for handle in list(row):
                 known = self._table.get(handle)
                 claim = [known.record] if known is not None and News.CLAIM in row[handle] else []
                 charges = self._suspicions.accusations_of(handle)

@@ -120,7 +120,10 @@ class Elections:
             return before
         elected = elect(self._candidates(site))
         relays = [self._table[each] for each in (*elected.active, *elected.reserve)]
-        says = [(each.handle, each.claim.meta.fitness, each.claim.meta.cut_off) for each in relays]
+        says = [
+            (each.handle, each.claim.boot, each.claim.meta.fitness, each.claim.meta.cut_off)
+            for each in relays
+        ]
         return _Site(turns, elected, (site in self._table.out_of_reach, *says))
 
     def _candidates(self, site: str) -> list[Known]:

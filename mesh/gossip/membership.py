@@ -61,7 +61,7 @@ from mesh.wire.effects import (
     SendFailed,
     TimerFired,
 )
-from mesh.wire.gossip import Bulletin, Handle, Meta, Record, Sync, handle_of
+from mesh.wire.gossip import Bulletin, Handle, Meta, Ping, Record, Sync, handle_of
 from mesh.wire.messages import encode
 
 GossipEvent = Event | Start | Heard | Met | UpdateMeta | Vouched | Leave | Moved | Removed | Woke
@@ -166,6 +166,7 @@ class Membership:
             self._elections,
             self._routes,
             self._suspicions,
+            self._syncer,
             self._outbox,
             self._size_of,
         )
@@ -182,6 +183,7 @@ class Membership:
             self._registrar,
             self._detector,
             self._merger,
+            self._syncer,
         )
         self._on_timer: dict[Clock, Callable[[GossipTimer, Firing, float], None]] = {
             Clock.PROBE: self._probe_tick,
@@ -221,6 +223,8 @@ class Membership:
                 self._lookout.heard(event.sender, now)
             case SendFailed(_, Sync()):
                 self._syncer.soon(now)
+            case SendFailed(_, Ping() as ping):
+                self._prober.undelivered(ping)
             case SendFailed(to, Bulletin() as bulletin):
                 self._courier.failed(to, bulletin, now)
             case Heard():
@@ -318,6 +322,7 @@ class Membership:
     def load(self, others: list[Known], now: float) -> None:
         """Takes over records that are known already, such as a running mesh's in a simulation."""
         self._table.load(others)
+        self._syncer.has_compared = bool(others)
         self._syncer.changed()
         self._syncer.start(now)
 
@@ -338,6 +343,7 @@ class Membership:
         assert len(self._table) <= self._config.max_members, "more members than the limit"
         self._registrar.check()
         self._elections.check()
+        self._routes.check()
         self._lookout.check()
         self._courier.check()
         assert not self._started or self._timers.is_set(Clock.PROBE) or self._gone, "nobody is probed"
@@ -352,14 +358,14 @@ class Membership:
         self._outbox.timer(Clock.REAP, now + _REAP_INTERVAL)
 
     def _look_outside(self, event: GossipEvent, now: float) -> None:
-        """What this step means to other sites, and to us as a relay."""
-        news, spread = self._table.take_news(), len(self._table.sites) > 1
+        """What this step means to other sites, and to us as a relay. News waits until another site is known."""
+        spread = len(self._table.sites) > 1
         if (spread or self._spread) and self._changes != self._elections.changes:
             self._changes = self._elections.changes
             self._lookout.turned(now)
             self._courier.turned(now)
         self._spread = spread
-        if spread and news:
+        if spread and (news := self._table.take_news()):
             sender = self._table.get(handle_of(event.sender)) if isinstance(event, MessageReceived) else None
             via = None if sender is None or sender.site == self._table.own.site else sender.site
             self._courier.hand_on(news, via, now)

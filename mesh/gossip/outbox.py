@@ -69,9 +69,7 @@ class Outbox:
         used = sum(map(self._size_of, messages)) + ARRAY_HEAD
         room = min(self._config.packet - used, self._config.piggyback, int(self._allow(now)))
         if room > 0 and self._rumours:
-            rumours, size = self._rumours.take(room, self._limit())
-            self._allowance -= size
-            messages = messages + [each for each in rumours if each not in messages]
+            messages = messages + [each for each in self._take(to, room) if each not in messages]
         self._effects.append(SendDatagram(to, tuple(messages)))
 
     def gossip_round(self, now: float) -> None:
@@ -79,14 +77,10 @@ class Outbox:
         if not self._rumours:
             return
         self.timer(Clock.GOSSIP, now + self._config.gossip_interval)
-        limit = self._limit()
         for target in self._targets():
             room = min(self._config.packet - ARRAY_HEAD, int(self._allow(now)))
-            rumours, size = self._rumours.take(room, limit)
-            if not rumours:
-                break
-            self._allowance -= size
-            self._effects.append(SendDatagram(target.claim.address, tuple(rumours)))
+            if rumours := self._take(target.claim.address, room):
+                self._effects.append(SendDatagram(target.claim.address, tuple(rumours)))
 
     def _targets(self) -> list[Known]:
         """Random nodes, one of them replaced by a neighbour: the next, the one before, the next but one ..."""
@@ -99,8 +93,12 @@ class Outbox:
             return self._table.draw(self._config.fanout, lambda _: True)
         return [neighbour, *self._table.draw(self._config.fanout - 1, lambda each: each != neighbour.handle)]
 
-    def _limit(self) -> int:
-        return retransmit_limit(self._config.retransmit_mult, self._table.live_here)
+    def _take(self, to: Address, room: int) -> list[Message]:
+        nodes = self._table.live_here
+        limit = retransmit_limit(self._config.retransmit_mult, nodes)
+        rumours, size = self._rumours.take(to, nodes - 1, room, limit)
+        self._allowance -= size
+        return rumours
 
     def _allow(self, now: float) -> float:
         """Bytes of rumours that may go out now: a token bucket of two packets' depth."""

@@ -46,7 +46,7 @@ class _Probe:
     patience: float
     """Seconds from the Ping to the verdict."""
     second: bool = False
-    """The one before it, of the same member, has failed."""
+    """Another try at the same member has failed: the probe before, or a connection."""
     indirect: bool = False
     """The time for a direct answer is over."""
     asked: int = 0
@@ -104,10 +104,11 @@ class Prober:
     def awaits(self, handle: Handle) -> bool:
         return any(probe.target == handle for probe in self._probes.values())
 
-    def abandon(self) -> None:
-        """No probe under way may be blamed on its target."""
-        for probe in list(self._probes):
-            self._close(probe)
+    def abandon(self, target: Handle | None = None) -> None:
+        """No probe under way, of this member or of any, may be blamed on it or on us."""
+        for number, probe in list(self._probes.items()):
+            if target in (None, probe.target):
+                self._close(number)
 
     def probe(self, target: Known, more: list[Message], now: float, *, second: bool = False) -> None:
         """Sends a Ping, with `more` beside it, and awaits the Ack."""
@@ -165,6 +166,11 @@ class Prober:
         target = self._table.get(probe.target)
         if target is not None:
             self._ping(number, target, [], now)
+
+    def undelivered(self, ping: Ping) -> None:
+        """It takes no connection either. Lost datagrams do not explain that, so it gets no second chance."""
+        if ping.probe in self._probes:
+            self._probes[ping.probe].second = True
 
     def verdict(self, number: int, firing: Firing, now: float) -> tuple[Handle, Verdict]:
         """The time of a probe is over."""

@@ -12,6 +12,7 @@ from mesh.gossip.outbox import Outbox
 from mesh.gossip.probing import Prober
 from mesh.gossip.registrar import Registrar
 from mesh.gossip.seeking import HELLO, Seeker
+from mesh.gossip.syncing import Syncer
 from mesh.gossip.table import Table
 from mesh.model.ids import NodeId
 from mesh.wire.base import Message
@@ -46,6 +47,7 @@ class Receiver:
         registrar: Registrar,
         detector: Detector,
         merger: Merger,
+        syncer: Syncer,
     ) -> None:
         self._myself = myself
         self._table = table
@@ -55,6 +57,7 @@ class Receiver:
         self._registrar = registrar
         self._detector = detector
         self._merger = merger
+        self._syncer = syncer
 
     def datagram(self, event: DatagramReceived, now: float) -> None:
         self._prober.heard(now)
@@ -87,6 +90,9 @@ class Receiver:
                     pass
         if corrections:
             self._outbox.datagram(event.source, list(corrections.values())[:_MOST_CORRECTIONS], now)
+        if not self._syncer.has_compared:
+            self._seeker.ask(event.source, now)
+            self._syncer.soon(now)  # who answers may know as little
 
     def message(self, event: MessageReceived, now: float) -> None:
         """What came over a connection; messages that are not of gossip change nothing."""
@@ -104,6 +110,9 @@ class Receiver:
             case _:
                 return
         self._registrar.sign_of_life(handle_of(event.sender), now)
+        if not self._syncer.has_compared and not isinstance(event.message, Sync | SyncRecords | SyncWanted):
+            self._syncer.open_with(event.sender)
+            self._syncer.soon(now)
 
     def _hear(self, bulletin: Bulletin, now: float) -> None:
         """News of another group: for our site rumours like any others."""

@@ -80,14 +80,18 @@ class Registrar:
         if handle in self._forgotten and known.version <= self._forgotten[handle][1]:
             return
         self._forgotten.pop(handle, None)
-        state = self._table.state(handle)
+        state, was_alone = self._table.state(handle), self._table.live_here == 1
         self._suspicions.dismiss(handle)
+        if old is not None and old.claim.boot != known.claim.boot:
+            self._prober.abandon(handle)  # of a life that will not answer
         fact = Fact.GOODBYE if known.claim.left else Fact.NEWER_CLAIM
         self._table.apply(handle, fact, now, known)
         self._syncer.changed()
         self._seen[handle] = now
         if rumour:
             self._outbox.rumour(record, now)
+        if was_alone and self._table.live_here > 1:  # so far only other sites may know of us
+            self._outbox.rumour(self._table.own.record, now)
         self._tell_change(state, old, known)
 
     def _open_if_new(self, record: Record) -> Known | None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import zlib
 from dataclasses import dataclass
+from itertools import pairwise
 
 from mesh.gossip.election import Elections
 from mesh.gossip.table import Table
@@ -24,7 +25,7 @@ _GRADE = 64
 
 
 @dataclass(frozen=True, slots=True)
-class Neighbours:
+class Siblings:
     """The groups right below one group, the best hubs first."""
 
     groups: tuple[str, ...]
@@ -77,6 +78,21 @@ class Neighbours:
         both = (hub for hub in self.hubs if self.joined(hub, one) and self.joined(hub, other))
         return next((hub for hub in both if hub not in (one, other)), None)
 
+    def check(self, source: str) -> None:
+        """Raises AssertionError where a link has one end, or news of `source` would go where there is none; and where all reach each
+        other, unless it comes to each group once."""
+        assert all(source in self.linked(other) for other in self.linked(source)), "a link with one end"
+        told = [source]
+        ahead = [(source, source)]
+        while ahead:
+            group, came_from = ahead.pop()
+            for to in self.told_by(group, came_from):
+                assert to in self.linked(group), "news that goes by no link"
+                if to not in told:
+                    ahead.append((to, group))
+                told.append(to)
+        assert self.severed or sorted(told) == sorted(self.groups), "news that comes twice, or never"
+
     def reached(self, start: str) -> frozenset[str]:
         """The groups that `start` has news of, if only through others."""
         found, ahead = {start}, [start]
@@ -95,7 +111,7 @@ class Routes:
         self._table = table
         self._elections = elections
         self._changes = -1
-        self._below: dict[str, Neighbours] = {}
+        self._below: dict[str, Siblings] = {}
         self._told: dict[tuple[str, str], tuple[str, ...]] = {}
 
     def watched_by(self, group: str) -> tuple[str, ...]:
@@ -150,7 +166,12 @@ class Routes:
                 return False
         return True
 
-    def _under(self, parent: str) -> Neighbours:
+    def check(self) -> None:
+        """Of news from our own groups. Raises AssertionError."""
+        for group, parent in pairwise(groups_of(self._table.own.site)):
+            self._under(parent).check(group)
+
+    def _under(self, parent: str) -> Siblings:
         if self._changes != self._elections.changes:
             self._changes = self._elections.changes
             self._below, self._told = {}, {}
@@ -159,7 +180,7 @@ class Routes:
             found = self._below[parent] = self._survey(parent)
         return found
 
-    def _survey(self, parent: str) -> Neighbours:
+    def _survey(self, parent: str) -> Siblings:
         relays = {group: self._elections.relays(group).active for group in self._elections.below(parent)}
 
         def rank(group: str) -> tuple[int, str]:
@@ -176,4 +197,4 @@ class Routes:
             for other in relays
             if other != group and all(self.unreached(relay, other) for relay in relays[group])
         )
-        return Neighbours(tuple(sorted(relays, key=rank)), severed)
+        return Siblings(tuple(sorted(relays, key=rank)), severed)

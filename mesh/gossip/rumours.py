@@ -1,15 +1,17 @@
 """The queue of rumours: what is still to be told, how often each was told, and what fits into a datagram.
 
 Rumours told least go first, the newest among those, so that fresh news overtakes old (memberlist's
-transmit-limited queue). Bounded: beyond its limit the most told rumour is dropped.
+transmit-limited queue). Nobody is told one again before all others were: where the budget is short, chance and the round of
+neighbours would leave out the same node of a small site time after time. Bounded: beyond its limit the most told rumour is dropped.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from mesh.wire.base import Message
+from mesh.wire.effects import Address
 
 
 @dataclass(slots=True)
@@ -17,6 +19,8 @@ class _Rumour:
     message: Message
     size: int
     told: int = 0
+    lap: set[Address] = field(default_factory=set)
+    """Who was told since all were."""
 
 
 class RumourQueue:
@@ -44,20 +48,23 @@ class RumourQueue:
         if rumour is not None:
             del self._tiers[rumour.told][key]
 
-    def take(self, room: int, limit: int) -> tuple[list[Message], int]:
-        """Rumours of at most `room` bytes for one datagram, and their bytes; each is counted as told, and
+    def take(self, to: Address, others: int, room: int, limit: int) -> tuple[list[Message], int]:
+        """Rumours of at most `room` bytes for a datagram to one of so many `others`, and their bytes; each is counted as told, and
         forgotten when it was told `limit` times."""
         chosen: list[tuple[Hashable, _Rumour]] = []
         used = 0
         for tier in self._tiers:
             for key in reversed(tier):
                 rumour = tier[key]
-                if used + rumour.size <= room:
+                if len(rumour.lap) >= others:
+                    rumour.lap.clear()
+                if used + rumour.size <= room and to not in rumour.lap:
                     chosen.append((key, rumour))
                     used += rumour.size
             if room - used < 64:
                 break
         for key, rumour in chosen:
+            rumour.lap.add(to)
             self._told(key, rumour, limit)
         return [rumour.message for _, rumour in chosen], used
 

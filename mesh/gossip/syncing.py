@@ -63,12 +63,15 @@ class Syncer:
         self._next = float("inf")
         self._eager = float("inf")
         """Seconds to the next push-pull, while those of late introduced strangers."""
+        self.has_compared = False
+        """Until then this node knows only whom rumours happened to name, and may be a relay for all that."""
 
     def changed(self) -> None:
         """Something in the table is not as it was."""
         self._digest = None
 
     def open_with(self, node: NodeId) -> None:
+        self.has_compared = True
         partner = self._table.get(handle_of(node))
         if partner is None or partner.site == self._table.own.site:
             self._outbox.send(node, Sync(self._table.own.record, self.digest()))

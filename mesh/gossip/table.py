@@ -163,6 +163,7 @@ class Table:
             was_live = False
         if new is None:
             del self._known[handle]
+            self._news.pop(handle, None)
             self._states.pop(handle, None)
             self.down_since.pop(handle, None)
             return

@@ -9,7 +9,7 @@ _COSTS = "tests/test_sched_costs.py"
 _BOUND = "tests/test_sched_constraints.py -k every_constraint"
 _FELLOWS = "tests/test_blocks_fellows.py"
 
-_CHURN = "tests/test_gossip_sites.py -k storms"
+_RELAYS = "tests/test_gossip_relays.py"
 
 MUTANTS = (
     Mutant(
@@ -24,9 +24,8 @@ MUTANTS = (
         "gossip/detector",
         "for handle in elected.active:",
         "for handle in ():",
-        _CHURN,
+        _RELAYS,
     ),
-    Mutant("news-dies-with-a-relay", "gossip/courier", "if before.get(group) != first:", "if False:", _CHURN),
     Mutant("far-steals-cost-nothing", "sched/state/costs", "if site == other else", "if True else", _COSTS),
     Mutant(
         "steals-faster-than-the-link", "sched/state/costs", "max(known, node.rtt or 0.0)", "known", _COSTS

@@ -9,7 +9,7 @@ _ROUTES = "tests/test_gossip_routes.py"
 _RELAYS = "tests/test_gossip_relays.py"
 _GREETING = "tests/test_gossip_greeting.py"
 _SITES = "tests/test_gossip_sites.py"
-_STORMS = f"{_SITES} -k storms"
+_PROBING = "tests/test_gossip_probing.py"
 _CALLS = "tests/test_net_relay.py"
 _REACH = "tests/test_sites_reachability.py"
 _FITNESS = "tests/test_sites_fitness.py"
@@ -58,8 +58,54 @@ MUTANTS = (
         "return True",
         _RELAYS,
     ),
-    Mutant("suspects-wait-behind-old-news", "gossip/courier", "is not NodeState.SUSPECT", "is None", _STORMS),
-    Mutant("returns-kept-to-oneself", "gossip/merging", "rumour=far or ", "rumour=", _STORMS),
+    Mutant("far-returns-kept-to-oneself", "gossip/merging", "rumour=far or ", "rumour=", _RELAYS),
+    Mutant(
+        "news-dies-with-a-relay",
+        "gossip/courier",
+        "if before.get(group) != ends and",
+        "if False and",
+        _RELAYS,
+    ),
+    Mutant("a-new-life-is-the-same-relay", "gossip/election", "each.claim.boot, each", "each", _RELAYS),
+    Mutant(
+        "newcomers-live-on-rumours",
+        "gossip/syncing",
+        "self.has_compared = False",
+        "self.has_compared = True",
+        _RELAYS,
+    ),
+    Mutant(
+        "only-far-sites-hear-of-a-return", "gossip/registrar", "if was_alone and", "if False and", _RELAYS
+    ),
+    Mutant(
+        "early-news-is-dropped",
+        "gossip/membership",
+        "if spread and (news := self._table.take_news()):",
+        "if (news := self._table.take_news()) and spread:",
+        _RELAYS,
+    ),
+    Mutant(
+        "the-same-neighbour-is-told-again",
+        "gossip/rumours",
+        " and to not in rumour.lap",
+        "",
+        "tests/test_gossip_fuzz.py -k told_a_rumour",
+    ),
+    Mutant("old-lives-are-waited-for", "gossip/registrar", "self._prober.abandon(handle)", "pass", _PROBING),
+    Mutant(
+        "a-second-chance-for-who-is-gone",
+        "gossip/membership",
+        "self._prober.undelivered(ping)",
+        "pass",
+        _PROBING,
+    ),
+    Mutant(
+        "calls-are-shown-to-anything",
+        "net/ways",
+        "if isinstance(way, Dial):",
+        "if isinstance(way, Dial) and not call:",
+        _CALLS,
+    ),
     Mutant("the-starved-judge-alone", "gossip/detector", " or behind:", ":", f"{_SITES} -k starved_node"),
     Mutant("links-without-a-budget", "gossip/courier", "if size > satchel.allowance or", "if", _RELAYS),
     Mutant(
@@ -225,9 +271,13 @@ MUTANTS = (
         "pass",
         f"{_CALLS} -k taken_up",
     ),
-    Mutant("one-proxy-for-all-links", "net/ways", "in routes.proxies", "in routes.proxies[:1]", _PROXY),
+    Mutant("one-proxy-for-all-links", "sites/ways", "in known.proxies", "in known.proxies[:1]", _PROXY),
     Mutant(
-        "dialled-back-past-the-proxy", "net/mirror", "(self._routes(node) or Routes())", "Routes()", _PROXY
+        "dialled-back-past-the-proxy",
+        "net/mirror",
+        "(self._directions(node) or Directions())",
+        "Directions()",
+        _PROXY,
     ),
     Mutant("copies-leave-their-site", "sched/state/core", " if may_have(job, info)]", "]", _BOUND),
     Mutant("scenes-leave-their-site", "sched/views", "else may_have(job, peer)", "else True", _BOUND),

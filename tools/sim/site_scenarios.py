@@ -10,7 +10,7 @@ from functools import partial
 from mesh.config.settings import RelayDuty
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import DownReason, SiteBack, SiteLost, UpdateMeta
-from mesh.gossip.routes import Neighbours
+from mesh.gossip.routes import Siblings
 from mesh.model.sites import site_group
 from mesh.sites.fitness import fitness
 from tools.sim import gossip_scenarios
@@ -255,7 +255,7 @@ def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
     outlook = _Outlook(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
-    off = Neighbours(sites).wardens(sites[-1])
+    off = Siblings(sites).wardens(sites[-1])
     for site in off:
         mesh.simulation.kill(sites.index(site))
     mesh.simulation.run(70.0)
