@@ -3,7 +3,8 @@
 - An animation: against one Blender that renders it all on two threads, and against one Blender for each chunk of frames, two at a
   time, as farms start them.
 - A denoised still: against half of what one thread samples, plus its last step. Both nodes have the scene open from a job with
-  fewer samples; the clock runs from when the job is made until it is done.
+  fewer samples; the clock runs from when the job is made until it is done. That thread is timed before and after, since
+  processors change their pace from one minute to the next.
 - The add-on's button, pressed for that still in a Blender: until the add-on has pixels to draw. The nodes have rendered it before, and
   the camera has moved since; then an object.
 
@@ -25,6 +26,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from statistics import fmean
 
 from mesh.control.client import Client
 from mesh.engines import blender
@@ -148,11 +150,12 @@ def _make_still(folder: Path, work: float) -> tuple[Path, int]:
 
 def _still(folder: Path, work: float) -> list[Case]:
     scene, samples = _make_still(folder, work)
-    _, sample, last_step = _timed(scene)
+    before = _timed(scene)
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
         for asked in (max(1, samples // 8), samples):
             job = _submit(nodes["ada"], scene, "--frames", 1, "--samples", asked, "--detach")
             shared = _until_done(client, job)
+    _, sample, last_step = map(fmean, zip(before, _timed(scene), strict=True))
     sampling = sample * samples
     case = f"a still of {sampling:.0f} s of sampling and {last_step:.0f} s of last step"
     return [cost(case, shared, (sampling / 2 + last_step) / 0.9, "half and the last step, at 90 %", "s")]

@@ -34,10 +34,11 @@ from tools.sites.network import Inbound, Site, Sites
 from tools.sites.nodes import joined, unseen
 from tools.witness import Step, What
 
-SITES = (Site("paris", 8, Inbound.FORWARDED), Site("berlin", 4), Site("home", 1))
-NODES = sum(site.nodes for site in SITES)
 RATE, RTT, LONG_RTT = 100, 0.04, 0.2
 """Mbit/s; seconds there and back."""
+SITES = (Site("paris", 8, Inbound.FORWARDED, f"{2 * RATE}mbit"), Site("berlin", 4), Site("home", 1))
+"""The line of Paris, where the scene is, carries both links to the others."""
+NODES = sum(site.nodes for site in SITES)
 SCENE = 16_000_000
 FRAMES, FRAME_SECONDS = 240, float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
 PATIENCE = 90.0
@@ -74,18 +75,11 @@ def _farm(folder: Path) -> list[Case]:
         sum(step.size for step in steps if step.what is What.GOT_BLOCK and site_of[step.other] != site)
         for site, steps in far.items()
     )
-    # Both far sites get the scene through the one line out of Paris, and their nodes can do nothing until then.
-    line = len(far) * SCENE * 8 / (RATE * 1e6)
+    line = SCENE * 8 / (RATE * 1e6)  # seconds in which nodes of far sites can do nothing
     ideal = (FRAMES * FRAME_SECONDS + line * sum(site.nodes for site in SITES[1:])) / NODES
     return [
         cost("payload of blocks into a site", came / SCENE, 1.05, "target", "of the scene"),
-        cost(
-            "first bucket of a far site",
-            first - began,
-            line + 2.0,
-            "its blocks on the shared line + 2 s",
-            "s",
-        ),
+        cost("first bucket of a far site", first - began, line + 2.0, "its own blocks + 2 s", "s"),
         rate(f"{FRAMES} frames on {NODES} nodes", ideal / (ended - began), 0.9, "target", "of ideal"),
     ]
 
