@@ -10,6 +10,9 @@ _DONE = "tests/test_sched_finishing.py"
 
 MUTANTS = (
     Mutant(
+        "stills-begin-at-the-top", "sched/running/stills", "positions // 2", "0", "tests/test_sched_stills.py"
+    ),
+    Mutant(
         "last-step-before-all-pieces",
         "sched/ledger/facts",
         "if self.done.covers(start, last):",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterable
 
 from mesh.model.ids import Digest
@@ -11,6 +10,7 @@ from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.notifications import UnitStarted
 from mesh.sched.running.failing import Failing
 from mesh.sched.running.slots import Slots
+from mesh.sched.running.stills import next_piece
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import inverse, seconds_left, usual_pace
@@ -32,11 +32,6 @@ from mesh.wire.effects import (
 _SAY_PROGRESS = 1.0
 """Seconds between two statements of progress to the keepers."""
 
-_PIECE_SECONDS = 4.0
-_PIECES = 256
-"""Of one still, at most: its last step names them all."""
-_PARTS, _FEW = 24, 8
-"""A piece is one of so many parts of its still at most, or so few buckets."""
 _SLACK = 0.001
 """Seconds by which a look ahead may come early, as it does where times are rounded."""
 
@@ -145,24 +140,20 @@ class Runner:
     def first_to_try(self, job: Job) -> Interval | None:
         """The next unit that is owned and may be tried here. What a node was rendering that is gone now comes first: its frame
         has waited long enough."""
-        most = self._most_at_once(job)
         startable = job.startable()
-        for start, stop in (*startable.common(job.trade.interrupted), *startable):
-            for unit in job.layout.units(start, stop, most):
-                if not self._tried_enough(job, *unit):
-                    return self._piece_of(job, *unit)
-        return None
+        return self._first_of(job, startable.common(job.trade.interrupted)) or self._first_of(job, startable)
 
-    def _piece_of(self, job: Job, start: int, stop: int) -> Interval:
-        """Of a still that is cut, a few seconds at a time: somebody watches it, and sees a piece only when its unit ends. And
-        never much of what is left: buckets that were quick say little of the next, and others can take only what is not begun."""
-        layout = job.layout
-        if not layout.has_last_step or layout.total > layout.buckets or stop - start == layout.buckets:
-            return start, stop
-        fit = int(_PIECE_SECONDS * inverse(usual_pace(job, self._core.me)))
-        if layout.buckets > _FEW:
-            fit = min(fit, max(_FEW, layout.buckets // _PARTS), math.ceil((stop - start) / 3))
-        return start, min(stop, start + max(fit, 1 + layout.buckets // _PIECES))
+    def _first_of(self, job: Job, spans: IntervalSet) -> Interval | None:
+        layout, most = job.layout, self._most_at_once(job)
+        units = (
+            unit for span in spans for unit in layout.units(*span, most) if not self._tried_enough(job, *unit)
+        )
+        first = next(units, None)
+        is_still = layout.has_last_step and layout.total == layout.buckets
+        if first is None or not is_still or first == (0, layout.total):
+            return first
+        speed = inverse(usual_pace(job, self._core.me))
+        return next_piece(list(IntervalSet((first, *units))), layout.total, speed)
 
     def _most_at_once(self, job: Job) -> int:
         """One frame; while a new job is dealt out, only this node's part of it, since what was begun cannot be given away."""
