@@ -7,12 +7,14 @@ import socket
 import subprocess
 import sys
 from collections.abc import Awaitable, Callable
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 import trio
 from hypothesis import given
 from hypothesis import strategies as st
+from trio.testing import MockClock
 
 from mesh.config.settings import DiscoveryConfig
 from mesh.identity.roles import Role
@@ -184,6 +186,32 @@ def test_separate_processes_share_the_port(config: DiscoveryConfig) -> None:
             process.communicate()
 
     assert heard == ["['bob', 'carol']", "['ann', 'carol']", "['ann', 'bob']"]
+
+
+@pytest.mark.parametrize(
+    ("hosts", "taken"),
+    [
+        (("fe80::1%eth0", "10.0.0.1"), "10.0.0.1"),
+        (("10.0.0.1", "fe80::1%eth0"), "10.0.0.1"),
+        (("fe80::1%eth0",), "fe80::1%eth0"),
+    ],
+)
+def test_a_node_is_known_by_a_link_local_address_only_where_it_has_no_other(
+    hosts: tuple[str, ...], taken: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Speaker:
+        coming = iter(hosts)
+
+        async def send(self, _data: bytes) -> None:
+            """Nobody needs asking."""
+
+        async def receive(self) -> tuple[bytes, str]:
+            host = next(self.coming, None)
+            return (encode_beacon(a_beacon("ann")), host) if host else await trio.sleep_forever()
+
+    monkeypatch.setattr("mesh.net.beacons.open_loudspeaker", lambda *_: nullcontext(Speaker()))
+    (heard,) = trio.run(listen_for_meshes, DiscoveryConfig(), 1.0, clock=MockClock(autojump_threshold=0))
+    assert heard.address[0] == taken
 
 
 def test_discovery_that_is_off_does_nothing() -> None:

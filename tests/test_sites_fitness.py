@@ -63,19 +63,19 @@ def test_small_changes_are_not_told() -> None:
         (
             merits(uptime=1e5, rate=1e7, round_trip=0.02, load=0.1),
             True,
-            "can be dialled, up for over a day, fast network, near other sites, has time, is a relay already",
+            "can be dialled, up for over a day, fast network, near other sites, has time, is a relay already; ",
         ),
         (
             merits(uptime=4000, rate=1e6, round_trip=0.2, load=0.9),
             False,
-            "not dialled from outside, up for over an hour, little traffic seen, far from other sites, busy",
+            "up for over an hour; not dialled from outside, little traffic seen, far from other sites, busy",
         ),
         (
             merits(uptime=5, rate=0, round_trip=None, load=0),
             False,
-            "not dialled from outside, up for less than an hour, little traffic seen, has time",
+            "has time; not dialled from outside, up for less than an hour, little traffic seen",
         ),
     ],
 )
 def test_what_it_is_made_of_is_said_in_words(told: int, good: bool, words: str) -> None:
-    assert ", ".join(in_words(told, is_open=good, in_office=good)) == words
+    assert "; ".join(map(", ".join, in_words(told, is_open=good, in_office=good))) == words

@@ -71,16 +71,18 @@ def test_the_tree_begins_where_this_node_stands() -> None:
         "",
         " Links in this machine's mesh.toml",
         " render.berlin.example.com:443  at most 20 Mbit/s, blocks travel 19:00-07:00,",
-        "                                again in 1:00:00, through the proxy proxy:3128",
+        "                                closed for 60 more minutes, through the proxy",
+        "                                proxy:3128",
     ]
 
 
 def test_why_a_node_is_a_relay_is_never_cut_short() -> None:
-    factors = ("can be dialled", "up for over a day", "fast network", "near other sites", "has time")
-    lab = replace(LAB, nodes=(site_node("lab1", Office.RELAY, factors=factors),))
-    assert text(render_sites(SitesStatus((BERLIN, lab), (), (), ())), 60)[-2:] == [
-        "         can be dialled, up for over a day, fast network,",
-        "         near other sites, has time",
+    pros = ("can be dialled", "up for over a day", "fast network", "near other sites")
+    lab = replace(LAB, nodes=(site_node("lab1", Office.RELAY, pros=pros, cons=("busy",)),))
+    assert text(render_sites(SitesStatus((BERLIN, lab), (), (), ())), 60)[-3:] == [
+        "         for: can be dialled, up for over a day, fast",
+        "         network, near other sites",
+        "         against: busy",
     ]
 
 

@@ -81,7 +81,7 @@ def _read_file(file: Path, wrong: Wrong) -> dict[str, Any]:
 def _read_table(base: Any, table: object, path: str, wrong: Wrong) -> Any:
     """`base`, a settings dataclass, with what `table` says replaced; what is wrong is said, and stays as it was."""
     if not isinstance(table, dict):
-        wrong(path, f"{table!r} is not a table", f"Write [{path}].")
+        wrong(path, f"{table!r} is not a table", f"Write [{path}], and under it {_names(base)}.")
         return base
     changes: dict[str, Any] = {}
     for key, known, value, full in _known_settings(type(base), table, path, wrong):
@@ -128,7 +128,7 @@ def _known_settings(
         if key in known:
             yield key, known[key], value, full
         else:
-            wrong(full, "there is no such setting", _near(key, known))
+            wrong(full, "there is no such setting", _near(key, kind, path))
 
 
 def _read_setting(into: dict[str, Any], known: Field[Any], value: object, full: str, wrong: Wrong) -> None:
@@ -138,9 +138,20 @@ def _read_setting(into: dict[str, Any], known: Field[Any], value: object, full: 
         wrong(full, f"it is {_LOGIN.sub('//…@', repr(value))}", f"Allowed: {error}.")
 
 
-def _near(word: str, known: Mapping[str, object]) -> str:
-    """A hint at the settings closest to `word`."""
+def _near(word: str, kind: type, path: str) -> str:
+    """A hint at the setting that may have been meant, among those of a table and of the tables in it."""
     import difflib  # only for the sentence of an error
 
-    close = difflib.get_close_matches(word, list(known), n=2)
-    return f"Did you mean {' or '.join(close)}?" if close else f"There are: {', '.join(known)}."
+    for table in fields(kind):
+        inner = table.metadata.get("each", table.default_factory)
+        if is_dataclass(inner) and word in {one.name for one in fields(inner)}:
+            name = f"{path}.{table.name}".lstrip(".")
+            return (
+                f"It belongs under [[{name}]]." if "each" in table.metadata else f"It belongs under [{name}]."
+            )
+    close = difflib.get_close_matches(word, [one.name for one in fields(kind)], n=2)
+    return f"Did you mean {' or '.join(close)}?" if close else f"There are: {_names(kind)}."
+
+
+def _names(table: Any) -> str:
+    return ", ".join(one.name for one in fields(table))

@@ -35,8 +35,9 @@ class SiteNode:
     """Where nodes of other sites can dial it; empty where they cannot, or have not tried."""
     via: tuple[str, ...]
     """Relays through which others reach it, where they cannot dial it."""
-    factors: tuple[str, ...] = ()
-    """What its fitness is made of, in words; none where its owner has decided."""
+    pros: tuple[str, ...] = ()
+    cons: tuple[str, ...] = ()
+    """What speaks for and against it as a relay, in words; none where its owner has decided."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -80,7 +80,8 @@ def _site(
 def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> SiteNode:
     meta = member.meta
     via = (node.core.membership.node_of(handle) for handle in meta.via)
-    factors = in_words(meta.merits, is_open=meta.outside != NOWHERE, in_office=office is Office.RELAY)
+    pros, cons = in_words(meta.merits, is_open=meta.outside != NOWHERE, in_office=office is Office.RELAY)
+    is_weighed = needs_relays and NEVER < meta.fitness < ALWAYS
     return SiteNode(
         node=member.node.hex(),
         name=member.name,
@@ -91,7 +92,8 @@ def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> Sit
         fitness=meta.fitness,
         outside="" if meta.outside == NOWHERE else write_endpoint(meta.outside),
         via=tuple(node.directory.node_name(relay) for relay in via if relay is not None),
-        factors=factors if needs_relays and NEVER < meta.fitness < ALWAYS else (),
+        pros=pros if is_weighed else (),
+        cons=cons if is_weighed else (),
     )
 
 

@@ -65,18 +65,24 @@ def merits(*, uptime: float, rate: float, round_trip: float | None, load: float)
     return found | Merit.FAST * (_share(rate, *RATES) >= 0.5) | Merit.BUSY * (load > 0.5)
 
 
-def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[str, ...]:
-    """What speaks for and against a node with these merits."""
-    up = "over a day" if told & Merit.DAYS else "over an hour" if told & Merit.HOURS else "less than an hour"
-    words = (
-        "can be dialled" if is_open else "not dialled from outside",
-        f"up for {up}",
-        "fast network" if told & Merit.FAST else "little traffic seen",
-        "near other sites" if told & Merit.NEAR else "far from other sites" if told & Merit.FAR else "",
-        "busy" if told & Merit.BUSY else "has time",
-        "is a relay already" if in_office else "",
+def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """What speaks for a node with these merits, and what against it."""
+    facts = (
+        (is_open, "can be dialled", "not dialled from outside"),
+        (
+            told & Merit.HOURS,
+            f"up for over {'a day' if told & Merit.DAYS else 'an hour'}",
+            "up for less than an hour",
+        ),
+        (told & Merit.FAST, "fast network", "little traffic seen"),
+        (told & Merit.NEAR, "near other sites", "far from other sites" if told & Merit.FAR else ""),
+        (not told & Merit.BUSY, "has time", "busy"),
+        (in_office, "is a relay already", ""),
     )
-    return tuple(filter(None, words))
+    return (
+        tuple(good for holds, good, _ in facts if holds),
+        tuple(bad for holds, _, bad in facts if bad and not holds),
+    )
 
 
 def _share(value: float, nothing: float, everything: float) -> float:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 from rich.console import Console, Group, RenderableType
@@ -20,7 +21,7 @@ from mesh.model.site_status import (
     SiteStatus,
     site_words,
 )
-from mesh.model.words import duration, plural, size
+from mesh.model.words import plural, size
 from mesh.ui.pieces import ACCENT, QUIET, node_dot, write_trimmed
 
 _STEP = 2
@@ -90,8 +91,9 @@ def _site(site: SiteStatus, indent: int, most: int | None, *, alone: bool) -> li
         office = _office(node)
         office.align("left", widest + 2)
         table.add_row(name, "" if alone else Text.assemble(office, _reached(node), no_wrap=True))
-        if node.factors:
-            table.add_row("", Text(", ".join(node.factors), QUIET))
+        for side, factors in (("for", node.pros), ("against", node.cons)):
+            if factors:
+                table.add_row("", Text(f"{side}: {', '.join(factors)}", QUIET))
     parts: list[RenderableType] = [_heading(indent, site.path, facts), table]
     if most is not None and len(site.nodes) > most:
         parts.append(Text(f"{' ' * (indent + 3)}and {plural(len(site.nodes) - most, 'more node')}", QUIET))
@@ -133,7 +135,7 @@ def _limits(link: LinkStatus) -> str:
     if link.hours:
         facts.append(f"blocks travel {link.hours}")
     if link.opens_seconds:
-        facts.append(f"again in {duration(link.opens_seconds)}")
+        facts.append(f"closed for {plural(math.ceil(link.opens_seconds / 60), 'more minute')}")
     if link.proxy:
         facts.append(f"through the proxy {link.proxy}")
     return ", ".join(facts) or "without limits"

@@ -231,6 +231,28 @@ def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> Non
         assert "and reach it through berlin-1" in _mesh(nodes["berlin/2"], "sites", "check")
 
 
+def test_where_nobody_wants_to_be_a_relay_the_check_names_what_helps(tmp_path: Path) -> None:
+    # given a laptop, and one node that it can dial and that is never to be a relay
+    described = [Site("paris", 1, Inbound.FORWARDED), Site("home", 1)]
+    with Sites(described, rtt=RTT) as made, joined(made, tmp_path, "--relay", "never") as nodes:
+        paris, home = nodes["paris/1"], nodes["home/1"]
+        with home.connect() as client:
+            wait_for(
+                client, lambda _: any(one.outside for site in client.sites().sites for one in site.nodes)
+            )
+            # when what the check proposes is done
+            said = " ".join(_mesh(home, "sites", "check", ends_with=1).split())
+            proposed = re.search(r"start paris-1 with `mesh join (.*?)`", said)
+            assert proposed, said
+            paris.end()
+            place = ("--site", "paris", "--port", str(made.port("paris/1")))
+            nodes["paris/1"] = start_node(
+                "paris-1", paris.home, *place, *proposed[1].split(), within=made.within("paris/1")
+            )
+            # then the laptop is reached through it
+            wait_for(client, lambda _: client.sites().sites[0].nodes[0].via == ("paris-1",))
+
+
 def test_a_site_behind_a_slow_link_is_left_out(tmp_path: Path) -> None:
     # given a site that can keep the copies of a submission itself, and a line that takes five minutes for the scene
     described = [Site("paris", 3, Inbound.FORWARDED), Site("home", 1, rate="2mbit")]
