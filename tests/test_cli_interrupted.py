@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import errno
 import os
+import re
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -14,6 +17,7 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.errors import NodeGone
 from mesh.control.outputs import parse_output
+from mesh.engines.writer_client import WriterDied, WriterRefused
 from mesh.errors import ExitCode
 from tests.command_line import Mesh, files, one_sentence
 from tests.fake_service import FakeService
@@ -39,6 +43,36 @@ def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_
     monkeypatch.setattr("mesh.cli.follow.WriterClient", JoiningWriter)
     assert mesh(*command).code == ExitCode.DONE
     assert files() == ["out/triangle.0001.exr", "out/triangle.0001.png"]
+
+
+@pytest.mark.parametrize(
+    "end",
+    [
+        "--detach",
+        KeyboardInterrupt(),
+        NodeGone(reason="Connection refused", logs="/data/logs"),
+        OSError(errno.ENOSPC, "No space left on device"),
+        WriterDied(what="frame 1", how="status -9"),
+        WriterRefused(reason="Free some space, then run `mesh collect` with --skip-existing.", code=4),
+    ],
+    ids=lambda end: type(end).__name__,
+)
+def test_what_is_proposed_after_overwrite_leaves_no_frame_of_an_earlier_render(
+    mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch, end: str | Exception
+) -> None:
+    old = Path("old.png")
+    old.write_text("earlier")
+    writer = JoiningWriter(error=None if isinstance(end, str) else end)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: writer)
+
+    outcome = mesh(
+        "submit", "triangle.gltf", "-o", "old.png", "--overwrite", *([] if writer.error else [str(end)])
+    )
+
+    said, writer.error = outcome.out + outcome.err, None
+    assert "--skip-existing" not in said
+    assert mesh(*re.findall(r"mesh (collect [^`\n]+)", said)[-1].split()).code == ExitCode.DONE
+    assert old.read_bytes().startswith(b"pixels of 1")
 
 
 def test_a_mesh_that_ends_with_its_command_leaves_nothing_to_collect(

@@ -233,10 +233,10 @@ def test_payloads_that_no_node_has_any_more_are_told_after_patience(bench: Bench
     assert not bench.folder.exists(), "nothing was written, so not even the folder stays"
 
 
-def test_a_full_disk_leaves_whole_frames_and_says_how_to_go_on(bench: Bench) -> None:
+def test_a_full_disk_leaves_whole_frames_and_is_named(bench: Bench) -> None:
     job = bench.submit((1, 2))
     bench.writer.error = OSError(errno.ENOSPC, "No space left on device")
-    with pytest.raises(OutputDiskFull, match=f"mesh collect {job[:8]} --skip-existing"):
+    with pytest.raises(OutputDiskFull, match="renders is full"):
         bench.collect(job, (1, 2))
     assert not bench.folder.exists()
 

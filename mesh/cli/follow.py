@@ -24,7 +24,7 @@ from mesh.control.collection import Collector, FrameWritten, Looked, PayloadsLos
 from mesh.control.errors import NodeGone
 from mesh.control.outputs import FolderLost, Format, OutputDiskFull, OutputPattern, work_folder
 from mesh.engines.protocol import Existing
-from mesh.engines.writer_client import NameTaken, WriterClient
+from mesh.engines.writer_client import NameTaken, WriterClient, WriterDied, WriterRefused
 from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import short
 from mesh.model.look import Look, Remark
@@ -52,6 +52,11 @@ class FramesKept(MeshError):
 
 class FramesHeldUp(MeshError):
     """{reason} Then fetch what is missing with: {command}"""
+
+
+class WriterLost(MeshError):
+    """The process that writes frames ended by itself while writing {what} ({how}); --debug shows its messages. Nothing
+    half-written was left. Fetch what is missing{first} with `{command}`."""
 
 
 class Choice(Enum):
@@ -87,32 +92,39 @@ class Following:
 def follow(following: Following) -> ExitCode:
     """Until the job has ended or the user has had enough. Prints the closing summary. Raises LeftBehind, and what
     `Collector.run` raises."""
+    name = short(bytes.fromhex(following.job))
+    command = _command(following, name)
     try:
         return _follow(following)
     except NodeGone as error:
         if following.own_node or following.whole_mesh:
             raise
-        command = _command(following, short(bytes.fromhex(following.job)))
         raise LeftBehind(reason=error, command=command) from error
     except (OutputDiskFull, FolderLost) as error:
         kind = NoRoomForFrames if isinstance(error, OutputDiskFull) else FolderGone
         first = " and start a node with `mesh join`" if following.own_node else ""
-        command = _command(following, short(bytes.fromhex(following.job)))
         raise kind(**{**error.details, "first": first, "command": command}) from error
     except NameTaken as error:
-        name, formats, look = short(bytes.fromhex(following.job)), following.formats, following.look
+        formats, look = following.formats, following.look
         raise FramesKept(
             reason=error,
             first=", after `mesh join`," if following.own_node else "",
             elsewhere=collect_command(name, "FOLDER", formats, look),
             command=collect_command(name, following.output, formats, look),
         ) from error
+    except WriterDied as error:
+        first = ", after `mesh join`," if following.own_node else ""
+        raise WriterLost(**error.details, first=first, command=command) from error
+    except WriterRefused as error:
+        if following.existing is not Existing.OVERWRITE or "--skip-existing" not in str(error):
+            raise
+        # The writer does not know that what is on disk may be of an earlier render.
+        reason = str(error).replace("--skip-existing", "--overwrite")
+        raise FramesHeldUp(reason=reason, command=command) from error
     except PayloadsLost as error:
-        command = _command(following, short(bytes.fromhex(following.job)))
         raise FramesHeldUp(reason=error, command=command) from error
     except BrokenPipeError:
         drop_output()
-        name = short(bytes.fromhex(following.job))
         click.echo(f"mesh: Nobody reads this any more; {_how_to_collect(following, name)}", err=True)
         return ExitCode.INTERRUPTED
 
@@ -230,7 +242,9 @@ def _how_to_collect(following: Following, name: str) -> str:
 
 
 def _command(following: Following, name: str) -> str:
-    return collect_command(name, following.output, following.formats, following.look, resumed=True)
+    """Fetches the rest. Where frames were to be replaced, nobody can tell later which of those on disk are this job's."""
+    existing = Existing.OVERWRITE if following.existing is Existing.OVERWRITE else Existing.SKIP
+    return collect_command(name, following.output, following.formats, following.look, existing)
 
 
 @contextmanager

@@ -6,25 +6,26 @@ import shlex
 from collections.abc import Iterator, Sequence
 
 from mesh.control.outputs import Format
+from mesh.engines.protocol import Existing
 from mesh.model.look import Look, Metering
 from mesh.model.status import JobStatus
 
 _DEFAULT = Look()
+_FLAGS = {Existing.REFUSE: (), Existing.SKIP: ("--skip-existing",), Existing.OVERWRITE: ("--overwrite",)}
 
 
 def collect_command(
-    job: str, output: str | None, formats: Sequence[Format], look: Look, *, resumed: bool = False
+    job: str, output: str | None, formats: Sequence[Format], look: Look, existing: Existing = Existing.REFUSE
 ) -> str:
     """Fetches the frames of `job` to where they were to go and as they were to look: `output` is what the user gave as
-    -o, `formats` as --format. Where it is `resumed`, what is on disk already stays."""
+    -o, `formats` as --format. `existing` is what becomes of files that are there."""
     words = ["mesh", "collect", job]
     if output:
         words += ["-o", output]
     if formats:
         words += ["--format", ",".join(formats)]
     words += look_words(look)
-    if resumed:
-        words.append("--skip-existing")
+    words += _FLAGS[existing]
     return shlex.join(words)
 
 

@@ -33,7 +33,7 @@ class NodeNotStarted(MeshError):
 
 
 class OwnNodeDied(MeshError):
-    """The node that this command started has ended (status {status}): {reason} Run the command again with --skip-existing; the log is in {logs}."""
+    """The node that this command started has ended (status {status}): {reason} Run the command again, with --skip-existing unless it has --overwrite; the log is in {logs}."""
 
     exit_code = ExitCode.NO_MESH
 

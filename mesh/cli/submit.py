@@ -271,7 +271,7 @@ def submit(
     for warning in order.warnings:
         click.echo(f"Note: {warning}", err=True)
     if detach:
-        sys.exit(_detached(order, lambda job: collect_command(job, output, formats, look), as_json))
+        sys.exit(_detached(order, lambda job: collect_command(job, output, formats, look, policy), as_json))
     if not wanted:
         nothing_to_write(None, pattern, as_json)
         return

@@ -231,7 +231,7 @@ class Collector:
                     Path(false).unlink(missing_ok=True)
                 written = self.writer.write(self._request(frame, self._picture, payloads))
         except OSError as error:
-            raise disk_error(error, self.pattern.folder, self.job[:8]) from error
+            raise disk_error(error, self.pattern.folder) from error
         del self._ready[frame], self._entries[frame]
         self._outstanding.forget(frame)
         self._missing.discard(frame)

@@ -47,11 +47,11 @@ class UnwritableFolder(MeshError):
 
 
 class OutputDiskFull(MeshError):
-    """The disk of {folder} is full. Make room, then fetch what is missing with `mesh collect {job} --skip-existing`."""
+    """The disk of {folder} is full."""
 
 
 class FolderLost(MeshError):
-    """Frames cannot be written to {folder} any more: {reason}. See to that, then fetch what is missing with `mesh collect {job} --skip-existing`."""
+    """Frames cannot be written to {folder} any more: {reason}."""
 
 
 class NoRoomForFrame(MeshError):
@@ -210,8 +210,8 @@ def _remove_empty(folders: Iterable[Path]) -> None:
             return
 
 
-def disk_error(error: OSError, folder: Path, job: str) -> MeshError:
+def disk_error(error: OSError, folder: Path) -> MeshError:
     """The sentence for an `error` met while writing into `folder`."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
-        return OutputDiskFull(folder=folder, job=job)
-    return FolderLost(folder=folder, job=job, reason=error.strerror)
+        return OutputDiskFull(folder=folder)
+    return FolderLost(folder=folder, reason=error.strerror)
