@@ -389,3 +389,19 @@ def test_a_finished_frame_is_enough_whatever_its_pieces() -> None:
     assert cover(pieces, 9) is None
     first, newest = (replace(result(8, 9, node), finished=True) for node in ("render1", "render2"))
     assert cover([first, *pieces, newest], 9) == (newest,)
+
+
+def test_a_frame_that_was_finished_by_one_node_names_those_of_its_pieces_too(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    job = bench.submit((1,))
+    page = bench.client.results(job, 0)
+    entries = (
+        result(0, 1, "ada"),
+        result(1, 3, "grace"),
+        replace(page.entries[0], node="ada", finished=True),
+    )
+    pages = [replace(page, entries=entries), replace(page, entries=())]
+    monkeypatch.setattr(Client, "results", lambda *_: pages.pop(0))
+    (written,) = (one for one in bench.collect(job, (1,)) if isinstance(one, FrameWritten))
+    assert written.nodes == ("ada", "grace")

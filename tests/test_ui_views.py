@@ -229,6 +229,15 @@ def test_the_closing_table_puts_the_busiest_first() -> None:
     ]
 
 
+@pytest.mark.parametrize(("alone", "told"), [(0, True), (1, False)])
+def test_the_closing_table_says_why_no_node_has_a_frame_that_was_shared(alone: int, told: bool) -> None:
+    screen, shares = io.StringIO(), (ShareStatus("aa", "ada", alone, 20, 7.0, 0),)
+    LiveReport(Console(file=screen), "out").close(
+        Closing(job_status(done=1, total=1, shares=shares), 1, "out", 9.0)
+    )
+    assert ("1 frame was shared by several nodes" in screen.getvalue()) is told
+
+
 def test_the_live_report_draws_and_ends_with_the_closing_table() -> None:
     screen = io.StringIO()
     console = Console(file=screen, width=80, height=24, force_terminal=True, color_system=None)

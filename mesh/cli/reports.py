@@ -346,6 +346,9 @@ def print_closing(console: Console, closing: Closing) -> None:
         console.print(f"  {failure}", style="red", highlight=False, markup=False, soft_wrap=True)
     if job.shares:
         console.print(shares_table(job))
+        if (shared := job.frames_done - sum(share.frames for share in job.shares)) > 0:
+            were = "1 frame was" if shared == 1 else f"{shared} frames were"
+            console.print(f"{were} shared by several nodes, and counted under buckets only.", highlight=False)
     if job.frames_failed:
         console.print(
             f"What was tried: mesh logs {job.short}. To try failed frames again: {steering_command('retry', job)}; "

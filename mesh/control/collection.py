@@ -232,13 +232,15 @@ class Collector:
                 written = self.writer.write(self._request(frame, self._picture, payloads))
         except OSError as error:
             raise disk_error(error, self.pattern.folder) from error
+        # A finished frame is one result, of the node that took the last step over the pieces of all.
+        pieces = [one for one in self._entries[frame] if entries[0].finished and not one.finished]
+        nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
         del self._ready[frame], self._entries[frame]
         self._outstanding.forget(frame)
         self._missing.discard(frame)
         self._used[frame] = _made_of(entries)
         self._own[frame] = [file for file, _ in written.files if file not in written.kept]
         self.written += 1
-        nodes = tuple(dict.fromkeys(entry.node for entry in entries))
         return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)
 
     def _request(self, frame: int, picture: Picture, payloads: Sequence[Path]) -> WriteFrame:
