@@ -56,11 +56,31 @@ def refused(mesh: Any) -> Steps:
     yield from read("rendered here")
 
 
+def one_editor(mesh: Any) -> Steps:
+    """Where renders are shown in an editor of the main window."""
+    from render_mesh import window
+
+    yield from button(bpy.ops.wm.window_close, window=-1)
+    bpy.context.preferences.view.render_display_type = "AREA"
+    scene.frame_end, scene.render.filepath = 1, f"{FOLDER}/out/"
+    scene.objects["Cube"].active_material = None
+    bpy.data.images.remove(bpy.data.images["wood"])
+    facts["editors"] = []
+    yield from button(bpy.ops.render_mesh.animation)
+    yield from until(lambda: mesh.sent[0].is_over)
+    mesh.look()
+    for frame in (1, 2, 1):  # the mesh has the first, and Blender renders the second
+        scene.frame_set(frame)
+        yield from key("F12")
+        yield from until(is_idle)
+        facts["editors"].append([area.spaces.active.image.name for area in window.image_editors()])
+
+
 def steps() -> Steps:
     yield from install()
     from render_mesh import session
 
-    for part in (escaped, refused):
+    for part in (escaped, refused, one_editor):
         yield from part(session.session)
 
 

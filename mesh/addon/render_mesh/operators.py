@@ -8,7 +8,7 @@ import bpy
 
 from . import edits, session
 from .frames import frame_set, output_pattern
-from .window import LOOK
+from .window import LOOK, hand_back
 from .words import unsaved_words
 
 _FROM_THE_MESH = "This frame is from the mesh. Render > Render Image renders it here"
@@ -164,10 +164,12 @@ class RENDER_MESH_OT_f12(Finder, bpy.types.Operator):
                 return {"FINISHED"}
             if finding := session.session.find_earlier(file_name(), context.scene):
                 return self.wait_for(context, finding)
+            hand_back()
         return {"PASS_THROUGH"}
 
     def take(self, context, finding):
         if finding.trouble:
+            hand_back()
             bpy.ops.render.render("INVOKE_DEFAULT")
         else:
             session.session.show_found(finding, context.scene)

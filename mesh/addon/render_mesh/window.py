@@ -137,6 +137,7 @@ def render(errand):
     global _waiting  # noqa: PLW0603 - as above
     check_free()
     _take_back()
+    hand_back()
     _waiting = _Waiting(errand)
     try:
         if bpy.app.background:
@@ -211,7 +212,9 @@ def show_image(path, again=False):
     image.reload()
     if bpy.app.background or again:
         return
-    if bpy.context.window is not None:
+    # Blender raises a window that is open already. But it would close an editor, or take one more.
+    in_window = bpy.context.preferences.view.render_display_type == "WINDOW"
+    if bpy.context.window is not None and (in_window or not render_views()):
         bpy.ops.render.view_show("INVOKE_DEFAULT")
     for view in render_views():
         view.image = image
@@ -223,6 +226,15 @@ def open_ahead():
     where it borrows one (`temp_override`), Blender 3.4 may crash if another thread runs Python in the same moment."""
     if not (bpy.app.background or render_views()):
         bpy.ops.render.view_show("INVOKE_DEFAULT")
+
+
+@edits.uncounted()
+def hand_back():
+    """Before Blender renders: it knows the editor for that by the render result in it, and else takes one more."""
+    result = next((image for image in bpy.data.images if image.type == "RENDER_RESULT"), None)
+    for view in render_views():
+        if view.image != result:
+            view.image = result
 
 
 def render_views():
