@@ -339,6 +339,10 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     assert (animation.trouble, animation.fraction) == ("", 1.0)
     assert {file.name for file in (tmp_path / "frames").iterdir()} == {"a.01.txt", "a.02.txt", "a.03.txt"}
 
+    # Where all frames are there and are to stay, that is said.
+    (note,) = ended(Sending(farm, "note", [*words, *output, "--skip-existing"]).begin()).notes
+    assert note.startswith("all frames are there already")
+
     # F12 may show its frames, until something else is written in their place.
     (tmp_path / "frames" / "a.03.txt").write_text("of another job")
     shown = [Path(animation.arrived.picture(frame)).name for frame in (2, 3, 4)]

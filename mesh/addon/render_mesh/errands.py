@@ -158,6 +158,9 @@ class Sending(Errand):
             self._look(event["job"])
         elif event["event"] == "closed" and event.get("state") == "cancelled":
             self.stage = "cancelled"
+        elif event["event"] == "closed" and not self.job:
+            self.folder = os.path.dirname(event["output"])
+            self.notes.append("all frames are there already. Tick Output > Overwrite to render them again")
 
     def _bring(self, frame, picture):
         self.arrived.add(frame, picture)
