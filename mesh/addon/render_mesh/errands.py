@@ -108,12 +108,7 @@ class Sending(Errand):
         if self._start:
             self.stage = "starting the mesh on this computer"
             self._farm.start_node(self._code)
-        self.stage = "looking through the scene"
-        alone = ["--detach"] if self._picture else []
-        installation = self._farm.installation
-        trouble = installation.run(
-            ["submit", *self._words, *alone, "--json"], self._hear, self._note, lambda: not self._unwanted
-        )
+        trouble = self._submit()
         if self._unwanted:
             if self.job:
                 self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
@@ -123,6 +118,16 @@ class Sending(Errand):
         if trouble or not self._picture or self._take_earlier():
             return trouble
         return self._follow()
+
+    def _submit(self):
+        self.stage = "looking through the scene"
+        return self._command(["submit", *self._words, *(["--detach"] if self._picture else []), "--json"])
+
+    def _command(self, words):
+        return self._farm.installation.run(words, self._hear, self._note, self._is_wanted)
+
+    def _is_wanted(self):
+        return not self._unwanted
 
     def _take_earlier(self):
         """Whether its picture is here already. Only the job's manifest tells that: a texture or a cache may have changed where

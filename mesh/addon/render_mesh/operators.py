@@ -74,7 +74,7 @@ class Sender:
         try:
             words = [save(), "--scene", scene.name, *scene.render_mesh.words()]
             self.send(scene, words, {"start": self.start, "code": self.code.strip()})
-        except RuntimeError as error:
+        except (RuntimeError, OSError) as error:
             self.report({"ERROR"}, str(error))
             return {"CANCELLED"}
         return {"FINISHED"}
@@ -98,11 +98,9 @@ class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
     bl_label = "Render Animation on the Mesh"
 
     def send(self, scene, words, start):
-        render = scene.render
         words += ["--frames", frame_set(scene.frame_start, scene.frame_end, scene.frame_step)]
-        words += ["--output", output_pattern(lambda frame: render.frame_path(frame=frame))]
-        words += ["--overwrite" if render.use_overwrite else "--skip-existing"]
-        session.session.send_animation(file_name(), words, scene, **start)
+        output = output_pattern(lambda frame: scene.render.frame_path(frame=frame))
+        session.session.send_animation(file_name(), words, output, scene, **start)
 
 
 class Finder:

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+from contextlib import nullcontext
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOOK = 0.05
@@ -47,13 +48,17 @@ class Installation:
             environment["PATH"] = f"{os.path.dirname(self._blender)}{os.pathsep}{environment.get('PATH', '')}"
         return subprocess.Popen([self.program, *words], env=environment, start_new_session=True, **pipes)
 
-    def run(self, words, hear, note, wanted):
+    def run(self, words, hear, note, wanted, output=None):
         """Run a command to its end. `hear` gets each JSON object that it prints, `note` each line for people, as they come;
-        once `wanted` says no, it is ended. Gives what went wrong in its own words, empty where nothing did. Raises OSError."""
+        once `wanted` says no, it is ended. Gives what went wrong in its own words, empty where nothing did.
+        What it prints is added to the file `output`, where there is one. Raises OSError."""
         # Files and not pipes: a pipe would break when Blender is closed, and the command with it.
-        with tempfile.TemporaryFile() as said, tempfile.TemporaryFile() as told:
+        with (
+            nullcontext(output) if output else tempfile.TemporaryFile() as said,
+            tempfile.TemporaryFile() as told,
+        ):
+            events, lines, complaints = Lines(said, said.tell()), Lines(told), []
             process = self.start(words, stdin=subprocess.DEVNULL, stdout=said, stderr=told)
-            events, lines, complaints = Lines(said), Lines(told), []
             while True:
                 ended = process.poll() is not None
                 for line in events.fresh():
@@ -76,9 +81,9 @@ class Installation:
 class Lines:
     """The lines of a file that another process writes."""
 
-    def __init__(self, file):
+    def __init__(self, file, start=0):
         self._file = file.fileno()
-        self._at = 0
+        self._at = start
         self._rest = b""
 
     def fresh(self):
