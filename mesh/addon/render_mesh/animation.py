@@ -1,14 +1,20 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The sending of an animation, whose frames a command writes to the scene's output. Knows nothing of Blender."""
 
+import time
+from contextlib import suppress
+
 from .errands import Sending
+from .farm import AGAIN
 from .node import NoNode, Refused
+from .program import NodeMissed
 
 
 class Animation(Sending):
     def __init__(self, farm, name, words, writing, claim, **more):
         """`writing` are the words that say where and how frames are written, `claim` is that of these frames."""
         super().__init__(farm, name, [*words, *writing], **more)
+        self._writing = writing
         self._claim = claim
 
     def do(self):
@@ -20,11 +26,27 @@ class Animation(Sending):
     def _submit(self):
         self.stage = "stopping the job that writes these frames"
         self._claim.end_older(self._cancel_older)
-        trouble = "" if self._claim.is_lost else super()._submit()
+        try:
+            trouble = "" if self._claim.is_lost else super()._submit()
+        except NodeMissed:
+            if not self.job:
+                raise
+            trouble = self._fetch_rest()
         if self._claim.is_lost:
             self.stage = "cancelled"
             self.notes.append("a newer job writes these frames, so this one is stopped")
         return trouble
+
+    def _fetch_rest(self):
+        """Once the node is back, however often it goes."""
+        while True:
+            self.stage = "the other frames come once the mesh runs here again"
+            time.sleep(AGAIN)
+            if self._claim.is_lost or self._unwanted:
+                return ""
+            if self._farm.status:
+                with suppress(NodeMissed):
+                    return self._command(["collect", self.job, *self._writing, "--json"])
 
     def _command(self, words):
         return self._farm.installation.run(words, self._hear, self._note, self._is_wanted, self._claim.file)

@@ -15,6 +15,7 @@ from .arrived import Arrived
 from .farm import NotStarted
 from .frames import buckets_of, planes_of
 from .node import NoNode, Refused
+from .program import NodeMissed
 from .words import at_words, for_blender, unforeseen
 
 COMING = 600.0
@@ -58,7 +59,7 @@ class Errand:
             self.trouble = (
                 "The mesh on this computer has stopped. Its jobs go on elsewhere, or once it runs again."
             )
-        except (Refused, NotStarted) as error:
+        except (Refused, NotStarted, NodeMissed) as error:
             self.trouble = for_blender(str(error))
         except OSError as error:
             self.trouble = f"{error.filename or 'The mesh'}: {error.strerror}"
@@ -269,6 +270,13 @@ class Having(Errand):
     def __init__(self, picture):
         super().__init__(None, picture)
         self.picture, self.is_over = picture, True
+
+
+class Starting(Errand):
+    """The node of this computer, in the mesh that it was in."""
+
+    def do(self):
+        self._farm.start_node()
 
 
 class Asking(Errand):

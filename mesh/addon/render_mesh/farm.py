@@ -33,6 +33,8 @@ class Farm:
         self.status = None
         self.looked = False
         """Whether it is known by now if a node runs."""
+        self.has_run = False
+        """Whether one was seen to."""
         self.news = 0
         """Grows whenever something is new."""
         self.started = None
@@ -66,6 +68,7 @@ class Farm:
                 status, seen = None, 0
             with self._changed:
                 self.news += status is not None or self.status is not None or not self.looked
+                self.has_run |= status is not None
                 self.status, self.looked = status, True
                 self._changed.notify_all()
             self._left.wait(PAUSE if status else AGAIN)

@@ -59,7 +59,7 @@ class Sender:
 
     def draw(self, _context):
         text = self.layout.column(align=True)
-        text.label(text="No mesh runs on this computer yet. OK starts it.", icon="NETWORK_DRIVE")
+        text.label(text="No mesh runs on this computer. OK starts it.", icon="NETWORK_DRIVE")
         text.label(text="It goes on when Blender is closed, and other computers can join it.", icon="BLANK1")
         self.layout.prop(self, "code")
         self.layout.label(text="Leave the code empty, unless somebody has invited you.", icon="INFO")
@@ -245,6 +245,17 @@ class RENDER_MESH_OT_copy(bpy.types.Operator):
         return {"FINISHED"}
 
 
+class RENDER_MESH_OT_start(bpy.types.Operator):
+    """Start the mesh on this computer again. Its jobs go on"""
+
+    bl_idname = "render_mesh.start"
+    bl_label = "Start It Again"
+
+    def execute(self, _context):
+        session.session.start_node()
+        return {"FINISHED"}
+
+
 class RENDER_MESH_OT_leave(bpy.types.Operator):
     """Stop the mesh on this computer. Its jobs go on on the others, or once it runs here again"""
 
@@ -268,6 +279,7 @@ CLASSES = (
     RENDER_MESH_OT_act,
     RENDER_MESH_OT_invite,
     RENDER_MESH_OT_copy,
+    RENDER_MESH_OT_start,
     RENDER_MESH_OT_leave,
 )
 _keys = []

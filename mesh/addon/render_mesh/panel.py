@@ -44,6 +44,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
         mesh, layout = session.session, self.layout
         status = mesh.farm.status
         _write(context, layout, farm_words(status) if status else _why_none(mesh), icon="NETWORK_DRIVE")
+        if status is None and mesh.farm.has_run:
+            layout.operator("render_mesh.start", icon="PLAY")
         buttons = layout.column(align=True)
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
@@ -65,7 +67,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
     def _draw_sending(self, context, sending):
         """What is told of a job from here beside what the mesh knows."""
         job = session.session.farm.job(sending.job)
-        if not (sending.job or sending.is_over):
+        if not (job or sending.is_over):
             _write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
         if sending.trouble and not (job and job["state"] == "failed"):
             _tell(context, self.layout, sending.trouble, "ERROR")
@@ -76,7 +78,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
 
     def _draw_folders(self, context, sending):
         """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
-        words = f"The frames are in {sending.folder}"
+        is_whole = sending.is_over and not sending.trouble and sending.stage != "cancelled"
+        words = f"The frames {'are in' if is_whole else 'so far are in'} {sending.folder}"
         if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
             words += f", and the files of File Output nodes below that, in {', '.join(others)}"
         _write(context, self.layout, words, icon="FILE_FOLDER")
@@ -159,6 +162,8 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
 def _why_none(mesh):
     if mesh.farm.installation.program is None:
         return "There is no `mesh` program on this computer"
+    if mesh.farm.has_run:
+        return "The mesh on this computer has stopped"
     return "No mesh runs on this computer yet" if mesh.farm.looked else "Looking for the mesh"
 
 

@@ -14,6 +14,12 @@ LOOK = 0.05
 """Seconds between two looks at what a command has written."""
 _PREFIX = "mesh: "
 """Begins each sentence about what went wrong."""
+_NO_MESH = 3
+"""The code with which a command ends that has no node."""
+
+
+class NodeMissed(Exception):
+    """A command has found no node, or lost it; in its own words."""
 
 
 class Installation:
@@ -51,7 +57,7 @@ class Installation:
     def run(self, words, hear, note, wanted, output=None):
         """Run a command to its end. `hear` gets each JSON object that it prints, `note` each line for people, as they come;
         once `wanted` says no, it is ended. Gives what went wrong in its own words, empty where nothing did.
-        What it prints is added to the file `output`, where there is one. Raises OSError."""
+        What it prints is added to the file `output`, where there is one. Raises NodeMissed, OSError."""
         # Files and not pipes: a pipe would break when Blender is closed, and the command with it.
         with (
             nullcontext(output) if output else tempfile.TemporaryFile() as said,
@@ -75,6 +81,8 @@ class Installation:
                 time.sleep(LOOK)
         if process.returncode and not complaints:
             complaints.append(f"`mesh {words[0]}` ended with code {process.returncode}.")
+        if process.returncode == _NO_MESH:
+            raise NodeMissed(" ".join(complaints))
         return " ".join(complaints)
 
 

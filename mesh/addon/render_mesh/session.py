@@ -12,7 +12,7 @@ import bpy
 from . import caption, edits, window
 from .animation import Animation
 from .claims import Claim
-from .errands import Asking, Finding, Having, Sending
+from .errands import Asking, Finding, Having, Sending, Starting
 from .farm import Farm
 from .history import History
 from .program import Installation
@@ -157,6 +157,10 @@ class Session:
         """Have the node do something; `then` gets its answer."""
         asking = Asking(self.farm, name, path, body).begin()
         self._then(asking, lambda: then(asking.answer))
+
+    def start_node(self):
+        self.word = "The mesh starts."
+        self._then(Starting(self.farm, "start").begin(), lambda: None)
 
     def cancel(self, sending):
         if sending.job:

@@ -1,4 +1,4 @@
-"""The add-on's animations, whose frames commands write: the newest has its output to itself."""
+"""The add-on's animations, whose frames commands write: the newest has its output to itself, and outlasts its node."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from mesh.addon.render_mesh.animation import Animation
 from mesh.addon.render_mesh.claims import Claim
 from mesh.addon.render_mesh.farm import Farm
 from tests.test_addon import ended, farm, scribble
+from tests.test_mesh_commands import mesh_command
 
 __all__ = ["farm"]
 
@@ -56,8 +57,17 @@ def test_the_newest_animation_is_written_whatever_was_before_it(tmp_path: Path, 
     blue = press("blue", "--tags", "later")
     until(lambda: blue.job)
     left.wait(5)
-    green = press("green")
-    # then both are cancelled, which is said, and the frames are the newest.
+    green = press("green", "--tags", "later")
+    # and the node is killed and started again before that is rendered,
+    until(lambda: "later" in green.stage)
+    assert farm.started is not None
+    farm.started.kill()
+    farm.started.wait()
+    until(lambda: green.is_over or ("runs here again" in green.stage and farm.status is None))
+    assert (green.trouble, farm.has_run) == ("", True)
+    farm.start_node()
+    assert mesh_command(tmp_path / "home", "edit", green.job, "--tags", "").returncode == 0
+    # then the older ones are cancelled, which is said, and the frames are the newest.
     assert (ended(blue).trouble, ended(green).trouble) == ("", "")
     states = {job["name"]: job["state"] for job in farm.node.get("/v1/jobs")["jobs"]}
     assert states == {"red": "cancelled", "blue": "cancelled", "green": "done"}
