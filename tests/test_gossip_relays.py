@@ -14,6 +14,7 @@ from mesh.model.sites import NEVER, mark_of
 from mesh.model.status import NodeState
 from mesh.wire.effects import MessageReceived, SendFailed
 from mesh.wire.gossip import (
+    ENTRY_SIZE,
     Accusation,
     Ack,
     Bulletin,
@@ -231,11 +232,38 @@ def compared_with(bench: Lab) -> list[NodeId]:
     ids=["theirs goes", "theirs is started anew", "ours goes"],
 )
 def test_the_ends_of_a_link_compare_who_is_there_when_one_is_new(news: Record, first: int) -> None:
-    bench = relay()
+    bench = relay(GossipConfig(probe_interval=1e6))  # nobody answers here
     bench.hear(record_of(4, boot=2, meta=Meta(site="paris")))
+    bench.until(bench.now + 1.0)
     assert not compared_with(bench)
     bench.hear(news)
+    bench.until(bench.now + 0.3)
     assert compared_with(bench) == [node(first)]
+
+
+def test_a_relay_that_is_started_anew_all_the_time_has_tables_compared_within_the_budget() -> None:
+    bench = relay(GossipConfig(probe_interval=1e6, relay_rate=ENTRY_SIZE))  # one table of six in six seconds
+    bench.until(12.0)
+    bench.effects.clear()
+    for boot in range(2, 50):
+        bench.hear(record_of(2, boot=boot, meta=Meta(site="paris", fitness=PARIS[2])))
+        bench.until(bench.now + 0.1)
+    assert len(compared_with(bench)) in (1, 2)  # a relay also compares now and then for no reason
+
+
+def test_whom_one_accuser_alone_would_have_dead_at_another_site_is_asked_also_by_who_is_no_relay() -> None:
+    bench = lab(start=True)
+    for number in (7, 8):
+        bench.hear(record_of(number, meta=Meta(fitness=200)))
+    for number in (1, 2, 3):
+        bench.hear(record_of(number, meta=Meta(site="paris")))
+    assert not bench.machine.offices()
+    bench.hear(accusation(3, 1), accusation(3, 2))
+    while bench.state(1) is NodeState.SUSPECT:
+        for number in (7, 8):
+            bench.hear(record_of(number, round(bench.now * 2) + 1, meta=Meta(fitness=200)))
+        bench.until(bench.now + 0.5)
+    assert accusation(3, 1) in [send.message for send in bench.sends() if send.to == node(1)]
 
 
 def test_a_node_that_is_told_news_before_it_knows_anybody_asks_who_is_there() -> None:

@@ -22,7 +22,16 @@ from mesh.gossip.table import News, Table
 from mesh.gossip.timers import Timers
 from mesh.model.ids import Boot, NodeId
 from mesh.model.sites import child_of, is_in, parent_of, parting
-from mesh.wire.gossip import SYNC_ACCUSATIONS, SYNC_RECORDS, Accusation, Bulletin, Handle, Record, handle_of
+from mesh.wire.gossip import (
+    ENTRY_SIZE,
+    SYNC_ACCUSATIONS,
+    SYNC_RECORDS,
+    Accusation,
+    Bulletin,
+    Handle,
+    Record,
+    handle_of,
+)
 
 _DEPTH = 4096.0
 """Bytes that may go out at once; more than any one member's news."""
@@ -40,6 +49,13 @@ class _Satchel:
     allowance: float = _DEPTH
     tries: int = 0
     """How often one of its relays could not be reached; the next is told then."""
+    to_compare: bool = False
+    compare_at: float = 0.0
+    """Tables are not compared before: so that takes no more of the link than its news may, however often relays change."""
+
+    @property
+    def waits(self) -> bool:
+        return bool(self.urgent or self.usual or self.to_compare)
 
     def put(self, handle: Handle, news: News) -> None:
         """Keeps its place in the row, however often there is something new of it."""
@@ -92,8 +108,8 @@ class Courier:
         before = self._ends
         self._ends = {group: (self._lives(office), self._lives(group)) for group, office in watched.items()}
         for group, ends in self._ends.items():
-            if before.get(group) != ends and not self._routes.unreached(self._table.me, group):
-                self._syncer.open_with(self._table[self._elections.relays(group).active[0]].node)
+            if before.get(group) != ends:
+                self._satchel(group, now).to_compare = True
 
     def _lives(self, group: str) -> _End:
         return frozenset(
@@ -137,9 +153,13 @@ class Courier:
         return able[handle[0] % len(able)] == self._table.me
 
     def _put(self, to: str, handle: Handle, news: News, now: float) -> None:
-        self._satchels.setdefault(to, _Satchel(now)).put(handle, news)
+        self._satchel(to, now).put(handle, news)
+
+    def _satchel(self, to: str, now: float) -> _Satchel:
+        """To put something into: it is seen to soon."""
         if not self._timers.is_set(Clock.RELAY):
             self._outbox.timer(Clock.RELAY, now + self._config.relay_interval / 2)
+        return self._satchels.setdefault(to, _Satchel(now))
 
     def tick(self, now: float) -> None:
         """Tells each group as much as its budget allows."""
@@ -149,11 +169,17 @@ class Courier:
             if not relays or self._routes.unreached(self._table.me, group):
                 satchel.urgent.clear()
                 satchel.usual.clear()
+                satchel.to_compare = False
                 continue
+            relay = self._table[relays[satchel.tries % len(relays)]].node
+            if satchel.to_compare and now >= satchel.compare_at:
+                satchel.to_compare = False
+                satchel.compare_at = now + ENTRY_SIZE * len(self._table) / self._config.relay_rate
+                self._syncer.open_with(relay)
             bulletin = self._fill(satchel, now)
             if bulletin.records or bulletin.accusations:
-                self._outbox.send(self._table[relays[satchel.tries % len(relays)]].node, bulletin)
-        if any(satchel.urgent or satchel.usual for satchel in self._satchels.values()):
+                self._outbox.send(relay, bulletin)
+        if any(satchel.waits for satchel in self._satchels.values()):
             self._outbox.timer(Clock.RELAY, now + self._config.relay_interval)
 
     def _fill(self, satchel: _Satchel, now: float) -> Bulletin:
@@ -191,6 +217,6 @@ class Courier:
 
     def check(self) -> None:
         """Raises AssertionError where news would wait for ever."""
-        waiting = any(satchel.urgent or satchel.usual for satchel in self._satchels.values())
+        waiting = any(satchel.waits for satchel in self._satchels.values())
         assert not waiting or self._timers.is_set(Clock.RELAY), "news that nobody is told"
         assert all(not satchel.urgent.keys() & satchel.usual.keys() for satchel in self._satchels.values())

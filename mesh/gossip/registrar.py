@@ -158,6 +158,7 @@ class Registrar:
         for site, since in list(self._table.out_of_reach.items()):
             if now - since > self._config.reap_lost(self._table.live_in(site)):
                 self._forget_site(site, now)
+        self._table.forget_empty_sites()
         for handle, (at, _) in list(self._forgotten.items()):
             if now - at > _REMEMBER_FORGOTTEN:
                 del self._forgotten[handle]

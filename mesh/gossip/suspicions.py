@@ -157,7 +157,7 @@ class Suspicions:
     def _appeal(self, target: Known, case: Suspicion, now: float) -> None:
         """Shows what we are about to judge on to the suspect and to a few others. Whoever knows of an
         objection answers with it (see `outdated`), so that a lost rumour costs nobody's life. A suspect at another site
-        hears it from our relays."""
+        hears it from our relays; and from us where a single accuser is to be enough, who may have told nobody else."""
         case.appealed = True
         case.not_before = now + self._link(target.handle).timeout
         self._outbox.timer(Clock.SUSPICION, case.not_before, target.handle)
@@ -165,7 +165,7 @@ class Suspicions:
         charge = next(iter(case.accusations.values()))
         if self._table.is_here(target.handle):
             others.insert(0, target)
-        elif self._elections.offices():
+        elif self._elections.offices() or len(case.accusations) < self._config.quorum:
             self._outbox.send(target.node, charge)
         for each in others:
             self._outbox.datagram(each.claim.address, [charge], now)

@@ -96,8 +96,11 @@ class Table:
         return self._turns.get(site, 0)
 
     def turn(self, site: str) -> None:
-        self._turns[site] = self._turns.get(site, 0) + 1
-        self.all_turns += 1
+        self._turns[site] = self.all_turns = self.all_turns + 1
+
+    def forget_empty_sites(self) -> None:
+        """A member may name another with each claim."""
+        self._turns = {site: self.turns(site) for site in self.sites}
 
     def in_reach(self, handle: Handle) -> bool:
         """Whether a member is alive and of a site that we have news of."""
