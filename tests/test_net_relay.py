@@ -395,3 +395,18 @@ def test_who_is_asked_to_dial_back_says_nothing_of_the_callers_to_what_is_no_nod
                     assert await printed.receive_some() == b""
 
     run(test)
+
+
+def test_nobody_is_joined_with_itself(tmp_path: Path) -> None:
+    ann_identity, cat_identity = make_mesh(tmp_path, "ann", "cat")
+
+    async def test() -> None:
+        async with network() as net:
+            way = Map(net)
+            ann, cat = await way.start("ann", ann_identity), await way.start("cat", cat_identity)
+            way.directions["cat", ann.id] = Directions((ann.address,))
+            with trio.move_on_after(0) as waited:
+                await cat.links.relay.hear(ann.id, CallThrough(b"c" * CALL_SIZE, ann.id, 4))
+            assert not waited.cancelled_caught
+
+    run(test)

@@ -70,8 +70,8 @@ class Relay:
 
     async def hear(self, sender: NodeId, message: CallThrough | Called) -> None:
         """Does what a member asks for; returns when that is over. Whatever goes wrong ends the streams and nothing else."""
-        if len(message.call) != CALL_SIZE:
-            return
+        if len(message.call) != CALL_SIZE or (isinstance(message, CallThrough) and message.to == sender):
+            return  # who calls itself could send its call round among relays that it names, at their cost
         try:
             if isinstance(message, CallThrough):
                 with self._place(sender):
