@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import tracemalloc
 
 import numpy as np
@@ -14,7 +15,18 @@ from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture
 from mesh.model.units import Grid, Unit
 from mesh.render.layers import ALWAYS, Layer, channels_of, exact_of, in_order
-from mesh.render.pixels import BadPixels, Notes, Payload, Pieces, decode, encode, pack, same_piece
+from mesh.render.pixels import (
+    EXPOSURE,
+    BadPixels,
+    Notes,
+    Payload,
+    Pieces,
+    decode,
+    encode,
+    pack,
+    same_piece,
+    unfold,
+)
 
 NOTHING = Notes()
 
@@ -153,6 +165,17 @@ def test_a_piece_is_the_same_only_bit_for_bit_and_in_its_place() -> None:
     elsewhere = Payload(Unit(7, 2, 3), grid, ALWAYS, piece.buckets)
     assert not same_piece(encode(whole), unit, encode(elsewhere), elsewhere.unit), "of another bucket"
     assert not same_piece(encode(whole)[:-1], unit, encode(piece), piece.unit), "cut short"
+    dark = Payload(unit, grid, ALWAYS, whole.buckets, Notes(((EXPOSURE, "-99"),)))
+    assert not same_piece(encode(dark), unit, encode(piece), piece.unit), "with another exposure"
+
+
+def test_notes_that_no_file_could_take_are_refused() -> None:
+    honest = encode(payload(Grid(4, 4, 4), 0, 1))
+    notes = json.dumps(
+        {"planes": ALWAYS, "facts": [["a", "\ud800"]], "exact": [], "mattes": []}, separators=",:"
+    )
+    with pytest.raises(BadPixels, match="notes"):
+        unfold(pack(honest[:28], [notes.encode()]))
 
 
 LOOSE = Tolerance(apart=0.01, pixels=0.02, mean=0.005)

@@ -23,7 +23,7 @@ from mesh.errors import MeshError
 MARK = b"MFF1"
 _COUNT = struct.Struct("<4sI")
 _ROW = struct.Struct("<HQ")
-_NAME_MAX = 1024
+_NAME_MAX, _FILE_NAME_MAX = 1024, 255
 _PICTURE = re.compile(
     r"\.(png|exr|jpe?g|tiff?|tga|bmp|gif|webp|avif|hdr|dpx|cin|jp2|j2c|rgb|sgi|psd|mov|mp4|mkv|avi|webm|mpg|ogv)",
     re.IGNORECASE,
@@ -120,8 +120,8 @@ def unpack(
     """Put the files of a frame where they belong: all of them, or none where one cannot be written. `frame` is what the user
     calls it, a path without an ending; `promised` are the files that the job says each frame has.
 
-    Gives each file, and whether it was written: one that is there already may be skipped. Those that are called after the
-    frame are never refused, for the user was asked about them. Raises BadFiles, FileInTheWay, OSError.
+    Gives each file, and whether it was written: one that is there already may be skipped. Those that were promised
+    are never refused, for the user was asked about them. Raises BadFiles, FileInTheWay, OSError.
     """
     files: list[Path] = []
     ready: dict[Path, Path] = {}
@@ -129,10 +129,12 @@ def unpack(
         with payload.open("rb") as source:
             for number, file in enumerate(read_table(source)):
                 target = place_of(_harmless(file.name, promised), frame)
+                if len(os.fsencode(target.name)) > _FILE_NAME_MAX:
+                    raise BadFiles(reason=f"the name {file.name[:80]!r}… is too long")
                 files.append(target)
                 if existing is Existing.SKIP and target.exists():
                     continue
-                if existing is Existing.REFUSE and not file.name.startswith("*") and target.exists():
+                if existing is Existing.REFUSE and file.name not in promised and target.exists():
                     raise FileInTheWay(file=target, frame=frame.name)
                 ready[target] = payload.with_name(f"{payload.name}-{number}{target.suffix}")
                 source.seek(file.start)
@@ -140,6 +142,8 @@ def unpack(
                     _copy(source, copy, file.size)
                     copy.flush()
                     os.fsync(copy.fileno())
+    if not {folder for file in files for folder in file.parents}.isdisjoint(files):
+        raise BadFiles(reason="a file and a folder have the same name")
     for target, written in ready.items():
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.move(written, target)

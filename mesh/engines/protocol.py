@@ -254,7 +254,7 @@ class WriteFrame(Message):
     look: Look = Look()  # noqa: RUF009 - frozen
     name: Text = ""
     existing: Existing = Existing.REFUSE
-    """Only those are refused here that are not called after the frame: the others were looked for before."""
+    """Only those are refused here that the picture does not name: the others were looked for before."""
 
 
 @dataclass(frozen=True, slots=True)

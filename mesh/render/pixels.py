@@ -193,6 +193,8 @@ def same_piece(whole: bytes, unit: Unit, piece: bytes, of: Unit, tolerance: Tole
         (ours, rendered), (theirs, buckets) = unfold(piece), unfold(whole)
         if (theirs.unit, theirs.grid, theirs.planes, ours.unit) != (unit, ours.grid, ours.planes, of):
             return False
+        if tolerance == EXACT and theirs.notes != ours.notes:  # such as the exposure, which shapes a PNG
+            return False
         claimed = [pixels for index, pixels in enumerate(buckets, unit.start) if of.start <= index < of.stop]
         again = list(rendered)
     except BadPixels:
@@ -248,4 +250,5 @@ def _texts(value: object) -> tuple[str, ...]:
 def _text(value: object) -> str:
     if not isinstance(value, str):
         raise TypeError(f"{value!r} is no text")
+    value.encode()  # JSON can spell half of a character, which no file takes
     return value

@@ -1,0 +1,33 @@
+"""What the files of a frame, which any member may have named, can do to the folder of who collects them."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.contract import File
+from mesh.engines.finished import BadFiles, FileInTheWay, pack, unpack
+from mesh.engines.protocol import Existing
+from mesh.errors import MeshError
+
+
+@pytest.mark.parametrize(
+    ("names", "refusal"),
+    [
+        (("*.png", "*_retouched.psd"), FileInTheWay),
+        (("a.png", "a.png/b.png"), BadFiles),
+        (("*.png", "*" + "x" * 246 + ".png"), BadFiles),
+    ],
+    ids=["not promised, and there", "file and folder", "too long"],
+)
+def test_a_frame_that_cannot_be_written_leaves_the_folder_as_it_was(
+    tmp_path: Path, names: tuple[str, ...], refusal: type[MeshError]
+) -> None:
+    payload, mine = tmp_path / "payload", tmp_path / "out" / "shot.0001_retouched.psd"
+    payload.write_bytes(b"".join(pack([File(name, b"theirs") for name in names])))
+    mine.parent.mkdir()
+    mine.write_text("mine")
+    with pytest.raises(refusal):
+        unpack([payload], mine.with_name("shot.0001"), Existing.REFUSE, ("*.png",))
+    assert [file.read_text() for file in mine.parent.iterdir()] == ["mine"]
