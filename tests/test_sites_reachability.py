@@ -267,3 +267,9 @@ def test_a_neighbour_that_nobody_can_dial_either_is_no_relay() -> None:
     node.feed(peer(BOB, ("192.168.1.21", 7401), "home"), Seen(BOB, HOME[0], HOME, 0.001))
     node.feed(peer(ANN, CLOUD, "paris", CLOUD), Seen(ANN, ROUTER, NOWHERE, 0.04))
     assert node.machine.via == (ANN,)
+
+
+def test_where_a_node_could_be_dialled_is_remembered_for_its_next_life() -> None:
+    driver, door = Driver(), (ROUTER, 7401)
+    driver.feed(peer(ANN, HOME, "paris", outside=door), PeerGone(ANN), peer(ANN, HOME, "paris"))
+    assert driver.machine.was_open_at(ANN) == door

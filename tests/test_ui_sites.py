@@ -64,7 +64,7 @@ def test_the_tree_begins_where_this_node_stands() -> None:
         "   paris/lab  1 node  ·  1 ms away  ·  2.1 MB/s",
         "   ● lab1  relay, fitness 96 of 255  not dialled from outside yet",
         " berlin  1 node  ·  out of reach",
-        " ● berlin1  relay, fitness 96 of 255  reached through render1",
+        " ● berlin1",
         "",
         " What this node passes on as a relay",
         " berlin and home  3 streams, 12.3 MB",

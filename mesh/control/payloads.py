@@ -46,15 +46,16 @@ class Payloads:
             await self._check_scene_file(root, view.manifest)
         others = tuple(one for one in holders if one != self._node.me)
         what = "The log" if result is None else f"Frame {result.unit.frame}"
-        off_hours = bool(others) and all(map(self._node.routing.is_closed, others))
+        there = [one for one in others if not self._node.directory.absence(one)]
+        off_hours = bool(there) and all(map(self._node.routing.is_closed, there))
         on_its_way = (BlobWaitsForHours if off_hours else BlobOnItsWay)(
             what=what,
-            names=" and ".join(map(self._node.directory.node_name, others)) or "this machine's disk",
+            names=" and ".join(map(self._node.directory.node_name, there or others)) or "this machine's disk",
         )
         reason: str | None = None
         with trio.move_on_after(seconds) as patience:
             reason = await self._node.awaited.fetch(root, others)
-        if patience.cancelled_caught:
+        if patience.cancelled_caught or (off_hours and reason is not None):
             raise on_its_way
         if reason is not None and result is None:
             raise LogUnavailable(

@@ -22,8 +22,8 @@ class NoSuchAddress(MeshError):
 
 class CannotReach(MeshError):
     """{where} could not be reached: {reason}. Check that a node runs there, that its router hands this TCP port on to it,
-    and that firewalls let it through; where only an HTTP proxy leads out, name it in the variable https_proxy as
-    http://HOST:PORT (SOCKS is not spoken)."""
+    and that firewalls let it through; where only an HTTP proxy leads out, name it as http://HOST:PORT in the
+    variable https_proxy, or as `proxy` of a link where mesh.toml has links. SOCKS is not spoken."""
 
     exit_code = ExitCode.NO_MESH
 

@@ -38,6 +38,8 @@ async def tunnel(plain: trio.SocketStream, proxy: Proxy, to: Address) -> None:
         raise Broken(f"{proxy.host} is no HTTP proxy that connects to others: {error}") from None
     if not isinstance(event, h11.Response) or event.status_code // 100 != 2:
         status = event.status_code if isinstance(event, h11.Response) else "an odd answer"
+        if status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED and proxy.login:
+            raise Broken(f"the proxy {proxy.host} does not take this user and password, with 407")
         if status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise Broken(
                 f"the proxy {proxy.host} wants a login, with 407: write it as http://USER:PASSWORD@HOST:PORT"

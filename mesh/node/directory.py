@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 
 from mesh.gossip.events import Member
 from mesh.gossip.membership import Membership
@@ -59,9 +59,11 @@ class Directory:
         """The paths of those at which somebody lives."""
         return self._sites_where(lambda member: bool(member.meta.site))
 
-    def off_hours(self) -> list[str]:
-        """The sites at which somebody waits for the hours of a link."""
-        return self._sites_where(lambda member: member.meta.stage == Stage.OFF_HOURS)
+    def off_hours(self, among: Collection[NodeId]) -> list[str]:
+        """The sites at which one of these waits for the hours of a link; anybody, where none is named."""
+        return self._sites_where(
+            lambda one: one.meta.stage == Stage.OFF_HOURS and (not among or one.node in among)
+        )
 
     def out_of_reach(self) -> list[str]:
         """The sites that are."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -43,6 +44,11 @@ class Presence:
         """These are the renderers from now on."""
         self._engines = tuple(one.told for one in engines) if self._config.slots else ()
         self._lanes = tuple((one.told, one.here.lanes) for one in engines if one.here.lanes)
+
+    @property
+    def uptime(self) -> float:
+        """Seconds since this node started."""
+        return time.monotonic() - self._stamina.started
 
     def capacity(self, *, full: bool = False) -> sched.SetCapacity:
         """`full`: the disk takes nothing for now."""

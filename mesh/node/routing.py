@@ -44,7 +44,8 @@ class Routing:
         address = member.meta.outside
         if address == NOWHERE:
             # Who names relays has found out that others cannot dial it.
-            address = self._reach.address_of(node) or (NOWHERE if member.meta.via else member.address)
+            likely = NOWHERE if member.meta.via else self._reach.was_open_at(node) or member.address
+            address = self._reach.address_of(node) or likely
         return Directions(() if address == NOWHERE else (address,), relays, self._site.proxies_to(address))
 
     def pace(self, node: NodeId) -> Pace | None:

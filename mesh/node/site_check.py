@@ -22,9 +22,24 @@ _MOST_TRIED = 16
 """Nodes of this site that are dialled."""
 _MOST_WITNESSES = 3
 """Nodes of other sites that are asked how they see this one, until one answers."""
+_PATIENCE = 20.0
+"""Seconds for each step; whoever has asked gives up after 30."""
+_YOUNG = 60.0
+"""Seconds in which a node that has started finds out how it gets out, and how it is reached."""
 
 
 async def check_sites(node: Node) -> SitesCheck:
+    uptime = node.presence.uptime
+    steps = await _steps(node)
+    if uptime < _YOUNG and not all(step.done for step in steps):
+        found = f"This node had run for only {uptime:.0f} s, and may still be finding its ways."
+        steps.append(
+            CheckStep(False, found, "Before you change anything, run `mesh sites check` again in a minute.")
+        )
+    return SitesCheck(tuple(steps))
+
+
+async def _steps(node: Node) -> list[CheckStep]:
     members = [
         one for one in node.core.membership.members() if one.state in (NodeState.ALIVE, NodeState.SUSPECT)
     ]
@@ -39,7 +54,7 @@ async def check_sites(node: Node) -> SitesCheck:
         tries += [partial(_site, node, site) for site in others]
     if not tries:
         advice = "Let others in with `mesh invite`, or see `mesh status` for what was tried to find them."
-        return SitesCheck((CheckStep(False, "No other node is known here.", advice),))
+        return [CheckStep(False, "No other node is known here.", advice)]
     steps: dict[int, Sequence[CheckStep]] = {}
 
     async def attempt(number: int) -> None:
@@ -48,7 +63,7 @@ async def check_sites(node: Node) -> SitesCheck:
     async with trio.open_nursery() as nursery:
         for number in range(len(tries)):
             nursery.start_soon(attempt, number)
-    return SitesCheck(tuple(step for _, found in sorted(steps.items()) for step in found))
+    return [step for _, found in sorted(steps.items()) for step in found]
 
 
 async def _near(node: Node, members: Sequence[Member]) -> Sequence[CheckStep]:
@@ -57,7 +72,7 @@ async def _near(node: Node, members: Sequence[Member]) -> Sequence[CheckStep]:
 
     async def attempt(member: Member) -> None:
         try:
-            await node.traffic.reach(member.node)
+            await _reach(node, member.node, trio.current_time() + _PATIENCE)
         except Broken as error:
             failed[member] = str(error)
 
@@ -102,23 +117,31 @@ async def _outside(node: Node) -> Sequence[CheckStep]:
 
 async def _sight(node: Node) -> Seen | None:
     """What the first says that can be asked."""
-    for _ in range(_MOST_WITNESSES):
-        for wanted in node.core.reach.questions():
-            seen = await node.outlook.look(wanted)
-            if isinstance(seen, Seen):
-                return seen
+    with trio.move_on_after(_PATIENCE):
+        for _ in range(_MOST_WITNESSES):
+            for wanted in node.core.reach.questions():
+                seen = await node.outlook.look(wanted)
+                if isinstance(seen, Seen):
+                    return seen
     return None
+
+
+async def _reach(node: Node, other: NodeId, deadline: float) -> NodeId | None:
+    """Through which relay, if through any. Raises Broken."""
+    with trio.move_on_at(deadline):
+        return await node.traffic.reach(other)
+    raise Broken(f"no answer for {_PATIENCE:g} s")
 
 
 async def _site(node: Node, site: str) -> Sequence[CheckStep]:
     """Whether this node reaches somebody of another site: its relays, one after the other."""
     name = site_words(site)
     elected = node.core.membership.relays(site_group(site))
-    reason = "it has no relays"
+    reason, deadline = "it has no relays", trio.current_time() + _PATIENCE
     for relay in elected.active + elected.reserve:
         began = trio.current_time()
         try:
-            through = await node.traffic.reach(relay)
+            through = await _reach(node, relay, deadline)
         except Broken as error:
             reason = f"{node.directory.node_name(relay)}: {error}"
             continue

@@ -18,8 +18,8 @@ _SMOOTH = 0.02
 class Stamina:
     def __init__(self, duty: RelayDuty) -> None:
         self._duty = duty
-        self._started = time.monotonic()
-        self._looked = self._started
+        self.started = time.monotonic()
+        self._looked = self.started
         self._bytes = _bytes_moved()
         self._rate = 0.0
         self._load = 0.0
@@ -37,7 +37,7 @@ class Stamina:
         number = fitness(
             self._duty,
             is_open=is_open,
-            uptime=now - self._started,
+            uptime=now - self.started,
             rate=self._rate,
             round_trip=round_trip,
             load=self._load,
@@ -45,7 +45,7 @@ class Stamina:
         )
         self.told = to_tell(self.told, number)
         self.merits = merits(
-            uptime=now - self._started, rate=self._rate, round_trip=round_trip, load=self._load
+            uptime=now - self.started, rate=self._rate, round_trip=round_trip, load=self._load
         )
 
 

@@ -28,8 +28,8 @@ class Reasons:
     """Whether this node may steer the jobs of a submitter."""
     sites: Callable[[], Iterable[str]] = tuple
     """The paths of those that there are."""
-    off_hours: Callable[[], Iterable[str]] = tuple
-    """Those of them that wait for the hours of a link."""
+    off_hours: Callable[[tuple[NodeId, ...]], Iterable[str]] = lambda _among: ()
+    """Those of them at which some of these nodes, or any, wait for the hours of a link."""
     out_of_reach: Callable[[], Iterable[str]] = tuple
     """And those that are."""
     stays_here: Callable[[JobView], bool] = lambda _view: False
@@ -80,7 +80,7 @@ class Reasons:
     def _off_hours(self, view: JobView) -> str:
         if self.stays_here(view):
             return "no scene may leave this site at this hour; `mesh sites` says from when"
-        sites = self._within(view, self.off_hours())
+        sites = self._within(view, self.off_hours(view.on))
         return sites and f"no scene may travel to {sites} at this hour; `mesh sites` there says from when"
 
     def _within(self, view: JobView, sites: Iterable[str]) -> str:

@@ -38,6 +38,7 @@ KEPT_RELAYS = 2
 MOST_WITNESSES = 8
 _PLACES = MOST_PLACES - 1
 """That a witness is asked to dial; the node adds the address that its owner has named."""
+_MOST_REMEMBERED = 1024
 _SLOWING = 4
 """Each pause between two questions is so many times the one before."""
 
@@ -72,6 +73,8 @@ class Reachability:
         self._away: set[NodeId] = set()
         """Those of them that are out of reach. They are still asked: that may be for want of a way out of here."""
         self._met: dict[NodeId, Address] = {}
+        self._was_open: dict[NodeId, Address] = {}
+        """Where other sites could last dial them, the newest last. One that is started anew does not know that yet."""
         self._came_by: dict[NodeId, Address] = {}
         """Where those have dialled us who seem to be neighbours. A newcomer learns only from our answer that it is none."""
         self._seen: dict[NodeId, Seen] = {}
@@ -115,6 +118,7 @@ class Reachability:
                     return []  # most claims are news of work, which comes from everybody all the time
                 self._peers[node] = event
                 self._away.discard(node)
+                self._remember(event)
                 self._believe(node)
             case PeerAway(node=node) if node in self._peers:
                 self._away.add(node)
@@ -158,6 +162,17 @@ class Reachability:
     def address_of(self, node: NodeId) -> Address | None:
         """Where we have dialled it, whatever its claim says."""
         return self._met.get(node)
+
+    def was_open_at(self, node: NodeId) -> Address | None:
+        """Where it has last said that other sites can dial it, also in an earlier life."""
+        return self._was_open.get(node)
+
+    def _remember(self, peer: PeerSeen) -> None:
+        if peer.outside != NOWHERE:
+            self._was_open.pop(peer.node, None)
+            self._was_open[peer.node] = peer.outside
+            if len(self._was_open) > _MOST_REMEMBERED:
+                del self._was_open[next(iter(self._was_open))]
 
     def seems_outside(self, node: NodeId) -> bool:
         """Whether a router stands between us, by all that is known."""

@@ -90,7 +90,10 @@ def _site(site: SiteStatus, indent: int, most: int | None, *, alone: bool) -> li
             name.append(" here", QUIET)
         office = _office(node)
         office.align("left", widest + 2)
-        table.add_row(name, "" if alone else Text.assemble(office, _reached(node), no_wrap=True))
+        if alone or site.out_of_reach:  # where there is nothing to say, or nothing that still holds
+            table.add_row(name, "")
+            continue
+        table.add_row(name, Text.assemble(office, _reached(node), no_wrap=True))
         for side, factors in (("for", node.pros), ("against", node.cons)):
             if factors:
                 table.add_row("", Text(f"{side}: {', '.join(factors)}", QUIET))

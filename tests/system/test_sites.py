@@ -140,6 +140,8 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         assert "and reach it through paris-1" in said
         assert "The site paris answers without a relay" in said
         assert "The site home does not answer" in said
+        # also where nothing does
+        assert "The site paris does not answer" in _mesh(nodes["home/1"], "sites", "check", ends_with=1)
 
 
 def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out(tmp_path: Path) -> None:
