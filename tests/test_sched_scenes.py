@@ -41,3 +41,13 @@ def test_a_scene_that_would_come_too_late_stops_and_goes_on_once_the_job_takes_l
     assert not any(isinstance(effect, Fetch) for effect in bench.wait(10.0))
     bench.hear(ADA, replace(summary, seconds_left=90.0))
     assert any(isinstance(effect, Fetch) for effect in bench.wait(4.0))
+
+
+def test_a_scene_is_asked_for_again_after_a_mistake_of_ours() -> None:
+    """Which may have come before it was asked for at all."""
+    bench = Bench()
+    bench.peer(ADA)
+    of = manifest(frames=1, buckets=1)
+    bench.hear(ADA, JobOffer(job_id(of), of, JobPolicy(), ADA, b"", (KEEPERS,)))
+    effects = bench.machine.begin_anew(bench.now) + bench.wait(1.0)
+    assert any(isinstance(effect, Fetch) for effect in effects)

@@ -74,7 +74,9 @@ class Stored:
 
     def succeed(self, before: Stored) -> None:
         """What cannot be found out again after a life that a mistake of ours ended."""
-        self.scene, self.scene_asked = before.scene, before.scene_asked
+        if before.scene is SceneState.HERE:  # one that was to be fetched may never have been asked for
+            self.scene = before.scene
+        self.scene_asked = before.scene_asked
         self.durable, self.durable_on = before.durable, before.durable_on
         self.insisted = before.insisted
 
