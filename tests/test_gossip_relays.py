@@ -10,7 +10,7 @@ from mesh.gossip.claims import open_record
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import MemberCleared, SiteBack, SiteLost, UpdateMeta
 from mesh.model.ids import Boot, NodeId
-from mesh.model.sites import NEVER, mark_of
+from mesh.model.sites import NEVER, mark_of, site_group
 from mesh.model.status import NodeState
 from mesh.wire.effects import MessageReceived, SendFailed
 from mesh.wire.gossip import (
@@ -316,3 +316,15 @@ def test_a_relay_probes_the_other_one_of_its_site_in_every_round() -> None:
                 probes |= {ping.probe} if ping.target == handle(7) else set()
                 bench.hear(Ack(ping.probe, ping.target, ping.boot))
     assert len(probes) >= 7
+
+
+def test_a_node_in_quarantine_is_no_relay_until_it_is_started_anew() -> None:
+    bench, fit = lab(4), Meta(fitness=200)
+    for incarnation in (1, 2, 3):
+        bench.hear(record_of(1, incarnation, meta=fit))
+        if incarnation < 3:
+            bench.hear(*(accusation(accuser, 1, incarnation) for accuser in (2, 3, 4)))
+            bench.now += 1.0
+    assert node(1) not in bench.machine.relays(site_group("")).active
+    bench.hear(record_of(1, boot=2, meta=fit))
+    assert node(1) in bench.machine.relays(site_group("")).active

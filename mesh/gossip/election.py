@@ -57,9 +57,9 @@ class _Site:
 class Elections:
     """The relays of every group, worked out when they are asked for, and again once something has changed."""
 
-    def __init__(self, table: Table, in_quarantine: Callable[[Handle], bool]) -> None:
+    def __init__(self, table: Table, wavers: Callable[[Handle], bool]) -> None:
         self._table = table
-        self._in_quarantine = in_quarantine
+        self._wavers = wavers
         self._turns = -1
         self._changes = 0
         self._sites: dict[str, _Site] = {}
@@ -133,7 +133,7 @@ class Elections:
         return [each for each in live if self._is_sound(each.handle)] or live
 
     def _is_sound(self, handle: Handle) -> bool:
-        return self._table.state(handle) is NodeState.ALIVE and not self._in_quarantine(handle)
+        return self._table.state(handle) is NodeState.ALIVE and not self._wavers(handle)
 
     def check(self) -> None:
         """Raises AssertionError where our own groups have no relays."""

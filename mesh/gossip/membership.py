@@ -114,7 +114,7 @@ class Membership:
         self._outbox = Outbox(config, self._table, self._timers, self._size_of)
         self._awareness = Awareness(config.max_health)
         quarantine = Quarantine(config)
-        self._elections = Elections(self._table, quarantine.__contains__)
+        self._elections = Elections(self._table, quarantine.wavers)
         self._routes = Routes(self._table, self._elections)
         self._suspicions = Suspicions(
             config, self._table, self._timers, self._outbox, self._keys, quarantine, self._elections

@@ -25,6 +25,8 @@ class _Troubles:
         default_factory=lambda: deque(maxlen=_MOST_EPISODES)
     )
     quarantined: bool = False
+    of_this_life: bool = True
+    """The last episode."""
 
 
 class Quarantine:
@@ -36,6 +38,15 @@ class Quarantine:
         troubles = self._troubles.get(handle)
         return troubles is not None and troubles.quarantined
 
+    def wavers(self, handle: Handle) -> bool:
+        """Whether it is in quarantine, and not merely for what earlier lives did. Those who were off meanwhile know nothing of these,
+        nor does the member itself, so that all could not agree on relays by them."""
+        return handle in self and self._troubles[handle].of_this_life
+
+    def reborn(self, handle: Handle) -> None:
+        if handle in self._troubles:
+            self._troubles[handle].of_this_life = False
+
     def episode(
         self, handle: Handle, start: float, accusers: frozenset[Handle], others: int, now: float
     ) -> bool:
@@ -44,6 +55,7 @@ class Quarantine:
         if handle not in self._troubles and len(self._troubles) >= _MOST_TROUBLED:
             return False
         troubles = self._troubles.setdefault(handle, _Troubles())
+        troubles.of_this_life = True
         if troubles.episodes and troubles.episodes[-1][0] == start:
             troubles.episodes.pop()
         troubles.episodes.append((start, accusers))

@@ -84,6 +84,7 @@ class Registrar:
         self._suspicions.dismiss(handle)
         if old is not None and old.claim.boot != known.claim.boot:
             self._prober.abandon(handle)  # of a life that will not answer
+            self._suspicions.quarantine.reborn(handle)
         fact = Fact.GOODBYE if known.claim.left else Fact.NEWER_CLAIM
         self._table.apply(handle, fact, now, known)
         self._syncer.changed()

@@ -114,6 +114,28 @@ MUTANTS = (
         ":",
         _RELAYS,
     ),
+    Mutant("relays-in-quarantine", "gossip/election", " and not self._wavers(handle)", "", _RELAYS),
+    Mutant(
+        "barred-for-earlier-lives",
+        "gossip/quarantine",
+        ".of_this_life = False",
+        ".of_this_life = True",
+        _RELAYS,
+    ),
+    Mutant(
+        "forgotten-doors",
+        "sites/reachability",
+        "self._remember(event)",
+        "pass",
+        "tests/test_sites_reachability.py",
+    ),
+    Mutant(
+        "a-scene-that-nobody-asked-for",
+        "sched/state/stored",
+        "if before.scene is SceneState.HERE:",
+        "if True:",
+        "tests/test_sched_scenes.py",
+    ),
     Mutant("the-starved-judge-alone", "gossip/detector", " or behind:", ":", f"{_SITES} -k starved_node"),
     Mutant("links-without-a-budget", "gossip/courier", "if size > satchel.allowance or", "if", _RELAYS),
     Mutant(

@@ -23,13 +23,6 @@ def _agrees(mesh: GossipMesh, group: str) -> bool:
     return len(named) == 1 and named.pop() <= {one.node for one in there}
 
 
-def _has_quarantine(mesh: GossipMesh, group: str) -> bool:
-    """Whether one that runs there has died so often that some pass it over. Those that were off meanwhile do not, nor does it."""
-    there = [host.place for host in mesh.hosts if host.running and is_in(group, host.place.site)]
-    views = (mesh.machine(one.index).view(other.node) for one in there for other in there)
-    return any(view is not None and view.quarantined for view in views)
-
-
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """Storms of six blows, about a second apart: each kills a relay of some level, or starts a dead one again. Soon after the
     last one every group agrees on who speaks for it, and goes on agreeing."""
@@ -62,11 +55,8 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         while simulation.now < last + _CALM:
             simulation.run(simulation.now + 0.25)
             for group in GROUPS:
-                if not _agrees(mesh, group) and not _has_quarantine(mesh, group):
+                if not _agrees(mesh, group):
                     took[storm] = simulation.now - last
-    while not all(_agrees(mesh, group) for group in GROUPS):
-        assert simulation.now < last + 120.0, "they differ though every quarantine is over"
-        simulation.run(simulation.now + 1.0)
     _, usually, worst = sorted(took)
     assert worst <= 5.0, f"a storm took {worst:.1f} s to settle"
     return {"usually": usually, "settled": worst}
