@@ -132,6 +132,11 @@ def quarantine(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         simulation.at(at + 20.0, simulation.network.ingress_loss.clear)
     mesh.run_until(lambda: all(views_of_it()), 80.0, "it does not come into quarantine")
     simulation.network.ingress_loss.clear()
+    # While it takes other sites for out of reach it goes on by itself, as anybody would.
+    members = mesh.core(ill).membership.members
+    mesh.run_until(
+        lambda: not any(one.out_of_reach for one in members()), 20.0, "it does not find the others"
+    )
     during = manifest(frames=2 * nodes, buckets=8)
     first = mesh.submit(0, during)
     mesh.run_until(lambda: bool(mesh.done_on(first)), LIMIT, "the job is not done")
