@@ -354,6 +354,17 @@ def test_progress_is_rumoured_about_once_a_second_however_often_it_changes() -> 
     assert view.meta.load == 299 % 256
 
 
+def test_a_node_that_is_alone_does_not_wake_up_for_rumours() -> None:
+    bench = lab(start=True)
+    bench.tell(UpdateMeta(Meta(load=1)))
+    bench.until(5.0)
+    bench.effects.clear()
+    bench.until(10.0)
+    timers = [effect.token for effect in bench.effects if isinstance(effect, SetTimer)]
+    assert GossipTimer(Clock.PROBE) in timers
+    assert GossipTimer(Clock.GOSSIP) not in timers
+
+
 def test_a_new_warrant_is_told_though_nothing_else_is_new() -> None:
     bench = lab(3, start=True)
     bench.until(2.0)

@@ -74,6 +74,8 @@ class Outbox:
 
     def gossip_round(self, now: float) -> None:
         """Tells rumours to a few random nodes, and comes back while there are any left."""
+        if self._table.live_here == 1:  # whoever comes is told everything by a push-pull
+            self._rumours = RumourQueue(self._config.max_rumours)
         if not self._rumours:
             return
         self.timer(Clock.GOSSIP, now + self._config.gossip_interval)

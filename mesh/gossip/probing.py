@@ -168,7 +168,8 @@ class Prober:
             self._ping(number, target, [], now)
 
     def undelivered(self, ping: Ping) -> None:
-        """It takes no connection either. Lost datagrams do not explain that, so it gets no second chance."""
+        """Its connection has broken too, or could not be made, now or a moment ago. Lost datagrams do not explain that, so it gets no
+        second chance."""
         if ping.probe in self._probes:
             self._probes[ping.probe].second = True
 
