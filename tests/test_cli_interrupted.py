@@ -17,7 +17,7 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.errors import NodeGone
 from mesh.control.outputs import parse_output
-from mesh.engines.writer_client import WriterDied, WriterRefused
+from mesh.engines.writer_client import WriterDied
 from mesh.errors import ExitCode
 from tests.command_line import Mesh, files, one_sentence
 from tests.fake_service import FakeService
@@ -53,7 +53,6 @@ def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_
         NodeGone(reason="Connection refused", logs="/data/logs"),
         OSError(errno.ENOSPC, "No space left on device"),
         WriterDied(what="frame 1", how="status -9"),
-        WriterRefused(reason="Free some space, then run `mesh collect` with --skip-existing.", code=4),
     ],
     ids=lambda end: type(end).__name__,
 )

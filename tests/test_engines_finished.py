@@ -17,9 +17,10 @@ from mesh.errors import MeshError
     [
         (("*.png", "*_retouched.psd"), FileInTheWay),
         (("a.png", "a.png/b.png"), BadFiles),
+        (("*.png", "shot.0001_retouched.psd/b.png"), BadFiles),
         (("*.png", "*" + "x" * 246 + ".png"), BadFiles),
     ],
-    ids=["not promised, and there", "file and folder", "too long"],
+    ids=["not promised, and there", "file and folder", "in a file that is there", "too long"],
 )
 def test_a_frame_that_cannot_be_written_leaves_the_folder_as_it_was(
     tmp_path: Path, names: tuple[str, ...], refusal: type[MeshError]

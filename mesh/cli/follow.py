@@ -24,7 +24,7 @@ from mesh.control.collection import Collector, FrameWritten, Looked, PayloadsLos
 from mesh.control.errors import NodeGone
 from mesh.control.outputs import FolderLost, Format, OutputDiskFull, OutputPattern, work_folder
 from mesh.engines.protocol import Existing
-from mesh.engines.writer_client import NameTaken, WriterClient, WriterDied, WriterRefused
+from mesh.engines.writer_client import NameTaken, WriterClient, WriterDied
 from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import short
 from mesh.model.look import Look, Remark
@@ -55,8 +55,7 @@ class FramesHeldUp(MeshError):
 
 
 class WriterLost(MeshError):
-    """The process that writes frames ended by itself while writing {what} ({how}); --debug shows its messages. Nothing
-    half-written was left. Fetch what is missing{first} with `{command}`."""
+    """{reason} Fetch what is missing{first} with `{command}`."""
 
 
 class Choice(Enum):
@@ -114,13 +113,7 @@ def follow(following: Following) -> ExitCode:
         ) from error
     except WriterDied as error:
         first = ", after `mesh join`," if following.own_node else ""
-        raise WriterLost(**error.details, first=first, command=command) from error
-    except WriterRefused as error:
-        if following.existing is not Existing.OVERWRITE or "--skip-existing" not in str(error):
-            raise
-        # The writer does not know that what is on disk may be of an earlier render.
-        reason = str(error).replace("--skip-existing", "--overwrite")
-        raise FramesHeldUp(reason=reason, command=command) from error
+        raise WriterLost(reason=error, first=first, command=command) from error
     except PayloadsLost as error:
         raise FramesHeldUp(reason=error, command=command) from error
     except BrokenPipeError:

@@ -44,7 +44,7 @@ class SomebodyElses(MeshError):
 
 
 class DownloadBroken(MeshError):
-    """The node stopped sending the payload of frame data {blob} midway: {reason}. Run the command again; frames already written are kept with --skip-existing."""
+    """The node stopped sending the payload of frame data {blob} midway: {reason}."""
 
 
 class UnreadableSceneFile(MeshError):

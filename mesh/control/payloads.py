@@ -46,7 +46,8 @@ class Payloads:
             await self._check_scene_file(root, view.manifest)
         others = tuple(one for one in holders if one != self._node.me)
         what = "The log" if result is None else f"Frame {result.unit.frame}"
-        there = [one for one in others if not self._node.directory.absence(one)]
+        known = filter(self._node.core.membership.view, others)
+        there = [one for one in known if not self._node.directory.absence(one)]
         off_hours = bool(there) and all(map(self._node.routing.is_closed, there))
         on_its_way = (BlobWaitsForHours if off_hours else BlobOnItsWay)(
             what=what,

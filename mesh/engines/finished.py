@@ -129,8 +129,7 @@ def unpack(
         with payload.open("rb") as source:
             for number, file in enumerate(read_table(source)):
                 target = place_of(_harmless(file.name, promised), frame)
-                if len(os.fsencode(target.name)) > _FILE_NAME_MAX:
-                    raise BadFiles(reason=f"the name {file.name[:80]!r}… is too long")
+                _check_place(target)
                 files.append(target)
                 if existing is Existing.SKIP and target.exists():
                     continue
@@ -148,6 +147,14 @@ def unpack(
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.move(written, target)
     return {file: file in ready for file in files}
+
+
+def _check_place(target: Path) -> None:
+    """Raises BadFiles where no file can be: that is to hold up this frame alone."""
+    if any(len(os.fsencode(part)) > _FILE_NAME_MAX for part in target.parts):
+        raise BadFiles(reason=f"a name in {str(target)[:200]!r} is too long")
+    if target.is_dir() or any(folder.is_file() for folder in target.parents):
+        raise BadFiles(reason=f"{target} takes a file for a folder, or a folder for a file")
 
 
 def _copy(source: BinaryIO, target: BinaryIO, size: int) -> None:

@@ -39,8 +39,8 @@ class NameTaken(WriterRefused):
 
 
 class WriterDied(MeshError):
-    """The process that writes frames ended by itself while writing {what} ({how}). Nothing half-written
-    was left; run the command again with --skip-existing, and with --debug to see its messages."""
+    """The process that writes frames ended by itself while writing {what} ({how}); --debug shows its messages.
+    Nothing half-written was left."""
 
 
 def _start() -> subprocess.Popen[bytes]:

@@ -14,6 +14,7 @@ from mesh.model.site_status import CheckStep, SitesCheck, site_words
 from mesh.model.sites import NEVER, site_group
 from mesh.model.status import NodeState
 from mesh.model.words import plural
+from mesh.net.ways import first_of
 from mesh.net.websocket import Broken
 from mesh.node.runtime import Node
 from mesh.sites.events import NOWHERE, Seen
@@ -134,21 +135,21 @@ async def _reach(node: Node, other: NodeId, deadline: float) -> NodeId | None:
 
 
 async def _site(node: Node, site: str) -> Sequence[CheckStep]:
-    """Whether this node reaches somebody of another site: its relays, one after the other."""
+    """Whether this node reaches somebody of another site: any of its relays."""
     name = site_words(site)
     elected = node.core.membership.relays(site_group(site))
-    reason, deadline = "it has no relays", trio.current_time() + _PATIENCE
-    for relay in elected.active + elected.reserve:
-        began = trio.current_time()
-        try:
-            through = await _reach(node, relay, deadline)
-        except Broken as error:
-            reason = f"{node.directory.node_name(relay)}: {error}"
-            continue
-        way = "without a relay" if through is None else f"through {node.directory.node_name(through)}"
-        took = (trio.current_time() - began) * 1000
-        return [CheckStep(True, f"The site {name} answers {way}, connected within {took:.0f} ms.")]
-    return [CheckStep(False, f"The site {name} does not answer: {reason}.", _advice(node, elected.active))]
+    if not elected.active:  # its last node has gone since the check began
+        return []
+    began = trio.current_time()
+    tries = [partial(_reach, node, relay, began + _PATIENCE) for relay in elected.active + elected.reserve]
+    try:
+        through = await first_of(tries, lambda _relay: None)
+    except Broken as error:
+        found = f"The site {name} does not answer: {node.directory.node_name(elected.active[0])}: {error}."
+        return [CheckStep(False, found, _advice(node, elected.active))]
+    way = "without a relay" if through is None else f"through {node.directory.node_name(through)}"
+    took = (trio.current_time() - began) * 1000
+    return [CheckStep(True, f"The site {name} answers {way}, connected within {took:.0f} ms.")]
 
 
 def _advice(node: Node, relays: Sequence[NodeId]) -> str:

@@ -237,7 +237,7 @@ def _notes_of_bytes(raw: bytes) -> tuple[tuple[str, ...], Notes]:
 def _mattes_of_bytes(raw: bytes) -> tuple[tuple[str, tuple[str, ...]], ...]:
     try:
         return tuple((_text(matte), _texts(seen)) for matte, seen in json.loads(raw)["mattes"])
-    except (ValueError, KeyError, TypeError, RecursionError) as error:
+    except (ValueError, KeyError, TypeError, RecursionError, MemoryError) as error:
         raise BadPixels(reason="the names in its mattes are not understood") from error
 
 

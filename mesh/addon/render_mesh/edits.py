@@ -94,6 +94,10 @@ def _changed(*_):
 @bpy.app.handlers.persistent
 def _as_on_disk(*_):
     _Seen.on_disk = state(bpy.context.scene)
+    _note_file()
+
+
+def _note_file():
     _Seen.file = bpy.data.filepath, stamp_of(bpy.data.filepath)
 
 
@@ -125,6 +129,7 @@ _HANDLERS = (
 def register():
     for handlers, handler in _HANDLERS:
         handlers.append(handler)
+    bpy.app.timers.register(_note_file)  # one may be open already, and cannot be asked for yet
 
 
 def unregister():
