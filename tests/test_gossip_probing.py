@@ -225,13 +225,10 @@ def test_who_takes_us_for_an_older_life_is_told_of_the_present_one() -> None:
 
 
 def test_a_suspect_is_told_of_the_suspicion_in_every_first_probe_of_it() -> None:
-    bench = lab(1, GossipConfig(quorum=3), start=True)
+    bench = lab(1, GossipConfig(quorum=3, piggyback=0), start=True)  # no rumour rides on a probe
     bench.hear(record_of(2))
     charge = accusation(2, 1)
     bench.hear(charge)
-    bench.until(1.5)
-    assert bench.datagrams().count(charge) > 5, "the rumour has not been told yet"
-    bench.effects.clear()
     bench.until(4.0)
     first: dict[int, bool] = {}
     for effect in bench.effects:

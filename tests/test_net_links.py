@@ -104,7 +104,7 @@ def test_during_a_backoff_sending_fails_without_a_dial(tmp_path: Path) -> None:
     async def test() -> None:
         asked = []
         async with network() as net:
-            ann = await net.start(ann_identity, routes=asked.append, timing=Timing(first_backoff=600.0))
+            ann = await net.start(ann_identity, directions=asked.append, timing=Timing(first_backoff=600.0))
             for number in range(3):
                 ann.links.send(bob_identity.node_id, control(number))
                 assert await ann.failed.receive() == (bob_identity.node_id, control(number))

@@ -111,7 +111,7 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
                         ),
                     ),
                 ),
-                cast(Any, SimpleNamespace(to=net.routes, pace=lambda _node: None)),
+                cast(Any, SimpleNamespace(to=net.directions, pace=lambda _node: None)),
                 lambda _node, _digests: (KEPT,),
                 lambda heard: serve.send_nowait(cast(Any, heard).events[0].message),
             )
