@@ -49,16 +49,18 @@ def test_what_is_taken_from_a_running_frame_leaves_the_last_step_to_nobody() -> 
     assert not bench.machine._core.jobs[job].work.holds(16)
 
 
-@pytest.mark.parametrize(("part", "pace", "size"), [(120, 2.0, 2), (120, 0.01, 10), (6, 0.01, 2)])
+@pytest.mark.parametrize(
+    ("part", "pace", "piece"), [(120, 2.0, (120, 122)), (120, 0.01, (120, 130)), (6, 0.01, (20, 22))]
+)
 def test_a_part_of_a_still_is_rendered_a_few_seconds_at_a_time_and_never_much_of_it(
-    part: int, pace: float, size: int
+    part: int, pace: float, piece: tuple[int, int]
 ) -> None:
     bench = Bench()
     bench.peer(A)
     job = bench.offered(manifest(frames=1, buckets=240, has_last_step=True), by=A)
     asked = sent(bench.effects, StealRequest)[-1]
     bench.hear(A, StealGrant(job, asked.request, Boot(1), (16, 16 + part), pace))
-    assert bench.render().unit == Unit(1, 16, 16 + size)
+    assert bench.render().unit == Unit(1, *piece)
 
 
 def test_a_still_with_a_last_step_is_dealt_out_as_one_without() -> None:

@@ -34,7 +34,9 @@ def test_one_frame_has_only_so_many_messages(ada: NodeProcess) -> None:
 def test_one_call_holds_only_so_many_sockets(ada: NodeProcess) -> None:
     mallory, call, answers = invited(ada, "mallory"), bytes(CALL_SIZE), []
     with ExitStack() as stack:
-        stack.enter_context(line(mallory, ada)).say(CallThrough(call, mallory.node_id, 0))
+        deaf = invited(ada, "deaf")
+        stack.enter_context(line(deaf, ada)).say(BlockRequest(()))  # so that its connection stands
+        stack.enter_context(line(mallory, ada)).say(CallThrough(call, deaf.node_id, 0))
         for _ in range(MOST_COMERS + 1):
             stream = stack.enter_context(socket.create_connection(address_of(ada), PATIENCE))
             stream.sendall(CALL + call)
