@@ -89,7 +89,8 @@ class Registrar:
         self._table.apply(handle, fact, now, known)
         self._syncer.changed()
         self._seen[handle] = now
-        if rumour:
+        author_is_here = self._table.is_live(handle) and self._table.is_here(handle)
+        if rumour and self._table.live_here > 1 + author_is_here:  # else no third would hear it
             self._outbox.rumour(record, now)
         if was_alone and self._table.live_here > 1:  # so far only other sites may know of us
             self._outbox.rumour(self._table.own.record, now)

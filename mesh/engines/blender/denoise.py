@@ -69,6 +69,7 @@ def _read(file: Path) -> Pixels:
     if source is None:
         raise OSError(None, OpenImageIO.geterror(), str(file))
     names = source.spec().channelnames
-    pixels = np.asarray(source.read_image(OpenImageIO.FLOAT), np.float32)
+    wanted = [names.index(f"{_LAYER}.Combined.{channel}") for channel in "RGB"]
+    pixels = np.asarray(source.read_image(0, 0, min(wanted), max(wanted) + 1, OpenImageIO.FLOAT), np.float32)
     source.close()
-    return pixels[..., [names.index(f"{_LAYER}.Combined.{channel}") for channel in "RGB"]]
+    return pixels[..., [index - min(wanted) for index in wanted]]

@@ -16,8 +16,8 @@ from mesh.model.units import Unit
 from mesh.render.pixels import Payload, Pixels
 
 _AREA_SECONDS = 2.0
-"""Buckets of a row that take less than this are rendered together: an area costs some 10 ms, and its margins. But never more than
-half of a unit: the next buckets may take ten times as long as the last, and nobody can take over a part of an area."""
+"""Buckets of a row that take less than this are rendered together: an area costs some 20 ms, and its margins. No more, since
+nobody can take over a part of an area."""
 
 
 Ask = Callable[..., Any]
@@ -40,8 +40,7 @@ class Pieces:
         """As `Session.render`. What is under way is rendered to its end, since the frame would be closed else."""
         at, buckets = unit.start, list[Pixels]()
         while at < min(unit.stop, control.limit()):
-            most = min(int(_AREA_SECONDS / self._seconds), (unit.size + 1) // 2)
-            stop = self._cut.run_end(at, unit.stop, most)
+            stop = self._cut.run_end(at, unit.stop, int(_AREA_SECONDS / self._seconds))
             done, size = (at - unit.start) / unit.size, (stop - at) / unit.size
 
             def tell(fraction: float, done: float = done, size: float = size) -> None:
