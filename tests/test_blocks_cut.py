@@ -66,17 +66,24 @@ def test_the_blocks_are_the_bytes_and_depend_on_nothing_else(size: int, seed: in
     assert blocks == list(cut([data]))
 
 
-def test_the_cut_of_known_bytes_never_changes() -> None:
+@pytest.mark.parametrize(
+    ("grain", "first"),
+    [(Grain.PLAIN, [69845, 71244, 95088, 90899]), (Grain.COARSE, [236177, 252688, 284607])],
+)
+def test_the_cut_of_known_bytes_never_changes(grain: Grain, first: list[int]) -> None:
     """Else every stored scene would be sent again after an upgrade."""
-    lengths = [len(block) for block in cut([noise(MIB)])]
+    lengths = [len(block) for block in cut([noise(MIB)], [Segment(None, grain)])]
     assert sum(lengths) == MIB
-    assert lengths[:4] == [69845, 71244, 95088, 90899]
+    assert lengths[: len(first)] == first
 
 
-def test_blocks_have_about_64_kib() -> None:
-    blocks = list(cut([noise(16 * MIB)]))
-    assert 48 << 10 < 16 * MIB / len(blocks) < 80 << 10
-    assert min(map(len, blocks[:-1])) >= 16 << 10
+@pytest.mark.parametrize(
+    ("head", "size"), [(b"", 256 << 10), (glb({}, b""), 64 << 10)], ids=["unknown", "GLB"]
+)
+def test_blocks_are_larger_where_the_format_is_unknown(head: bytes, size: int) -> None:
+    blocks = list(cut([head, noise(16 * MIB)]))
+    assert 0.75 * size < 16 * MIB / len(blocks) < 1.25 * size
+    assert min(map(len, blocks[1:-1])) >= size / 4
 
 
 @pytest.mark.parametrize("byte", [0, 1, 255])

@@ -46,7 +46,7 @@ def test_a_full_disk_under_the_index_leaves_no_files_either(tmp_path: Path) -> N
     with BlockStore(tmp_path, ROOMY) as store:
         limit_pages(store._index._database)
         with pytest.raises(DiskFull):
-            store.put_blob([noise(12_000_000, 1)])
+            store.put_blob([noise(48_000_000, 1)])
         known = {digest.hex() for digest, _, _ in store._index.by_use()}
         assert {path.name for path in files_under(store.folder)} <= known
         assert not list((store.folder / "partial").iterdir())
@@ -54,7 +54,7 @@ def test_a_full_disk_under_the_index_leaves_no_files_either(tmp_path: Path) -> N
 
 
 def test_dying_at_any_step_loses_nothing_that_was_stored(tmp_path: Path) -> None:
-    safe, later = noise(100_000), noise(300_000, 1)
+    safe, later = noise(400_000), noise(1_200_000, 1)
     for fatal in range(1, 200):
         folder = tmp_path / str(fatal)
         disk = FaultyDisk()
@@ -89,7 +89,7 @@ def test_dying_at_any_step_loses_nothing_that_was_stored(tmp_path: Path) -> None
 
 def test_after_an_unclean_end_rows_and_files_that_do_not_match_are_dropped(tmp_path: Path) -> None:
     store = BlockStore(tmp_path, ROOMY)
-    root, _ = store.put_blob([noise(400_000)])
+    root, _ = store.put_blob([noise(1_600_000)])
     kill(store)
     gone, cut_short, *whole = files_under(tmp_path)
     gone.unlink()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import cast
 
 import pytest
@@ -19,8 +20,8 @@ class Loop:
     def __init__(self, step: int) -> None:
         self.step, self.left, self.reads = step, b"", 0
 
-    async def send_all(self, data: bytes) -> None:
-        self.left += data
+    async def send_pieces(self, pieces: Iterable[bytes]) -> None:
+        self.left += b"".join(pieces)
 
     async def receive_pieces(self, _room: int) -> list[bytes]:
         piece, self.left = self.left[: self.step], self.left[self.step :]

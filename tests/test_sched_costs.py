@@ -32,8 +32,10 @@ def test_a_steal_that_took_long_counts_for_its_site_and_no_other() -> None:
     assert costs.of(replace(BERLINER, site="rome"), "paris") == CONFIG.far_steal_seconds
 
 
-@pytest.mark.parametrize(("round_trip", "granted"), [(0.001, True), (0.3, False)])
-def test_half_a_second_of_work_does_not_go_across_a_long_link(round_trip: float, granted: bool) -> None:
+@pytest.mark.parametrize(("round_trip", "granted"), [(0.001, True), (0.04, True), (0.3, False)])
+def test_half_a_second_of_work_goes_across_a_link_unless_that_is_very_long(
+    round_trip: float, granted: bool
+) -> None:
     bench = Bench()
     job = bench.submit(manifest(frames=2, buckets=64))
     bench.finish(bench.render())

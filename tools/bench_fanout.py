@@ -33,7 +33,7 @@ NODES = 8
 SLOWEST, FASTEST = 25.0, 50.0
 """Mbit/s."""
 NEAR_OPTIMUM = 1.25
-_BLOCK = 64 << 10
+_BLOCK = 256 << 10
 _SOURCE = "source"
 _OTHERS = tuple(f"node{number}" for number in range(1, NODES + 1))
 _ODD = _OTHERS[3]

@@ -60,7 +60,7 @@ def _farm(folder: Path) -> list[Case]:
         _all_here(nodes)
         with nodes["paris/1"].connect() as client:
             site_of = {node.node: node.site for node in client.nodes()}
-            _done(client, _submit(client, folder / "scene", SCENE // 8, 2 * NODES, FRAME_SECONDS))
+            _done(client, _submit(client, folder / "scene", SCENE // 2, 2 * NODES, FRAME_SECONDS))
             _done(client, _submit(client, folder / "scene", SCENE, FRAMES, FRAME_SECONDS))
     own = _steps(folder, "paris/1")
     began, ended = (

@@ -28,7 +28,7 @@ from blake3 import blake3
 from numpy.typing import NDArray
 
 from mesh.blocks.blend_file import COUNTS, Dna, FileBlock, Layout, layout_of, read_blocks
-from mesh.blocks.formats import Grain, Segment, plan
+from mesh.blocks.formats import Grain, Segment, is_image
 from mesh.blocks.stream import Stream
 
 Words = NDArray[np.uint64]
@@ -87,7 +87,7 @@ def take_apart(file: memoryview) -> Parts:
 
     sizes = [(_HEADER.size + len(tables), Grain.FINE), (len(skeleton.data), Grain.FINE)]
     for block in long:
-        grain = plan(bytes(file[block.start : block.start + 16]))[0].grain
+        grain = Grain.WHOLE if is_image(bytes(file[block.start : block.start + 16])) else Grain.PLAIN
         if block.code == b"TEST":  # the file's thumbnail, of which an edit changes a few lines
             grain = Grain.FINE
         sizes.append((block.length + -block.length % 8, grain))

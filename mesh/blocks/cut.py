@@ -32,6 +32,7 @@ class _Sizes:
 
 
 _SIZES = {
+    Grain.COARSE: _Sizes(64 << 10, 224 << 10, BLOCK_MAX, 1 << 12, 1 << 8),
     Grain.PLAIN: _Sizes(16 << 10, 56 << 10, BLOCK_MAX, 1 << 10, 1 << 6),
     Grain.FINE: _Sizes(1 << 10, 2 << 10, 16 << 10, 1 << 4, 1 << 2),
 }

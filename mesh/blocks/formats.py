@@ -26,6 +26,10 @@ class Grain(Enum):
     """How finely a segment is cut."""
 
     PLAIN = "plain"
+    """Vertices and the like, of which an edit changes some."""
+    COARSE = "coarse"
+    """Files of which nothing is known. The long ones are compressed textures, caches and frames, which are made anew and not
+    edited, and every block costs each node a request, a file and a row."""
     FINE = "fine"
     """Text that people edit a few bytes of."""
     WHOLE = "whole"
@@ -54,16 +58,21 @@ def head_wanted(head: bytes) -> int:
     return min(20 + length, PROBE_MAX) if version == 2 and kind == b"JSON" else 20
 
 
+def is_image(head: bytes) -> bool:
+    """Whether a PNG or a JPEG begins so."""
+    return head.startswith(_IMAGES)
+
+
 def plan(head: bytes) -> tuple[Segment, ...]:
     """Segments for a stream that begins with `head`; the last one is open-ended."""
-    if head.startswith(_IMAGES):
+    if is_image(head):
         return (Segment(None, Grain.WHOLE),)
     if head[:4] == b"glTF" and len(head) >= 20:
         try:
             return (*_plan_glb(head), REST)
         except (ValueError, RecursionError):
             return (REST,)
-    return (REST,)
+    return (Segment(None, Grain.COARSE),)
 
 
 def _plan_glb(head: bytes) -> Iterator[Segment]:

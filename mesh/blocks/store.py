@@ -21,6 +21,7 @@ from mesh.blocks.blend_file import ZSTD, decompress
 from mesh.blocks.cut import cut
 from mesh.blocks.disk import fault
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack, WrongBytes
+from mesh.blocks.formats import REST
 from mesh.blocks.index import Row
 from mesh.blocks.recipe import BLOCK_MAX, INLINE_MAX, BlobKind, Entry, Part, build_recipes, inline_recipe
 from mesh.blocks.shelf import BlockShelf
@@ -56,7 +57,7 @@ class BlockStore(BlockShelf):
         whole = chain((bytes(head),), source)
         if kind is BlobKind.BYTES and head.startswith((b"BLENDER", ZSTD)):
             return self._put_blend(self._spool(whole))
-        return self._put_pieces(cut(whole), kind)
+        return self._put_pieces(cut(whole, (REST,) if kind is BlobKind.TREE else None), kind)
 
     def _put_blend(self, file: mmap) -> tuple[Digest, int]:
         from mesh.blocks.blend import take_apart  # here, as most nodes should not pay for numpy

@@ -171,9 +171,7 @@ class Frames:
             if awaited is not None:
                 self._awaited.append(awaited)
             before, self._unsent = self._unsent, []
-            await self._stream.send_all(
-                b"".join((*before, _HEAD.pack(kind, len(data), len(block)), data, block))
-            )
+            await self._stream.send_pieces((*before, _HEAD.pack(kind, len(data), len(block)), data, block))
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             raise HungUp("it hung up") from None
         finally:

@@ -20,7 +20,7 @@ import trio
 
 from mesh.model.ids import NodeId, short
 from mesh.net.meetings import MEET_SECONDS, Meetings
-from mesh.net.send_buffer import widen
+from mesh.net.tuning import tune
 from mesh.net.ways import Ways
 from mesh.net.websocket import Broken
 from mesh.wire.relays import CALL_SIZE, Called, CallThrough
@@ -106,7 +106,7 @@ class Relay:
                     raise Broken(f"not both ends of a call to {short(wanted.to)} have come")
                 for end in meeting.ends:
                     _look_after(end)
-                    widen(end)
+                    tune(end)
                 self.flows[wanted.call] = flow = Flow(caller, wanted.to, trio.current_time())
                 await _join_streams(meeting.ends[0], meeting.ends[1], flow)
             finally:

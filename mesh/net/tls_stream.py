@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import socket
 import ssl
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 
 import trio
 
-from mesh.net.send_buffer import widen
+from mesh.net.tuning import tune
 
 _RECORD = 16 << 10
 """Bytes of the longest TLS record (RFC 8446, section 5.1): OpenSSL gives no more at once."""
@@ -25,7 +25,7 @@ class TlsStream(trio.abc.Stream):
         self, plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool = False
     ) -> None:
         """Takes over the socket of `plain`, of which nothing is left."""
-        widen(plain)
+        tune(plain)
         bare = socket.socket(fileno=plain.socket.detach())
         try:
             bare.setblocking(False)
@@ -78,15 +78,20 @@ class TlsStream(trio.abc.Stream):
 
     async def send_all(self, data: bytes | bytearray | memoryview) -> None:
         """Where this is cancelled, the stream takes nothing more."""
+        await self.send_pieces((data,))
+
+    async def send_pieces(self, pieces: Iterable[bytes | bytearray | memoryview]) -> None:
+        """The same of all of them together, without a copy of the long ones."""
         await trio.lowlevel.checkpoint_if_cancelled()
         waited = False
-        left = memoryview(data)
-        while left:
-            try:
-                left = left[self._socket.send(left) :]
-            except OSError as objection:
-                await self._give_way(objection)
-                waited = True
+        for run in _in_records(pieces):
+            left = run
+            while left:
+                try:
+                    left = left[self._socket.send(left) :]
+                except OSError as objection:
+                    await self._give_way(objection)
+                    waited = True
         if not waited:
             await trio.lowlevel.cancel_shielded_checkpoint()
 
@@ -120,3 +125,17 @@ class TlsStream(trio.abc.Stream):
     async def aclose(self) -> None:
         self.close()
         await trio.lowlevel.checkpoint()
+
+
+def _in_records(pieces: Iterable[bytes | bytearray | memoryview]) -> Iterator[memoryview]:
+    """The same bytes in runs that fill their records, but for the last: a short one tells the reader that no more is there."""
+    begun = bytearray()
+    for piece in (memoryview(each) for each in pieces):
+        room = _RECORD - len(begun)
+        begun += piece[:room]
+        if len(piece) >= room:
+            end = len(piece) - (len(piece) - room) % _RECORD
+            yield memoryview(begun)
+            yield piece[room:end]
+            begun = bytearray(piece[end:])
+    yield memoryview(begun)

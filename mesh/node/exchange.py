@@ -26,7 +26,7 @@ SERVING = 32
 
 _READ_BYTES = 1 << 20
 """Once so much is read for a request, it is sent."""
-_RECENT_BYTES, _RECENT_SECONDS = 24 << 20, 5.0
+_RECENT_BYTES, _RECENT_SECONDS = 8 << 20, 5.0
 """So much of what has just passed stays in memory, until nothing has been saved for so long."""
 
 Answer = Callable[[BlockData | BlockMissing], Awaitable[None]]

@@ -46,7 +46,8 @@ class Routing:
             # Who names relays has found out that others cannot dial it.
             likely = NOWHERE if member.meta.via else self._reach.was_open_at(node) or member.address
             address = self._reach.address_of(node) or likely
-        return Directions(() if address == NOWHERE else (address,), relays, self._site.proxies_to(address))
+        addresses = () if address == NOWHERE else (address,)
+        return Directions(addresses, relays, self._site.proxies_to(address), can_dial_us=not me.meta.via)
 
     def pace(self, node: NodeId) -> Pace | None:
         """How fast and when blocks may travel between this node and another: as the link says that leads to its site, else as

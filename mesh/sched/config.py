@@ -52,7 +52,10 @@ class SchedConfig:
     engine_ahead_seconds: float = 0.02
     """The engine has the next unit so long before the current one ends, so that it never waits."""
     grain_factor: float = 20.0
-    """No unit is cut into pieces that take less than this many steals."""
+    """No unit is cut into pieces that take less than this many steals,"""
+    far_grain_factor: float = 4.0
+    far_grain_seconds: float = 0.3
+    """unless they take so many steals and so many seconds: a steal across a link is long, but little work for either end."""
     steal_cost_seconds: float = 0.003
     """What a steal costs at least."""
     far_steal_seconds: float = 0.04
@@ -110,3 +113,7 @@ class SchedConfig:
     # ends
     retain_seconds: float = 7 * 86400.0
     """Ledger and pixels of a finished job are kept so long."""
+
+    def steals_in_grain(self, cost: float) -> float:
+        """How many steals of `cost` seconds the smallest piece takes that is cut for one."""
+        return min(self.grain_factor, max(self.far_grain_factor, self.far_grain_seconds / cost))

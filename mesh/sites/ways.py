@@ -19,6 +19,8 @@ class Directions:
     """They know how to reach it, best first."""
     proxies: Proxies = NO_PROXY
     """Through which the addresses are dialled."""
+    can_dial_us: bool = True
+    """As far as is known."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,10 +47,9 @@ Way = Dial | CallBack | Through
 
 
 def ways_to(node: NodeId, me: NodeId, known: Directions, hops: int, *, has_dialled_us: bool) -> list[Way]:
-    """Over `hops` relays at most, the straight ones first. Each relay has one hop less, so no call goes round in a circle for ever."""
-    ways: list[Way] = [Dial(address, proxy) for address in known.addresses for proxy in known.proxies]
-    if has_dialled_us:
-        ways.append(CallBack())
-    if hops:
-        ways += [Through(relay, hops - 1) for relay in known.relays if relay not in (node, me)]
-    return ways
+    """Over `hops` relays at most, the straight ones first, but for one that is likely to fail: that only shows by waiting. Each
+    relay has one hop less, so no call goes round in a circle for ever."""
+    dials = [Dial(address, proxy) for address in known.addresses for proxy in known.proxies]
+    back = [CallBack()] if has_dialled_us else []
+    through = [Through(relay, hops - 1) for relay in known.relays if hops and relay not in (node, me)]
+    return [*dials, *back, *through] if known.can_dial_us else [*dials, *through, *back]

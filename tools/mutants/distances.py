@@ -30,11 +30,18 @@ MUTANTS = (
     Mutant(
         "steals-faster-than-the-link", "sched/state/costs", "max(known, node.rtt or 0.0)", "known", _COSTS
     ),
+    Mutant(
+        "far-node-left-alone-with-the-last-frame",
+        "sched/config",
+        "return min(self.grain_factor, max(",
+        "return max(self.grain_factor, max(",
+        _COSTS,
+    ),
     Mutant("slow-steals-teach-nothing", "sched/state/costs", "if victim is not None:", "if False:", _COSTS),
     Mutant(
         "crumbs-for-far-thieves",
         "sched/stealing/victim",
-        "grain_of(pace, core.cost(thief),",
+        "grain_of(pace, cost,",
         "grain_of(pace, core.config.steal_cost_seconds,",
         _COSTS,
     ),

@@ -130,14 +130,14 @@ class Victim:
             tail = end - edge
             # What is rendered already does not count as work left.
             in_hand = max(0, edge - run.start - round(rendered_of(job, run, core.me, core.now)))
-        pace = pace_of(job, core.me, core.now)
+        pace, cost = pace_of(job, core.me, core.now), core.cost(thief)
         frame = job.layout.buckets - job.layout.has_last_step
         stock = Stock(
             owned=job.layout.buckets_in(owned),
             tail=tail,
             in_hand=in_hand,
             frame=frame,
-            grain=grain_of(pace, core.cost(thief), core.config.grain_factor),
+            grain=grain_of(pace, cost, core.config.steals_in_grain(cost)),
             chunk=job.policy.chunk * frame,
             nodes=1 + sum(count for child, count in job.tree.children.items() if child != thief),
             has_last_step=job.layout.has_last_step,

@@ -114,12 +114,11 @@ class WorkHints:
         }
         if not working or not core.follows(job):
             return True
-        worth = core.config.grain_factor
-        return not all(self._ends(job, claim, worth * core.cost(node)) for node, claim in working.items())
+        return not all(self._ends(job, claim, core.cost(node)) for node, claim in working.items())
 
-    def _ends(self, job: Job, claim: Claim, seconds: float) -> bool:
-        """Whether a node, by its claim, is rendering and will have finished everything within so many seconds."""
-        now = self._core.now
+    def _ends(self, job: Job, claim: Claim, cost: float) -> bool:
+        """Whether a node, by its claim, is rendering and will have finished everything too soon for a steal of `cost` seconds."""
+        now, seconds = self._core.now, cost * self._core.config.steals_in_grain(cost)
         pace = inverse(claim.speed) or job.facts.effort.pace
         if pace <= 0 or not claim.activities:
             return False
@@ -127,7 +126,7 @@ class WorkHints:
         return spare * pace < seconds and all(left < seconds for _, left in under_way(job, claim, now))
 
     def _pays(self, hint: Hint, speed: float, cost: float) -> bool:
-        factor = self._core.config.grain_factor
+        factor = self._core.config.steals_in_grain(cost)
         return worth_asking(hint.spare, hint.speed, speed, cost, factor) or self._lies_about(hint)
 
     def _lies_about(self, hint: Hint) -> bool:
