@@ -3,8 +3,8 @@
 - An animation: against one Blender that renders it all on two threads, and against one Blender for each chunk of frames, two at a
   time, as farms start them.
 - A denoised still: against half of what one thread samples, plus its last step. Both nodes have the scene open from a job with
-  fewer samples; the clock runs from when the job is made until it is done. That thread is timed before and after, since
-  processors change their pace from one minute to the next.
+  fewer samples; the clock runs from when the job is made until it is done. That thread and the nodes take turns several
+  times, and the means are compared: shared processors change their pace by more than what is measured here.
 - The add-on's button, pressed for that still in a Blender: until the add-on has pixels to draw. The nodes have rendered it before, and
   the camera has moved since; then an object.
 
@@ -39,6 +39,7 @@ from tools.system_blender import blender_mesh, set_up
 FRAMES = int(os.environ.get("MESH_BENCH_FRAMES", "48"))
 FRAME_SECONDS = float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
 STILL_SECONDS = float(os.environ.get("MESH_BENCH_STILL_SECONDS", "60"))
+STILL_ROUNDS = int(os.environ.get("MESH_BENCH_STILL_ROUNDS", "4"))
 CASES = os.environ.get("MESH_BENCH_CASES", "animation,still,button").split(",")
 CHUNK = 4
 """Frames for which farms start one process."""
@@ -85,9 +86,10 @@ if kind == "time":
         bpy.ops.render.render(write_still=finished)
         return time.monotonic() - began
     samples, denoises, scene.render.filepath = scene.cycles.samples, scene.cycles.use_denoising, path + ".png"
-    one = min(seconds(1), seconds(1))
+    seconds(1, finished=True)  # which loads all
+    one = seconds(1)
     # Both with the denoiser, for which each sample has to write passes.
-    finished = min(seconds(1, finished=True), seconds(1, finished=True))
+    finished = seconds(1, finished=True)
     sample = (seconds(samples + 1, finished=True) - finished) / samples
     with open(path + ".seconds", "w") as file:
         print(one - sample, sample, finished - one, file=file)
@@ -150,12 +152,22 @@ def _make_still(folder: Path, work: float) -> tuple[Path, int]:
 
 def _still(folder: Path, work: float) -> list[Case]:
     scene, samples = _make_still(folder, work)
-    before = _timed(scene)
+    alone = [_timed(scene)]
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
-        for asked in (max(1, samples // 8), samples):
-            job = _submit(nodes["ada"], scene, "--frames", 1, "--samples", asked, "--detach")
-            shared = _until_done(client, job)
-    _, sample, last_step = map(fmean, zip(before, _timed(scene), strict=True))
+
+        def render(samples: int) -> float:
+            job = _submit(nodes["ada"], scene, "--frames", 1, "--samples", samples, "--detach")
+            return _until_done(client, job)
+
+        render(max(1, samples // 8))
+        together = []
+        for _ in range(STILL_ROUNDS):
+            together.append(render(samples))
+            alone.append(_timed(scene))
+    print("on one thread:", *(f"{sample * samples + last:.1f}" for _, sample, last in alone), file=sys.stderr)
+    print("on two nodes:", *(f"{seconds:.1f}" for seconds in together), file=sys.stderr)
+    shared = fmean(together)
+    _, sample, last_step = map(fmean, zip(*alone, strict=True))
     sampling = sample * samples
     case = f"a still of {sampling:.0f} s of sampling and {last_step:.0f} s of last step"
     return [cost(case, shared, (sampling / 2 + last_step) / 0.9, "half and the last step, at 90 %", "s")]
