@@ -39,7 +39,7 @@ from tools.system_blender import blender_mesh, set_up
 FRAMES = int(os.environ.get("MESH_BENCH_FRAMES", "48"))
 FRAME_SECONDS = float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
 STILL_SECONDS = float(os.environ.get("MESH_BENCH_STILL_SECONDS", "60"))
-STILL_ROUNDS = int(os.environ.get("MESH_BENCH_STILL_ROUNDS", "4"))
+STILL_ROUNDS = int(os.environ.get("MESH_BENCH_STILL_ROUNDS", "3"))
 CASES = os.environ.get("MESH_BENCH_CASES", "animation,still,button").split(",")
 CHUNK = 4
 """Frames for which farms start one process."""
@@ -85,13 +85,13 @@ if kind == "time":
         began = time.monotonic()
         bpy.ops.render.render(write_still=finished)
         return time.monotonic() - began
-    samples, denoises, scene.render.filepath = scene.cycles.samples, scene.cycles.use_denoising, path + ".png"
+    samples, denoises, scene.render.filepath = scene.cycles.samples, scene.cycles.use_denoising, more[0] + ".png"
     seconds(1, finished=True)  # which loads all
     one = seconds(1)
     # Both with the denoiser, for which each sample has to write passes.
     finished = seconds(1, finished=True)
     sample = (seconds(samples + 1, finished=True) - finished) / samples
-    with open(path + ".seconds", "w") as file:
+    with open(more[0], "w") as file:
         print(one - sample, sample, finished - one, file=file)
 sys.stdout.flush()
 os._exit(0)
@@ -101,7 +101,7 @@ os._exit(0)
 def run() -> list[Case]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        _, sample, _ = _timed(_make(folder / "trial.blend", 16))
+        _, sample, _ = _timed_on_both_cores(_make(folder / "trial.blend", 128))[0]
         return [
             *(_animation(folder / "animation") if "animation" in CASES else ()),
             *(_still(folder / "still", STILL_SECONDS / sample) if "still" in CASES else ()),
@@ -152,7 +152,7 @@ def _make_still(folder: Path, work: float) -> tuple[Path, int]:
 
 def _still(folder: Path, work: float) -> list[Case]:
     scene, samples = _make_still(folder, work)
-    alone = [_timed(scene)]
+    alone = _timed_on_both_cores(scene)
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
 
         def render(samples: int) -> float:
@@ -163,7 +163,7 @@ def _still(folder: Path, work: float) -> list[Case]:
         together = []
         for _ in range(STILL_ROUNDS):
             together.append(render(samples))
-            alone.append(_timed(scene))
+            alone += _timed_on_both_cores(scene)
     print("on one thread:", *(f"{sample * samples + last:.1f}" for _, sample, last in alone), file=sys.stderr)
     print("on two nodes:", *(f"{seconds:.1f}" for seconds in together), file=sys.stderr)
     shared = fmean(together)
@@ -216,8 +216,15 @@ def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = Fal
 
 def _timed(scene: Path) -> tuple[float, ...]:
     """Seconds of a frame on one thread: before its samples, of each, and after them."""
-    _blender("time", scene, threads=1)
-    return tuple(map(float, Path(f"{scene}.seconds").read_text().split()))
+    with tempfile.NamedTemporaryFile("r", dir=scene.parent) as seconds:
+        _blender("time", scene, seconds.name, threads=1)
+        return tuple(map(float, seconds.read().split()))
+
+
+def _timed_on_both_cores(scene: Path) -> list[tuple[float, ...]]:
+    """By two Blenders at once, as those of the nodes run: a core may be faster while the other one rests."""
+    with ThreadPoolExecutor(len(_NODES)) as workers:
+        return list(workers.map(_timed, [scene] * len(_NODES)))
 
 
 def _blender(*arguments: object, threads: int = 0) -> None:

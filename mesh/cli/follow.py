@@ -93,6 +93,7 @@ def follow(following: Following) -> ExitCode:
     `Collector.run` raises."""
     name = short(bytes.fromhex(following.job))
     command = _command(following, name)
+    after_joining = ", after `mesh join`," if following.own_node else ""
     try:
         return _follow(following)
     except NodeGone as error:
@@ -107,13 +108,12 @@ def follow(following: Following) -> ExitCode:
         formats, look = following.formats, following.look
         raise FramesKept(
             reason=error,
-            first=", after `mesh join`," if following.own_node else "",
+            first=after_joining,
             elsewhere=collect_command(name, "FOLDER", formats, look),
             command=collect_command(name, following.output, formats, look),
         ) from error
     except WriterDied as error:
-        first = ", after `mesh join`," if following.own_node else ""
-        raise WriterLost(reason=error, first=first, command=command) from error
+        raise WriterLost(reason=error, first=after_joining, command=command) from error
     except PayloadsLost as error:
         raise FramesHeldUp(reason=error, command=command) from error
     except BrokenPipeError:
