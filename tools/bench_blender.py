@@ -142,16 +142,19 @@ def _in_chunks(scene: Path, output: Path) -> None:
         list(workers.map(render, range(1, FRAMES + 1, CHUNK)))
 
 
-def _make_still(folder: Path, work: float) -> tuple[Path, int]:
-    """And its samples. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or it is
+def _make_still(folder: Path, work: float) -> tuple[Path, int, int]:
+    """And its samples, and its size in percent. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or it is
     not cut."""
     samples = 1 << max(0, round(math.log2(work / 4)))
     percent = round(100 * math.sqrt(work / samples))
-    return _make(folder / "still.blend", samples, percent, denoised=True), samples
+    return _make(folder / "still.blend", samples, percent, denoised=True), samples, percent
 
 
 def _still(folder: Path, work: float) -> list[Case]:
-    scene, samples = _make_still(folder, work)
+    scene, samples, percent = _make_still(folder, work)
+    plain = _make(
+        folder / "few samples.blend", 1, percent, denoised=True
+    )  # for the last step, when the other core rests
     alone = _timed_on_both_cores(scene)
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
 
@@ -160,15 +163,16 @@ def _still(folder: Path, work: float) -> list[Case]:
             return _until_done(client, job)
 
         render(max(1, samples // 8))
-        together = []
+        together, last_steps = [], []
         for _ in range(STILL_ROUNDS):
             together.append(render(samples))
             alone += _timed_on_both_cores(scene)
-    print("on one thread:", *(f"{sample * samples + last:.1f}" for _, sample, last in alone), file=sys.stderr)
-    print("on two nodes:", *(f"{seconds:.1f}" for seconds in together), file=sys.stderr)
+            last_steps.append(_timed(plain)[2])
+    samplings = [sample * samples for _, sample, _ in alone]
+    for name, times in (("sampling", samplings), ("last step", last_steps), ("two nodes", together)):
+        print(f"{name}:", *(f"{seconds:.1f}" for seconds in times), file=sys.stderr)
     shared = fmean(together)
-    _, sample, last_step = map(fmean, zip(*alone, strict=True))
-    sampling = sample * samples
+    sampling, last_step = fmean(samplings), fmean(last_steps)
     case = f"a still of {sampling:.0f} s of sampling and {last_step:.0f} s of last step"
     return [cost(case, shared, (sampling / 2 + last_step) / 0.9, "half and the last step, at 90 %", "s")]
 
@@ -182,7 +186,7 @@ def _until_done(client: Client, job: str) -> float:
 
 
 def _button(folder: Path, work: float) -> list[Case]:
-    scene, _ = _make_still(folder, work)
+    scene, _, _ = _make_still(folder, work)
     addon, times = folder / "addon.zip", folder / "times"
     script = Path(__file__).with_name("blender_button.py")
     with blender_mesh(folder, set_up(), _NODES) as nodes:
