@@ -255,3 +255,17 @@ def test_a_finished_job_is_forgotten_after_the_kept_time_and_leaves_room_for_ano
     assert Persist(job, (), None) in effects
     assert bench.machine.views.jobs() == ()
     assert bench.machine.views.takes(manifest("another"))
+
+
+def test_how_long_a_job_took_is_still_known_after_a_restart() -> None:
+    bench = Bench()
+    bench.tell(Start(1_000_000))
+    job = bench.submit(manifest(frames=1, submitted_ms=1_000_000))
+    bench.wait(7.0)
+    bench.finish(bench.render())
+    again = Bench(boot=2)
+    again.tell(Restore(on_disk(bench.effects)))
+    again.tell(Start(2_000_000))
+    view = again.machine.views.job(job)
+    assert view is not None
+    assert round(view.elapsed) == 7

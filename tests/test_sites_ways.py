@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
+import random
+
 import pytest
 
+from mesh.config.settings import SiteConfig
 from mesh.config.values import Proxy
+from mesh.gossip.events import UpdateMeta
 from mesh.model.ids import NodeId
+from mesh.node.routing import Routing
+from mesh.sites.reachability import Reachability, ReachConfig
 from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
+from mesh.wire.gossip import Handle, Meta, handle_of
+from tests.gossip_lab import lab, node, record_of
 
 ME, BOB, RELAY = (NodeId(letter * 32) for letter in (b"m", b"b", b"r"))
 THERE, PROXY = ("192.0.2.1", 7400), Proxy("proxy", 3128, "")
@@ -27,3 +35,19 @@ def test_straight_ways_come_first_where_they_are_likely_and_neither_end_is_its_o
     known: Directions, hops: int, has_dialled_us: bool, ways: list[Way]
 ) -> None:
     assert ways_to(BOB, ME, known, hops, has_dialled_us=has_dialled_us) == ways
+
+
+@pytest.mark.parametrize(("via", "can_dial_us"), [((), True), ((handle_of(RELAY),), False)])
+def test_who_needs_relays_expects_only_neighbours_to_dial_it(
+    via: tuple[Handle, ...], can_dial_us: bool
+) -> None:
+    bench = lab(start=True)
+    bench.machine.handle(UpdateMeta(Meta(site="home", via=via)), 100.0)
+    for number, site in enumerate(("home", "paris"), start=1):
+        bench.hear(record_of(number, meta=Meta(site=site)))
+    routing = Routing(SiteConfig(), bench.machine, Reachability(node(0), ReachConfig(), random.Random(1)))
+    neighbour, far = routing.to(node(1)), routing.to(node(2))
+    assert neighbour is not None
+    assert neighbour.can_dial_us
+    assert far is not None
+    assert far.can_dial_us == can_dial_us

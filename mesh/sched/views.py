@@ -210,6 +210,7 @@ class Views:
         done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
         whole_frames = facts.frames_done if follows else done // job.layout.buckets
         ended = core.now - (0.0 if job.end.unix_ms is None else core.since(job.end.unix_ms))
+        began = core.now - core.since(job.manifest.submitted_ms) if job.learned_at is None else job.learned_at
         holders = [node for node in facts.scene_holders if node != job.submitter]
         durable_on = tuple(job.stored.durable_on) if job.submitter == core.me else tuple(holders)
         return JobView(
@@ -225,7 +226,7 @@ class Views:
             buckets_failed=facts.failed.size
             if follows
             else max(facts.failed.size, job.replica.summary_failed),
-            elapsed=max(0.0, ended - job.learned_at),
+            elapsed=max(0.0, ended - began),
             eta=seconds_to_end(job, job.layout.total - done - facts.failed.size, core.me, core.now),
             durable_on=durable_on,
             durable=job.stored.durable or 0 < min(core.config.scene_copies, len(core.peers)) <= len(holders),

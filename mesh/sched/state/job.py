@@ -46,7 +46,8 @@ class Job:
     signature: bytes
     layout: Layout
     facts: Facts
-    learned_at: float
+    learned_at: float | None
+    """None where that was in an earlier life."""
     edits: Edits = field(default_factory=Edits)
     logs: Logs = field(default_factory=Logs)
     limit: tuple[str, IntervalSet] | None = None
