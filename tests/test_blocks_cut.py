@@ -91,11 +91,12 @@ def test_a_run_of_one_byte_is_cut_at_the_longest_block(byte: int) -> None:
     assert [len(block) for block in cut([bytes([byte]) * (5 * MIB)])] == [MIB] * 5
 
 
+@pytest.mark.parametrize("grain", [Grain.PLAIN, Grain.COARSE])
 @pytest.mark.parametrize("place", [0, 1_000_000, 3_999_999])
-def test_an_insertion_changes_only_the_blocks_around_it(place: int) -> None:
-    data = noise(4_000_000)
-    before = set(cut([data]))
-    after = set(cut([data[:place] + b"inserted" + data[place:]]))
+def test_an_insertion_changes_only_the_blocks_around_it(place: int, grain: Grain) -> None:
+    data, whole = noise(4_000_000), [Segment(None, grain)]
+    before = set(cut([data], whole))
+    after = set(cut([data[:place] + b"inserted" + data[place:]], whole))
     assert len(after - before) <= 3
 
 
@@ -176,7 +177,7 @@ def test_an_image_is_cut_as_little_as_possible(head: bytes) -> None:
         struct.pack("<4sIII4s", b"glTF", 2, 0, 100_000, b"JSON") + b"[" * 100_000,
     ],
 )
-def test_a_broken_glb_is_cut_like_any_other_bytes(head: bytes) -> None:
+def test_a_broken_glb_is_cut_all_the_same(head: bytes) -> None:
     data = head + noise(100_000)
     blocks = list(cut([data]))
     assert b"".join(blocks) == data

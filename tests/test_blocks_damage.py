@@ -127,13 +127,13 @@ def test_blocks_in_files_outlive_their_index(tmp_path: Path, lose: Callable[[Pat
 
 def test_who_brings_a_blob_again_mends_all_of_it(tmp_path: Path) -> None:
     with BlockStore(tmp_path, ROOMY) as store:
-        root, _ = store.put_blob([noise(400_000)])
+        root, _ = store.put_blob([noise(1_600_000)])
         one, other, *_ = files_under(tmp_path / "blocks")
         for rotten in (one, other):
             rotten.write_bytes(b"rotten")
         assert read(store, root) is None  # which meets one of them
-        store.put_blob([noise(400_000)])
-        assert read(store, root) == noise(400_000)
+        store.put_blob([noise(1_600_000)])
+        assert read(store, root) == noise(1_600_000)
 
 
 def test_who_brings_a_blob_again_mends_what_a_new_index_took_at_its_word(tmp_path: Path) -> None:

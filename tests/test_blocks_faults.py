@@ -32,14 +32,14 @@ def test_a_full_disk_evicts_first(tmp_path: Path) -> None:
 
 
 def test_a_full_disk_that_holds_only_pinned_blocks_is_a_sentence_and_leaves_nothing(tmp_path: Path) -> None:
-    with BlockStore(tmp_path, ROOMY, FaultyDisk(budget=1_000_000)) as store:
-        root, _ = store.put_blob([noise(800_000)])
+    with BlockStore(tmp_path, ROOMY, FaultyDisk(budget=4_000_000)) as store:
+        root, _ = store.put_blob([noise(3_200_000)])
         store.pin(b"job", root)
         before = files_under(tmp_path)
         with pytest.raises(DiskFull, match="Free 1 MiB there"):
-            store.put_blob([noise(400_000, 1)])
+            store.put_blob([noise(1_600_000, 1)])
         assert files_under(tmp_path) == before
-        assert b"".join(store.read_blob(root)) == noise(800_000)
+        assert b"".join(store.read_blob(root)) == noise(3_200_000)
 
 
 def test_a_full_disk_under_the_index_leaves_no_files_either(tmp_path: Path) -> None:

@@ -197,6 +197,21 @@ def test_a_very_slow_link_is_given_its_time() -> None:
     assert world.share_entered("berlin", root) <= ONCE
 
 
+@pytest.mark.parametrize(("nodes", "megabits"), [(8, 1), (4, 0.5), (3, 0.25)])
+def test_agents_give_a_very_slow_link_its_time_though_they_know_no_lengths(
+    nodes: int, megabits: float
+) -> None:
+    world = World()
+    machines = farm(world, {"paris": 1, "berlin": nodes}, rate=megabits * MBIT)
+    (source,), asker = machines["paris"], machines["berlin"][0]
+    root = world.blob(64, 256 << 10)
+    source.blocks |= world.under(root)
+    world.fetch(asker, root, [source])
+    world.run()
+    assert asker.ready
+    assert world.share_entered("berlin", root) <= ONCE
+
+
 def test_an_agent_that_does_not_answer_is_passed_over() -> None:
     """It is alive, as far as gossip can tell, and says nothing."""
     world = World()

@@ -182,20 +182,20 @@ def test_a_block_whose_file_was_deleted_is_absent(store: BlockStore) -> None:
 
 
 def test_a_scene_appears_whole(store: BlockStore, tmp_path: Path) -> None:
-    model, size = store.put_blob([noise(200_000)])
+    model, size = store.put_blob([noise(800_000)])
     empty, nothing = store.put_blob([])
     scene = store.put_tree(
         [TreeEntry("scene.gltf", empty, nothing), TreeEntry("maps/wood/a.png", model, size)]
     )
     store.materialise(scene, tmp_path / "scene")
     store.materialise(scene, tmp_path / "scene")
-    assert (tmp_path / "scene/maps/wood/a.png").read_bytes() == noise(200_000)
+    assert (tmp_path / "scene/maps/wood/a.png").read_bytes() == noise(800_000)
     assert (tmp_path / "scene/scene.gltf").read_bytes() == b""
     assert sorted(path.name for path in tmp_path.iterdir()) == ["scene", "store"]
 
 
 def test_a_scene_that_cannot_be_whole_does_not_appear(store: BlockStore, tmp_path: Path) -> None:
-    model, size = store.put_blob([noise(200_000)])
+    model, size = store.put_blob([noise(800_000)])
     short = store.put_tree([TreeEntry("a", model, size - 1)])
     absent = store.put_tree([TreeEntry("a", model, size), TreeEntry("b", Digest(bytes(32)), 1)])
     with pytest.raises(BadTree):
@@ -227,13 +227,13 @@ def test_a_scene_larger_than_the_disk_is_not_even_begun(
 def test_a_scene_may_take_the_place_of_what_nobody_needs(
     store: BlockStore, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    store.put_blob([noise(300_000, seed=1)])
-    root, size = store.put_blob([noise(200_000)])
+    store.put_blob([noise(1_200_000, seed=1)])
+    root, size = store.put_blob([noise(800_000)])
     scene = store.put_tree([TreeEntry("a", root, size)])
     store.pin(b"job", scene)
     usage = shutil.disk_usage(tmp_path)
     monkeypatch.setattr(shutil, "disk_usage", lambda _folder: usage._replace(free=0))
-    assert 300_000 < store.evictable() < 310_000
+    assert 1_200_000 < store.evictable() < 1_210_000
     store.materialise(scene, tmp_path / "scene")
     assert (tmp_path / "scene" / "a").stat().st_size == size
 

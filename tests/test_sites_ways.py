@@ -42,7 +42,8 @@ def test_who_needs_relays_expects_only_neighbours_to_dial_it(
     via: tuple[Handle, ...], can_dial_us: bool
 ) -> None:
     bench = lab(start=True)
-    bench.machine.handle(UpdateMeta(Meta(site="home", via=via)), 100.0)
+    bench.tell(UpdateMeta(Meta(site="home", via=via)))
+    bench.until(2.0)
     for number, site in enumerate(("home", "paris"), start=1):
         bench.hear(record_of(number, meta=Meta(site=site)))
     routing = Routing(SiteConfig(), bench.machine, Reachability(node(0), ReachConfig(), random.Random(1)))

@@ -2,7 +2,7 @@
 
 - An animation: against one Blender that renders it all on two threads, and against one Blender for each chunk of frames, two at a
   time, as farms start them.
-- A denoised still: against half of what one thread samples, plus its last step. Both nodes have the scene open from a job with
+- A denoised still: against half of what one thread samples while the other core does the same, plus its last step. Both nodes have the scene open from a job with
   fewer samples; the clock runs from when the job is made until it is done. That thread and the nodes take turns several
   times, and the means are compared: shared processors change their pace by more than what is measured here.
 - The add-on's button, pressed for that still in a Blender: until the add-on has pixels to draw. The nodes have rendered it before, and

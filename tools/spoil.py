@@ -61,7 +61,7 @@ def kill_in_the_middle(folder: Path) -> Killed:
 
 def _submit(client: Client, folder: Path) -> str:
     scene = folder / "scene"
-    scene.write_bytes(random.Random(0).randbytes(300_000))
+    scene.write_bytes(random.Random(0).randbytes(1_200_000))
     stored = client.put_blob(scene, scene.name)
     request = SubmitRequest(
         name="naps",

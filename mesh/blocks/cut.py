@@ -3,7 +3,7 @@
 Plain bytes are cut where their content says so (FastCDC, Xia et al., USENIX ATC 2016): a position ends a
 block when a hash of the bytes before it meets a condition, hard before the desired size and easy after it,
 so that an insertion changes only the blocks around it. Formats we know give a better plan (`formats.py`):
-segments that never share a block. A format that cannot be parsed is cut plainly.
+segments that never share a block. What cannot be parsed is one segment.
 """
 
 from __future__ import annotations

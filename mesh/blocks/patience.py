@@ -19,6 +19,9 @@ from mesh.wire.base import Message
 from mesh.wire.blocks import BlockRequest, PullThrough
 from mesh.wire.effects import SetTimer
 
+_USUAL_BLOCK = 256 << 10
+"""Bytes that are supposed of a block that is pulled through: who asks for that does not say how long it is."""
+
 
 @dataclass(frozen=True, slots=True)
 class PeerTimer:
@@ -85,7 +88,8 @@ class Patience:
         first = islice(
             peer.asked, self._config.window_first
         )  # who is asked for more has shown that it is fast
-        size = sum(self._swarm.wants[digest].part.length or 0 for digest in first)
+        parts = (self._swarm.wants[digest].part for digest in first)
+        size = sum(part.length or (0 if part.is_recipe else _USUAL_BLOCK) for part in parts)
         near = self._swarm.neighbours.distance(node) == NEAR
         slowest = self._config.slowest_near if near else self._config.slowest_far
         return self._config.patience + 2 * peer.wait + size / slowest

@@ -55,7 +55,7 @@ class SchedConfig:
     """No unit is cut into pieces that take less than this many steals,"""
     far_grain_factor: float = 4.0
     far_grain_seconds: float = 0.3
-    """unless they take so many steals and so many seconds: a steal across a link is long, but little work for either end."""
+    """unless they take so many steals and so many seconds: a long steal is mostly waiting, as across a link, and little work."""
     steal_cost_seconds: float = 0.003
     """What a steal costs at least."""
     far_steal_seconds: float = 0.04

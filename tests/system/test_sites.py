@@ -169,7 +169,7 @@ def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out
         assert "not dialled from outside, up for less than an hour" in _mesh(home, "sites")
         # and each renders what another one submits for its site
         scene = tmp_path / "scene"
-        scene.write_bytes(random.Random(1).randbytes(500_000))
+        scene.write_bytes(random.Random(1).randbytes(2_000_000))
         submit = ("submit", str(scene), "--engine", "sleep", "--last-step", "1", "--frames", "1-2")
         for giver, taker in (("home", "firm"), ("firm", "hotel"), ("hotel", "home")):
             node, site = nodes[f"{giver}/1"], f"behind-{made.outside(f'{taker}/1')}"
@@ -223,7 +223,7 @@ def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> Non
         assert not unseen(nodes, PATIENCE)
         # when somebody at home submits for the other one
         scene = tmp_path / "scene"
-        scene.write_bytes(random.Random(1).randbytes(500_000))
+        scene.write_bytes(random.Random(1).randbytes(2_000_000))
         engine = ("--engine", "sleep", "--last-step", "1", "--frames", "1-2")
         _mesh(
             nodes["home/1"], "submit", str(scene), *engine, "--on", "berlin-2", "-o", f"{tmp_path}/nap.####"
