@@ -20,12 +20,14 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
+from mesh.model.words import clock
 from mesh.wire import codec
 from mesh.wire.base import Message
 from mesh.wire.blocks import BlockData, BlockForm
 from mesh.wire.codec import BadMessage, Codec, Unencodable, UnknownMessage
 from mesh.wire.messages import MESSAGES, decode, encode
 from tests.wire_strategies import instances
+from tools.sim.farm import manifest
 
 LIMIT = 1 << 20
 
@@ -414,3 +416,13 @@ def test_options_are_held_to_their_ranges_whoever_writes_them() -> None:
 def test_a_job_without_frames_or_with_too_many_is_none(frames: tuple[int, ...]) -> None:
     with pytest.raises(Unencodable, match="frames"):
         codec.encode_record(a_manifest(frames=frames))
+
+
+@pytest.mark.parametrize("time", [-1, -(2**62), 10**14 + 1, 2**62])
+def test_a_job_of_a_time_that_no_calendar_shows_is_refused(time: int) -> None:
+    """It would end `mesh status` on every node."""
+    latest = manifest(submitted_ms=10**14)
+    assert clock(latest.submitted_ms)
+    forged = codec.encode_record(latest).replace(cbor2.dumps(10**14), cbor2.dumps(time))
+    with pytest.raises(BadMessage):
+        codec.decode_record(Manifest, forged)

@@ -13,7 +13,7 @@ from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.numbers import Whole
 from mesh.control.choosing import JobChoice, choose, this_user
 from mesh.model.status import ENDED, JobState, JobStatus
-from mesh.model.words import duration, percent, plural
+from mesh.model.words import duration, listed, percent, plural
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -135,4 +135,4 @@ def _names(jobs: Sequence[JobStatus]) -> str:
     names = [f"{job.name} ({job.short})" for job in jobs]
     if len(names) > _NAMED:
         names[_NAMED:] = [f"{len(names) - _NAMED} more"]
-    return " and ".join(part for part in (", ".join(names[:-1]), names[-1]) if part)
+    return listed(names)

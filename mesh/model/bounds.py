@@ -5,6 +5,7 @@ so that all that comes after can count on them.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Annotated
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,3 +30,7 @@ HOST_FORM = r"[A-Za-z0-9._:%-]*"
 """A name or an address; the system's functions raise all kinds of errors for other letters."""
 SITE_FORM = r"([A-Za-z0-9._%-]+(/[A-Za-z0-9._%-]+)*)?"
 """A path of which no part is empty, since that would be a group within itself."""
+
+
+Time = Annotated[int, Range(0, 10**14)]
+"""Unix time in milliseconds, of a year that calendars can show."""

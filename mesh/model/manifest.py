@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Annotated
 
-from mesh.model.bounds import AtMost
+from mesh.model.bounds import AtMost, Time
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest
 from mesh.model.traits import MAX_OPTIONS, Picture, Traits
@@ -28,8 +28,8 @@ class Manifest:
     name: str
     submitter: str
     """Who asked, for people: user@host."""
-    submitted_ms: int
-    """Unix time in milliseconds; makes two submissions of one scene two jobs."""
+    submitted_ms: Time
+    """Makes two submissions of one scene two jobs."""
     scene_root: Digest
     entry: str
     frames: Sequence[int]

@@ -54,6 +54,12 @@ def plural(count: int, word: str) -> str:
     return f"{count} {word}" if count == 1 else f"{count} {word}s"
 
 
+def listed(names: Iterable[str]) -> str:
+    """`ada`, `ada and grace`, `ada, grace and linus`."""
+    *first, last = list(names) or [""]
+    return f"{', '.join(first)} and {last}" if first else last
+
+
 def picture(width: int, height: int, samples: int) -> tuple[str, ...]:
     """`960×540`, `64 samples`; nothing of what is not known, or of what a renderer has not."""
     return (f"{width}×{height}",) * (width > 0) + (plural(samples, "sample"),) * (samples > 0)

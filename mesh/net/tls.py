@@ -103,7 +103,7 @@ async def _shake(plain: trio.SocketStream, context: ssl.SSLContext, *, server_si
             raise Broken(f"no TLS handshake within {HANDSHAKE_SECONDS:g} s") from None
         if isinstance(error, trio.BrokenResourceError):
             cause = error.__cause__
-            if isinstance(cause, ssl.SSLError) and not isinstance(cause, ssl.SSLEOFError):
+            if isinstance(cause, ssl.SSLError) and cause.reason and not isinstance(cause, ssl.SSLEOFError):
                 raise Broken(f"the TLS handshake failed: {cause.reason}") from None
             raise Broken("the connection ended before it had said a word") from None
         raise

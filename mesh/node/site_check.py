@@ -172,4 +172,6 @@ def _no_relay(node: Node) -> str:
     names = " or ".join(one.name for one in (here or dialled)[:_MOST_WITNESSES])
     if here:
         return f"No node that can be dialled from outside is willing to be a relay: start {names} with `mesh join --relay auto`."
+    if all(one.out_of_reach for one in dialled):
+        return f"All nodes that can be dialled from outside are out of reach: see to this site's line, and to that of {names}."
     return f"No node that can be dialled from outside is here to be a relay: bring {names} back."

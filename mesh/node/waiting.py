@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.sites import is_in
 from mesh.model.status import JobState
-from mesh.model.words import duration, percent
+from mesh.model.words import duration, listed, percent
 from mesh.sched.view_types import JobView, Obstacle, QueueView
 
 _NAMED = 2
@@ -130,7 +130,7 @@ class Reasons:
         """Everything is rendered, and some of it out of reach."""
         waits = view.waits
         frames = "a frame of it is" if waits.away_frames == 1 else f"{waits.away_frames} frames of it are"
-        names = " and ".join(map(self.node_name, waits.away))
+        names = listed(map(self.node_name, waits.away))
         held = f"{frames} on {names} alone, away for {duration(waits.away_for)}"
         retry = f"mesh retry {short(view.job)}"  # on any node, for what is away
         if waits.obstacles:

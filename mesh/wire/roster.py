@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Annotated
 
-from mesh.model.bounds import AtMost, Range
+from mesh.model.bounds import AtMost, Range, Time
 from mesh.wire.base import Message
 
 MAX_STATEMENTS = 8192
@@ -21,8 +21,6 @@ MOST_STANDING = 1024
 Id = Annotated[bytes, AtMost(32)]
 """A NodeId or a public key."""
 Name = Annotated[bytes, AtMost(16)]
-Time = Annotated[int, Range(0, 2**53)]
-"""Unix time in milliseconds."""
 
 
 class Deed(StrEnum):
