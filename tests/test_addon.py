@@ -27,6 +27,7 @@ from mesh.addon.render_mesh.program import Installation
 from mesh.addon.render_mesh.words import (
     SETTINGS,
     at_words,
+    cut_short_words,
     ended_words,
     farm_words,
     for_blender,
@@ -380,3 +381,8 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
     assert Installation().program == str(mine)
     monkeypatch.setenv("PATH", "/nowhere")
     assert Installation("/nowhere/mesh").program is None
+
+
+def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
+    assert cut_short_words({8, 1, 2, 7, 11}).startswith("it has written only frames 1-2, 7-8, 11. ")
+    assert cut_short_words({3}).startswith("it has written only frame 3. ")

@@ -213,3 +213,4 @@ def test_ctrl_c_on_a_terminal_asks_what_to_do(
     assert outcome.code == code
     assert [action for _, action in node.acts] == (["cancel"] if cancelled else [])
     assert len(files()) == (4 if code == ExitCode.DONE else 0)
+    assert ("mesh collect " in outcome.out + outcome.err) == (code == ExitCode.INTERRUPTED)

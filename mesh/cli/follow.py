@@ -26,10 +26,10 @@ from mesh.control.outputs import FolderLost, Format, OutputDiskFull, OutputPatte
 from mesh.engines.protocol import Existing
 from mesh.engines.writer_client import NameTaken, WriterClient, WriterDied
 from mesh.errors import ExitCode, MeshError
+from mesh.model.frames import frames_in_words
 from mesh.model.ids import short
 from mesh.model.look import Look, Remark
 from mesh.model.status import ENDED, JobState, JobStatus
-from mesh.model.words import plural
 
 
 class LeftBehind(MeshError):
@@ -87,13 +87,17 @@ class Following:
     """So does every other node, and all they have: there is no choice after Ctrl-C, and nothing to collect."""
     existing: Existing = Existing.REFUSE
 
+    @property
+    def after_joining(self) -> str:
+        """What has to be done before `mesh collect`, for the middle of a sentence."""
+        return ", after `mesh join`," if self.own_node else ""
+
 
 def follow(following: Following) -> ExitCode:
     """Until the job has ended or the user has had enough. Prints the closing summary. Raises LeftBehind, and what
     `Collector.run` raises."""
     name = short(bytes.fromhex(following.job))
     command = _command(following, name)
-    after_joining = ", after `mesh join`," if following.own_node else ""
     try:
         return _follow(following)
     except NodeGone as error:
@@ -108,12 +112,12 @@ def follow(following: Following) -> ExitCode:
         formats, look = following.formats, following.look
         raise FramesKept(
             reason=error,
-            first=after_joining,
+            first=following.after_joining,
             elsewhere=collect_command(name, "FOLDER", formats, look),
             command=collect_command(name, following.output, formats, look),
         ) from error
     except WriterDied as error:
-        raise WriterLost(reason=error, first=after_joining, command=command) from error
+        raise WriterLost(reason=error, first=following.after_joining, command=command) from error
     except PayloadsLost as error:
         raise FramesHeldUp(reason=error, command=command) from error
     except BrokenPipeError:
@@ -155,7 +159,7 @@ def _follow(following: Following) -> ExitCode:
                 continue
             if choice is Choice.CANCEL:
                 following.client.act(collector.job, JobAction.CANCEL)
-                report.note(f"{name} is cancelled; {plural(collector.written, 'frame')} written to {pattern}")
+                report.note(_cancelled(following, name, collector.frames_written))
             else:
                 report.note(_how_to_collect(following, name))
             return ExitCode.INTERRUPTED
@@ -232,6 +236,14 @@ def _how_to_collect(following: Following, name: str) -> str:
     if following.own_node:
         return f"this command's node ends with it; go on with `mesh join`, then fetch frames with: {command}"
     return f"{name} goes on; fetch its frames with: {command}"
+
+
+def _cancelled(following: Following, name: str, written: Sequence[int]) -> str:
+    """Nodes render frames in no order, so no folder shows where a job has stopped."""
+    told = f"{name} is cancelled; {frames_in_words(written) if written else 'no frame'} written to {following.pattern}"
+    if following.existing is Existing.OVERWRITE:
+        told += ", and any others there are older"
+    return f"{told}; fetch what else is rendered{following.after_joining} with: {_command(following, name)}"
 
 
 def _command(following: Following, name: str) -> str:

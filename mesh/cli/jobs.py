@@ -115,16 +115,7 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
         click.echo()
         print_table(
             ("node", "frames", "buckets", "render time", "redone"),
-            [
-                (
-                    share.name,
-                    str(share.frames),
-                    str(share.buckets),
-                    duration(share.seconds),
-                    str(share.redone),
-                )
-                for share in job.shares
-            ],
+            [(share.name, *share.cells) for share in job.shares],
             right=("frames", "buckets", "render time", "redone"),
         )
     if detail.failures:

@@ -128,6 +128,10 @@ class Collector:
     def __post_init__(self) -> None:
         self._missing = set(self.frames)
 
+    @property
+    def frames_written(self) -> tuple[int, ...]:
+        return tuple(self._own)
+
     def run(self) -> Iterator[Update]:
         """Until the job has ended and what there is of it is written; run again after an interruption, it
         goes on with what is missing. Raises PayloadsLost, the writer's errors, and those about a disk;

@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 
+from mesh.model.words import duration
+
 
 class NodeState(StrEnum):
     ALIVE = "alive"
@@ -141,6 +143,12 @@ class ShareStatus:
     seconds: float
     redone: int
     """Buckets it rendered that somebody else had rendered too."""
+
+    @property
+    def cells(self) -> tuple[str, ...]:
+        """Its frames, buckets, render time and what was redone, for a table."""
+        frames = "parts" if self.buckets and not self.frames else str(self.frames)
+        return frames, str(self.buckets), duration(self.seconds), str(self.redone)
 
 
 @dataclass(frozen=True, slots=True)

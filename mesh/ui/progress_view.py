@@ -96,7 +96,5 @@ def shares_table(job: JobStatus) -> RenderableType:
     for title in ("frames", "buckets", "render time", "redone"):
         table.add_column(title, justify="right")
     for share in sorted(job.shares, key=lambda share: (-share.buckets, share.name)):
-        frames = "parts" if share.buckets and not share.frames else str(share.frames)
-        cells = (frames, str(share.buckets), duration(share.seconds), str(share.redone))
-        table.add_row(Text(share.name), *cells)
+        table.add_row(Text(share.name), *share.cells)
     return table

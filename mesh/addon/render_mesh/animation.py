@@ -8,6 +8,7 @@ from .errands import Sending
 from .farm import AGAIN
 from .node import NoNode, Refused
 from .program import NodeMissed
+from .words import cut_short_words
 
 
 class Animation(Sending):
@@ -16,6 +17,7 @@ class Animation(Sending):
         super().__init__(farm, name, [*words, *writing], **more)
         self._writing = writing
         self._claim = claim
+        self._written = set()
 
     def do(self):
         try:
@@ -35,7 +37,13 @@ class Animation(Sending):
         if self._claim.is_lost:
             self.stage = "cancelled"
             self.notes.append("a newer job writes these frames, so this one is stopped")
+        elif self.stage == "cancelled" and self._written:
+            self.notes.append(cut_short_words(self._written))
         return trouble
+
+    def _bring(self, frame, picture):
+        self._written.add(frame)
+        super()._bring(frame, picture)
 
     def _fetch_rest(self):
         """Once the node is back, however often it goes."""

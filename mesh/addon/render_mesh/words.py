@@ -5,6 +5,7 @@ import re
 import shlex
 import textwrap
 import time
+from itertools import groupby
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
@@ -111,3 +112,13 @@ def duration(seconds):
     if hours:
         return f"{hours}:{minutes:02d}:{rest:02d}"
     return f"{minutes}:{rest:02d}" if minutes else f"{rest} s"
+
+
+def cut_short_words(frames):
+    """Of a cancelled animation that has written these frames. Nodes render them in no order, so no folder shows where it stopped."""
+    runs = [
+        [frame for _, frame in run]
+        for _, run in groupby(enumerate(sorted(frames)), lambda one: one[1] - one[0])
+    ]
+    named = ", ".join(f"{run[0]}-{run[-1]}" if len(run) > 1 else str(run[0]) for run in runs)
+    return f"it has written only frame{'s' * (len(frames) > 1)} {named}. Any others in that folder are older"
