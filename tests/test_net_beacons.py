@@ -239,7 +239,7 @@ def test_a_port_that_cannot_be_had_costs_discovery_and_not_the_node(config: Disc
 def test_a_joiner_finds_the_mesh_of_its_code_by_ear(tmp_path: Path, config: DiscoveryConfig) -> None:
     (ann_identity,) = make_mesh(tmp_path, "ann")
     office = Office(ann_identity)
-    code = office.invite(Role.ARTIST, 1, 2**50)
+    code = office.invite(Role.ARTIST, 1, 10**14)
 
     async def test() -> None:
         async with network() as net, trio.open_nursery() as nursery:
