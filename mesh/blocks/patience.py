@@ -20,7 +20,8 @@ from mesh.wire.blocks import BlockRequest, PullThrough
 from mesh.wire.effects import SetTimer
 
 _USUAL_BLOCK = 256 << 10
-"""Bytes that are supposed of a block that is pulled through: who asks for that does not say how long it is."""
+"""Bytes that are supposed of a block that is pulled through, before the same peer is asked for it again; others are asked
+sooner. Who has it pulled through does not say how long it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +59,7 @@ class Patience:
         allowed = self._allowed(token.peer)
         if peer.pulled and silence >= self._config.timeout:
             self._pass_over(token.peer)
-        if peer.asked and silence >= allowed + self._config.timeout:
+        if peer.asked and silence >= self._allowed(token.peer, _USUAL_BLOCK) + self._config.timeout:
             for digest in list(peer.asked):
                 self._swarm.take_back(token.peer, digest)
             self._strike(token.peer, now)
@@ -82,14 +83,13 @@ class Patience:
         over = peer.heard + allowed
         return SetTimer(PeerTimer(node, self._serial), over if over > now else now + self._config.timeout)
 
-    def _allowed(self, node: NodeId) -> float:
-        """How long a peer may be silent."""
+    def _allowed(self, node: NodeId, unknown: int = 0) -> float:
+        """How long a peer may be silent, where blocks of which no length is known have so many bytes."""
         peer = self._swarm.peers[node]
         first = islice(
             peer.asked, self._config.window_first
         )  # who is asked for more has shown that it is fast
-        parts = (self._swarm.wants[digest].part for digest in first)
-        size = sum(part.length or (0 if part.is_recipe else _USUAL_BLOCK) for part in parts)
+        size = sum(self._swarm.wants[digest].part.length or unknown for digest in first)
         near = self._swarm.neighbours.distance(node) == NEAR
         slowest = self._config.slowest_near if near else self._config.slowest_far
         return self._config.patience + 2 * peer.wait + size / slowest

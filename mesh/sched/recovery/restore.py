@@ -87,7 +87,7 @@ class Recovery:
             self._restore(self._recorder.open(own, job_id, edits), records)
 
     def _restore(self, job: Job, records: list[object]) -> None:
-        job.learned_at = None
+        job.restored()
         for record in records:
             if isinstance(record, EndedRecord):
                 job.end.restore(record.unix_ms, forgotten=record.forgotten)

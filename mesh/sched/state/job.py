@@ -60,6 +60,10 @@ class Job:
     stored: Stored = field(default_factory=Stored)
     end: End = field(default_factory=End)
 
+    def restored(self) -> None:
+        """It was read from the disk."""
+        self.learned_at = None
+
     def succeed(self, before: Job) -> None:
         """What `before`, the same job, knew beside its ledger and its work."""
         self.learned_at = before.learned_at
