@@ -39,7 +39,8 @@ def test_a_malformed_frame_costs_its_sender_that_connection_only(tmp_path: Path,
             await ann.inbox.receive()
 
             async with raw_connection(ann, bob_identity) as (frames, _):
-                await frames.send(frame, b"")
+                frames.put((frame, b""))
+                await frames.flush()
                 with pytest.raises(Broken):
                     await frames.receive()
 
@@ -58,7 +59,7 @@ def test_a_message_from_the_future_is_ignored(tmp_path: Path) -> None:
             ann = await net.start(ann_identity)
             async with raw_connection(ann, bob_identity) as (frames, _):
                 future = codec.bundle([b"\x82\x19\x27\x0f\x01", encode(control(1))])
-                await frames.send(future, b"")
+                frames.put((future, b""))
 
                 assert await ann.inbox.receive() == (bob_identity.node_id, control(1))
 

@@ -9,9 +9,9 @@ import pytest
 import trio
 from hypothesis import given, strategies
 
-from mesh.net.frames import Frames
+from mesh.net.frames import Frame, Frames
 from mesh.net.tls_stream import TlsStream
-from mesh.net.websocket import HungUp
+from mesh.net.websocket import Dismissed, HungUp
 
 
 class Loop:
@@ -20,8 +20,11 @@ class Loop:
     def __init__(self, step: int) -> None:
         self.step, self.left, self.reads = step, b"", 0
 
-    async def send_pieces(self, pieces: Iterable[bytes]) -> None:
+    def put(self, pieces: Iterable[bytes]) -> None:
         self.left += b"".join(pieces)
+
+    async def flush(self) -> None:
+        """It has taken all."""
 
     async def receive_pieces(self, _room: int) -> list[bytes]:
         piece, self.left = self.left[: self.step], self.left[self.step :]
@@ -32,21 +35,34 @@ class Loop:
 @given(
     strategies.lists(strategies.tuples(strategies.binary(), strategies.binary()), min_size=1),
     strategies.integers(1, 100),
+    strategies.integers(1, 4),
 )
-def test_they_come_whole_and_it_is_known_whether_the_next_has_to_be_waited_for(
-    sent: list[tuple[bytes, bytes]], step: int
-) -> None:
+def test_they_come_whole_and_in_order(sent: list[Frame], step: int, most: int) -> None:
     async def test() -> None:
-        stream = Loop(step)
-        frames = Frames(cast(TlsStream, stream))
-        for frame in sent[:-1]:
-            frames.put(*frame)
-        await frames.send(*sent[-1])
-        for frame in sent:
-            promised, reads = frames.has_more, stream.reads
-            assert await frames.receive() == frame
-            assert promised == (stream.reads == reads)
+        frames = Frames(cast(TlsStream, Loop(step)))
+        frames.put(*sent)
+        came: list[Frame] = []
+        while len(came) < len(sent):
+            together = await frames.receive(most)
+            assert 1 <= len(together) <= most
+            came += together
+        assert came == sent
         with pytest.raises(HungUp):
             await frames.receive()
+
+    trio.run(test)
+
+
+def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_behind_them() -> None:
+    async def test() -> None:
+        stream = Loop(1000)
+        frames = Frames(cast(TlsStream, stream))
+        frames.put((b"one", b""), (b"two", b"block"))
+        await frames.close(b"proof")
+
+        assert await frames.receive(9) == [(b"one", b""), (b"two", b"block")]
+        with pytest.raises(Dismissed):
+            await frames.receive(9)
+        assert stream.reads == 1
 
     trio.run(test)

@@ -27,7 +27,7 @@ from tests.net_nodes import Node, control, make_mesh, network, raw_connection, r
 async def dialled_by(peer: Identity, node: Node) -> AsyncIterator[TlsStream]:
     """A connection that `peer` has made to `node`, used by both; the stream below it."""
     async with raw_connection(node, peer) as (frames, stream):
-        await frames.send(codec.bundle([encode(control(1))]), b"")
+        frames.put((codec.bundle([encode(control(1))]), b""))
         await node.inbox.receive()
         yield stream
 

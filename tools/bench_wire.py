@@ -35,8 +35,9 @@ from tools.bench_report import Case, cost, rate
 from tools.office import Office
 
 BLOCKS = 256
-ROUND_TRIPS = 1000
 ROUNDS = 3
+ROUND_TRIPS, RALLIES = 300, 30
+"""In one rally, and how many of those there are: the shorter they are, the more alike is the machine in two that follow each other."""
 TARGET_MB = 250.0
 """Megabytes a second, node to node."""
 
@@ -56,6 +57,7 @@ async def _measure(folder: Path) -> list[Case]:
             ours.append(await nodes.throughput())
             raw.append(await _raw_throughput(nodes))
             default.append(await _default_throughput(nodes))
+        for _ in range(RALLIES):
             trips.append(await nodes.round_trip())
             raw_trips.append(await _raw_round_trip(nodes))
     return [
@@ -73,6 +75,28 @@ def _megabytes_per_second(started: float) -> float:
 # --- ours -------------------------------------------------------------------------------------------
 
 
+class _Rally:
+    """Ann sends a small message again as soon as she hears Bob's answer, in the task that reads: so do nodes, and so does the peer."""
+
+    def __init__(self, send: Callable[[Message], None]) -> None:
+        self._send = send
+        self._message = BlockMissing((Digest(b"d" * 32),))
+        self._left = 0
+        self._over = trio.Event()
+
+    async def play(self) -> None:
+        self._left, self._over = ROUND_TRIPS, trio.Event()
+        self._send(self._message)
+        await self._over.wait()
+
+    def answered(self) -> None:
+        self._left -= 1
+        if self._left:
+            self._send(self._message)
+        else:
+            self._over.set()
+
+
 @dataclass
 class _Nodes:
     """Two nodes that know each other, and what is waited for."""
@@ -82,15 +106,16 @@ class _Nodes:
     links: Links
     to: NodeId
     arrived: trio.MemoryReceiveChannel[Message]
-    answered: trio.MemoryReceiveChannel[Message]
+    asked: trio.MemoryReceiveChannel[Message]
     ask: Callable[[], None]
     """Lets Bob send a request."""
+    rally: _Rally
 
     async def throughput(self) -> float:
         """Of blocks that go to the node that dialled, as they do to whoever asks for some."""
         block = BlockData(Digest(b"d" * 32), BlockForm.PLAIN, b"\x5a" * BLOCK_DATA_MAX)
         self.ask()
-        await self.answered.receive()
+        await self.asked.receive()
         started = time.perf_counter()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._send_blocks, block)
@@ -104,11 +129,8 @@ class _Nodes:
 
     async def round_trip(self) -> float:
         """In microseconds."""
-        message = BlockMissing((Digest(b"d" * 32),))
         started = time.perf_counter()
-        for _ in range(ROUND_TRIPS):
-            self.links.send(self.to, message)
-            await self.answered.receive()
+        await self.rally.play()
         return (time.perf_counter() - started) / ROUND_TRIPS * 1e6
 
 
@@ -118,13 +140,16 @@ async def _two_nodes(folder: Path) -> AsyncIterator[_Nodes]:
     ann = found_mesh(folder / "ann", "bench", "ann")
     office = Office(ann)
     code = office.invite(Role.ARTIST, 1, time.time_ns() // 1_000_000 + 600_000)
-    at_ann, answered = trio.open_memory_channel[Message](ROUND_TRIPS)
+    at_ann, asked = trio.open_memory_channel[Message](1)
     at_bob, arrived = trio.open_memory_channel[Message](1)
     addresses: dict[NodeId, tuple[str, int]] = {}
 
     async def ann_hears(_node: NodeId, messages: Sequence[Message]) -> None:
         for message in messages:
-            await at_ann.send(message)
+            if isinstance(message, BlockMissing):
+                rally.answered()
+            else:
+                await at_ann.send(message)
 
     async def bob_hears(node: NodeId, messages: Sequence[Message]) -> None:
         for message in messages:
@@ -151,7 +176,8 @@ async def _two_nodes(folder: Path) -> AsyncIterator[_Nodes]:
         addresses[bob.node_id] = ("127.0.0.1", bob_end.port)
         addresses[ann.node_id] = ("127.0.0.1", ann_end.port)
         ask = partial(bob_links.send, ann.node_id, BlockRequest(()))
-        yield _Nodes(ann, bob, links, bob.node_id, arrived, answered, ask)
+        rally = _Rally(partial(links.send, bob.node_id))
+        yield _Nodes(ann, bob, links, bob.node_id, arrived, asked, ask, rally)
         nursery.cancel_scope.cancel()
     await ann_end.aclose()
     await bob_end.aclose()

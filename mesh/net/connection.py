@@ -17,7 +17,7 @@ from enum import StrEnum
 import trio
 
 from mesh.model.ids import NodeId, short
-from mesh.net.frames import Frames
+from mesh.net.frames import Frame, Frames
 from mesh.net.pace import Pace
 from mesh.net.websocket import Broken, Dismissed, HungUp
 from mesh.wire import codec
@@ -124,9 +124,9 @@ class Connection:
         timing: Timing,
         relay: NodeId | None = None,
         pace: Pace | None = None,
-        passed: Callable[[int], None] = lambda _size: None,
+        passed: Callable[[int, float], None] = lambda _size, _now: None,
     ) -> None:
-        """`passed` hears how many bytes of messages went over it, either way."""
+        """`passed` hears how many bytes of messages went over it, either way, and when."""
         self.peer = peer
         self.kind = kind
         self.dialler = dialler
@@ -136,10 +136,12 @@ class Connection:
         self.kept = False
         """It is to stand however idle it is."""
         self._frames = frames
+        self._limit = kind.limit
         self._pace = pace
         self._passed = passed
         self._timing = timing
         self._scope = trio.CancelScope()
+        self._is_abandoned = False
         self._unconfirmed: deque[Message] = deque()
         self._held: list[Message] = []
         """Taken to be sent, and not yet let through by the pace."""
@@ -149,6 +151,7 @@ class Connection:
         self._retire_at = math.inf
         self._retiring = trio.Event()
         self._has_heard = False
+        self._owes_answer = False
         self.turned_away = False
         """It ended before the other side had said anything. TLS 1.3 is done at the dialler before the other has looked at its
         certificate."""
@@ -171,6 +174,17 @@ class Connection:
         """There may be something to take."""
         self._wake.set()
 
+    def answer(self, outgoing: Outgoing) -> bool:
+        """Sends it at once, if it is the first message since one has come and nothing is in its way. Whatever follows it waits
+        for the task that writes, and goes together."""
+        if not self._owes_answer or self._frames.has_backlog or self._is_abandoned:
+            return False
+        if outgoing.followed:
+            self._held.append(outgoing.message)
+        if not self._put((_frame((outgoing,)),), outgoing.size):
+            self.wake()
+        return True
+
     def retire(self) -> None:
         """Close soon: once what this end sent is confirmed, and the other end has had time for the same."""
         self._retire_at = min(self._retire_at, trio.current_time() + self._timing.retire)
@@ -179,6 +193,7 @@ class Connection:
 
     def abandon(self) -> None:
         """Close now."""
+        self._is_abandoned = True
         self._scope.cancel()
 
     async def run(self, take: Take, on_messages: OnMessages) -> list[Message]:
@@ -186,16 +201,14 @@ class Connection:
         self._used = trio.current_time()
         with self._scope:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._until_broken, nursery, self._write, take)
-                nursery.start_soon(self._until_broken, nursery, self._confirm)
-                nursery.start_soon(self._until_broken, nursery, self._frames.tend)
-                await self._until_broken(nursery, self._read, on_messages)
+                nursery.start_soon(self._until_broken, self._write, take)
+                nursery.start_soon(self._until_broken, self._confirm)
+                nursery.start_soon(self._until_broken, self._frames.tend)
+                await self._until_broken(self._read, on_messages)
         await self._frames.close()
         return [*self._unconfirmed, *self._held]
 
-    async def _until_broken(
-        self, nursery: trio.Nursery, work: Callable[..., Awaitable[None]], *arguments: object
-    ) -> None:
+    async def _until_broken(self, work: Callable[..., Awaitable[None]], *arguments: object) -> None:
         try:
             await work(*arguments)
         except Broken as error:
@@ -204,35 +217,34 @@ class Connection:
             if isinstance(error, Dismissed):
                 self.dismissal = error.proof
             logger.debug("%s connection to %s ended: %s", self.kind, short(self.peer), error)
-        nursery.cancel_scope.cancel()
+        self.abandon()
 
     async def _read(self, on_messages: OnMessages) -> None:
         while True:
-            frames = [await self._frames.receive()]
-            while self._pace is None and self._frames.has_more and len(frames) < _FRAMES_AT_ONCE:
-                frames.append(await self._frames.receive())
+            frames = await self._frames.receive(_FRAMES_AT_ONCE if self._pace is None else 1)
             self._has_heard = True
-            came = sum(len(data) + len(block) for data, block in frames)
-            self._passed(came)
-            if self._pace is not None:
-                await self._pace.take(came)
-            self._used = trio.current_time()
+            messages: list[Message] = []
+            came = 0
             try:
-                messages = [message for frame in frames for message in self._decode(*frame)]
+                for data, block in frames:
+                    came += len(data) + len(block)
+                    messages += self._decode(data, block)
             except codec.BadMessage as error:
                 logger.warning(
                     "Node %s sent what is no message (%s); connection closed.", short(self.peer), error
                 )
                 await self._frames.close()
                 return
+            if self._pace is not None:
+                await self._pace.take(came)
+            self._owes_answer = self._pace is None
+            self._use(came)
             await on_messages(self.peer, messages)
 
     def _decode(self, data: bytes, block: bytes) -> tuple[Message, ...]:
         """Raises BadMessage."""
         try:
-            messages = (
-                (decode_apart(data, block, self.kind.limit),) if block else decode_all(data, self.kind.limit)
-            )
+            messages = (decode_apart(data, block, self._limit),) if block else decode_all(data, self._limit)
         except codec.UnknownMessage:
             return ()
         if len(messages) > MAX_BUNDLE:
@@ -241,33 +253,41 @@ class Connection:
 
     async def _write(self, take: Take) -> None:
         while True:
-            bundles = self._gather(take)
-            if not bundles:
-                self._wake = trio.Event()
-                await self._wake.wait()
-                continue
-            outgoing = [each for bundle in bundles for each in bundle]
-            self._held = [each.message for each in outgoing if each.followed]
-            if self._pace is not None:
+            await self._wake.wait()
+            self._wake = trio.Event()
+            frames, size = self._gather(take)
+            if frames and self._pace is not None:
                 await self._pace.opened()
-                await self._pace.take(sum(each.size for each in outgoing))
-            self._passed(sum(each.size for each in outgoing))
-            self._unconfirmed.extend(self._held)
-            self._held = []
-            self._used = trio.current_time()
-            self._sent.set()
-            for bundle in bundles[:-1]:
-                self._frames.put(*_frame(bundle))
-            await self._frames.send(*_frame(bundles[-1]))
+                await self._pace.take(size)
+            if frames:
+                self._put(frames, size)
+            await self._frames.flush()
 
-    def _gather(self, take: Take) -> list[list[Outgoing]]:
-        """The messages of the frames that are to be sent in one go: of a single one, where a rate is set."""
-        bundles = []
-        room = _BYTES_AT_ONCE if self._pace is None else 1
-        while room > 0 and (bundle := take(self)):
-            bundles.append(bundle)
-            room -= sum(each.size for each in bundle)
-        return bundles
+    def _gather(self, take: Take) -> tuple[list[Frame], int]:
+        """The frames that are to be sent in one go, and their bytes: a single one, where a rate is set."""
+        frames, size = [], 0
+        while bundle := take(self):
+            frames.append(_frame(bundle))
+            size += sum(outgoing.size for outgoing in bundle)
+            self._held += (outgoing.message for outgoing in bundle if outgoing.followed)
+            if size >= _BYTES_AT_ONCE or self._pace is not None:
+                self.wake()
+                break
+        return frames, size
+
+    def _put(self, frames: Sequence[Frame], size: int) -> bool:
+        """Those of the messages that are held. Tells whether all of it has left."""
+        self._frames.put(*frames)
+        self._unconfirmed += self._held
+        self._held.clear()
+        self._owes_answer = False
+        self._sent.set()
+        self._use(size)
+        return not self._frames.has_backlog
+
+    def _use(self, size: int) -> None:
+        self._used = trio.current_time()
+        self._passed(size, self._used)
 
     def _is_wanted(self) -> bool:
         idle = trio.current_time() >= self._used + self._timing.idle
@@ -293,6 +313,6 @@ class Connection:
                 self._unconfirmed.popleft()
 
 
-def _frame(bundle: Sequence[Outgoing]) -> tuple[bytes, bytes]:
+def _frame(bundle: Sequence[Outgoing]) -> Frame:
     first = bundle[0]
     return (first.data, first.block) if first.block else (codec.bundle([each.data for each in bundle]), b"")

@@ -22,6 +22,10 @@ _AHEAD = 1 << 20
 """Bytes that are read where they are there, whatever was asked for: what has come together is dealt with together."""
 
 
+Frame = tuple[bytes, bytes]
+"""Data and their block."""
+
+
 class Kind(IntEnum):
     DATA = 0
     PING = 1
@@ -54,12 +58,6 @@ class _Pieces:
             self._pieces.appendleft(last[size:])
         return b"".join(taken)
 
-    def peek(self, size: int) -> bytes:
-        first = self.take(size)
-        self._pieces.appendleft(first)
-        self.size += size
-        return first
-
 
 class Frames:
     """One end of such a stream."""
@@ -68,8 +66,8 @@ class Frames:
         self._stream = stream
         self._ahead = _Pieces()
         """What was read and not asked for yet."""
-        self._unsent: list[bytes] = []
-        self._sending = trio.Lock()
+        self._head: tuple[int, int, int] | None = None
+        """Of the next frame, where it has been taken from there."""
         self._awaited: deque[trio.Event] = deque()
         """For each ping that is not answered yet."""
         self._pongs = 0
@@ -79,7 +77,7 @@ class Frames:
     async def dialled(cls, stream: TlsStream) -> Frames:
         """The end that has dialled, and has reached whom it wanted. Raises Broken."""
         frames = cls(stream)
-        await frames._send(Kind.HELLO)
+        await frames._say(Kind.HELLO)
         return frames
 
     @classmethod
@@ -88,48 +86,67 @@ class Frames:
         with the same private address at another site, or have tried several ways at once. Raises Broken."""
         frames = cls(stream)
         with trio.move_on_after(seconds):
-            if await frames._read(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):
+            while frames._ahead.size < _HEAD.size:
+                await frames._read()
+            if frames._ahead.take(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):
                 return frames
         raise Broken("it did not say hello")
 
-    def put(self, data: bytes, block: bytes) -> None:
-        """Goes before whatever is sent next, in one go with it."""
-        self._unsent += (_HEAD.pack(Kind.DATA, len(data), len(block)), data, block)
-
-    async def send(self, data: bytes, block: bytes) -> None:
-        """Raises Broken."""
-        await self._send(Kind.DATA, data, block)
+    def put(self, *frames: Frame) -> None:
+        """Sends them in one go, as far as that takes no waiting; the rest goes with `flush`."""
+        pieces: list[bytes] = []
+        for data, block in frames:
+            pieces += (_HEAD.pack(Kind.DATA, len(data), len(block)), data, block)
+        self._stream.put(pieces)
 
     @property
-    def has_more(self) -> bool:
-        """Whether `receive` would return at once."""
-        left = self._ahead.size - _HEAD.size
-        if left < 0:
-            return False
-        kind, length, of_block = _HEAD.unpack(self._ahead.peek(_HEAD.size))
-        return bool(kind == Kind.DATA and length + of_block <= left)
+    def has_backlog(self) -> bool:
+        return bool(self._stream.backlog)
 
-    async def receive(self) -> tuple[bytes, bytes]:
-        """The next data and their block. Raises HungUp, Broken."""
-        while True:
-            kind, length, of_block = _HEAD.unpack(await self._read(_HEAD.size))
-            if length + of_block > MAX_MESSAGE:
+    async def flush(self) -> None:
+        """Returns once all is sent. Raises HungUp."""
+        try:
+            await self._stream.flush()
+        except (trio.BrokenResourceError, trio.ClosedResourceError):
+            raise HungUp("it hung up") from None
+
+    async def receive(self, most: int = 1) -> list[Frame]:
+        """The next one, and up to `most` in all of those that have come with it. Raises HungUp, Broken."""
+        while not (frames := self._take(most)):
+            await self._read()
+        return frames
+
+    def _take(self, most: int) -> list[Frame]:
+        """Those that are here in full. Whatever else follows them waits until they are dealt with: a pong says that they are."""
+        ahead = self._ahead
+        frames: list[Frame] = []
+        while len(frames) < most and (self._head or ahead.size >= _HEAD.size):
+            self._head = kind, length, of_block = self._head or _HEAD.unpack(ahead.take(_HEAD.size))
+            is_data, size = kind == Kind.DATA, length + of_block
+            if size > MAX_MESSAGE and not frames:
                 raise Broken("it sent what is no frame")
-            match kind:
-                case Kind.DATA:
-                    data = await self._read(length)
-                    return data, await self._read(of_block) if of_block else b""
-                case Kind.PING:
-                    self._pongs += 1
-                    self._pinged.set()
-                case Kind.PONG if self._awaited:
-                    self._awaited.popleft().set()
-                case Kind.BYE if length:
-                    raise Dismissed(await self._read(length))
-                case Kind.BYE:
-                    raise Broken("closed")
-                case _:
-                    raise Broken("it sent what is no frame")
+            if size > min(ahead.size, MAX_MESSAGE) or (frames and not is_data):
+                break
+            self._head = None
+            data, block = ahead.take(length), ahead.take(of_block) if of_block else b""
+            if is_data:
+                frames.append((data, block))
+            else:
+                self._hear(kind, data)
+        return frames
+
+    def _hear(self, kind: int, data: bytes) -> None:
+        """What is about the connection itself. Raises Broken."""
+        match kind:
+            case Kind.PING:
+                self._pongs += 1
+                self._pinged.set()
+            case Kind.PONG if self._awaited:
+                self._awaited.popleft().set()
+            case Kind.BYE:
+                raise Dismissed(data) if data else Broken("closed")
+            case _:
+                raise Broken("it sent what is no frame")
 
     async def tend(self) -> None:
         """Answers pings until cancelled. A task of its own, since reading must never wait for writing: both ends might.
@@ -139,15 +156,16 @@ class Frames:
             self._pinged = trio.Event()
             while self._pongs:
                 self._pongs -= 1
-                await self._send(Kind.PONG)
+                await self._say(Kind.PONG)
 
     async def ping(self, seconds: float) -> None:
         """Returns once the other side has read everything sent before. Raises Broken, also when that takes longer than
         `seconds`."""
         answered = trio.Event()
+        self._awaited.append(answered)
         try:
             with trio.fail_after(seconds):
-                await self._send(Kind.PING, awaited=answered)
+                await self._say(Kind.PING)
                 await answered.wait()
         except trio.TooSlowError:
             raise Broken(f"no answer for {seconds:g} s") from None
@@ -156,38 +174,21 @@ class Frames:
         """Says goodbye, to whom `dismissal` is shown for good, if that can be done soon."""
         with trio.move_on_after(CLOSE_SECONDS):
             try:
-                await self._send(Kind.BYE, dismissal)
+                await self._say(Kind.BYE, dismissal)
             except Broken:
                 return
 
-    async def _send(
-        self, kind: Kind, data: bytes = b"", block: bytes = b"", awaited: trio.Event | None = None
-    ) -> None:
-        try:
-            self._sending.acquire_nowait()  # to acquire it the other way would let all others have a turn
-        except trio.WouldBlock:
-            await self._sending.acquire()
-        try:
-            if awaited is not None:
-                self._awaited.append(awaited)
-            before, self._unsent = self._unsent, []
-            await self._stream.send_pieces((*before, _HEAD.pack(kind, len(data), len(block)), data, block))
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
-            raise HungUp("it hung up") from None
-        finally:
-            self._sending.release()
+    async def _say(self, kind: Kind, data: bytes = b"") -> None:
+        await trio.lowlevel.checkpoint()
+        self._stream.put((_HEAD.pack(kind, len(data), 0), data))
+        await self.flush()
 
-    async def _read(self, size: int) -> bytes:
-        """Just so many bytes. Raises HungUp."""
-        while self._ahead.size < size:
-            self._ahead.add(await self._receive())
-        return self._ahead.take(size)
-
-    async def _receive(self) -> list[bytes]:
+    async def _read(self) -> None:
+        """Whatever comes next. Raises HungUp."""
         try:
             pieces = await self._stream.receive_pieces(_AHEAD)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             pieces = []
         if not any(pieces):
             raise HungUp("it hung up")
-        return pieces
+        self._ahead.add(pieces)

@@ -34,7 +34,9 @@ class Lane:
         self._queue: deque[Outgoing] = deque()
         self._queued_bytes = 0
         self._connections: list[Connection] = []
-        self._room = trio.Event()
+        """The preferred one first."""
+        self._room: trio.Event | None = None
+        """Where somebody waits for some."""
 
     @property
     def connected(self) -> bool:
@@ -52,7 +54,7 @@ class Lane:
     @property
     def relay(self) -> NodeId | None:
         """Through which the peer is reached at present."""
-        return self._preferred().relay if self._connections else None
+        return self._connections[0].relay if self._connections else None
 
     def keep(self, *, kept: bool) -> None:
         self.kept = kept
@@ -60,23 +62,26 @@ class Lane:
             connection.kept = kept
 
     def has_room(self, size: int) -> bool:
-        return (
+        return not self._queue or (
             len(self._queue) < self.kind.queue_messages and self._queued_bytes + size <= self.kind.queue_bytes
         )
 
     async def wait_for_room(self, size: int) -> None:
         while not self.has_room(size):
+            self._room = self._room or trio.Event()
             await self._room.wait()
 
     def put(self, outgoing: Outgoing) -> None:
+        if self._connections and not self._queue and self._connections[0].answer(outgoing):
+            return
         self._queue.append(outgoing)
         self._queued_bytes += outgoing.size
         if self._connections:
-            self._preferred().wake()
+            self._connections[0].wake()
 
     def take(self, connection: Connection) -> list[Outgoing]:
         """The next frame's messages, if `connection` is the one to send over."""
-        if not self._queue or connection is not self._preferred():
+        if not self._queue or connection is not self._connections[0]:
             return []
         taken = [self._queue.popleft()]
         size = taken[0].size
@@ -104,7 +109,7 @@ class Lane:
         old connection, and missed only much later."""
         if self.relay is None:
             return False
-        busy_at = self._preferred().used if self.kind is Kind.BULK else 0.0
+        busy_at = self._connections[0].used if self.kind is Kind.BULK else 0.0
         return now >= max(self.dialled_at, busy_at) + self._timing.straighten
 
     def add(self, connection: Connection) -> None:
@@ -113,17 +118,17 @@ class Lane:
                 other.abandon()
         self._connections = [other for other in self._connections if other.dialler != connection.dialler]
         self._connections.append(connection)
+        self._connections.sort(key=lambda each: each.dialler)
         connection.kept = self.kept
-        preferred = self._preferred()
-        for other in self._connections:
-            if other is not preferred:
-                other.retire()
+        preferred, *others = self._connections
+        for other in others:
+            other.retire()
         preferred.wake()
 
     def remove(self, connection: Connection) -> None:
         self._connections = [other for other in self._connections if other is not connection]
         if self._connections:
-            self._preferred().wake()
+            self._connections[0].wake()
 
     def abandon(self, dialler: NodeId | None = None) -> None:
         """Closes every connection, or those that `dialler` made."""
@@ -140,9 +145,7 @@ class Lane:
         self.retry_at = now + self._backoff
         self._backoff = min(2 * self._backoff, self._timing.longest_backoff)
 
-    def _preferred(self) -> Connection:
-        return min(self._connections, key=lambda connection: connection.dialler)
-
     def _tell_of_room(self) -> None:
-        self._room.set()
-        self._room = trio.Event()
+        if self._room is not None:
+            self._room.set()
+            self._room = None

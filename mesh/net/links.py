@@ -41,6 +41,8 @@ logger = logging.getLogger(__name__)
 KEEP_SECONDS = 1.0
 """Between two looks whether connections that are to stand do."""
 
+_CALLS = (Called, CallThrough)
+
 
 class TooLong(ValueError):
     """A message that no frame can carry: a mistake of ours."""
@@ -168,10 +170,11 @@ class Links:
     def _prepare(self, node: NodeId, message: Message) -> tuple[Lane, Outgoing]:
         if node == self._me:
             raise ValueError("a node does not send to itself")
-        opens = type(message) in self._asking and not self.connected(node, Kind.BULK)
-        kind = Kind.BULK if opens or type(message) in self._bulk else Kind.CONTROL
-        data, block = encode_apart(message) if kind is Kind.BULK else (encode(message), b"")
-        outgoing = Outgoing(message, data, block, followed=type(message) not in self._bulk)
+        is_bulk = type(message) in self._bulk
+        if is_bulk or (type(message) in self._asking and not self.connected(node, Kind.BULK)):
+            kind, outgoing = Kind.BULK, Outgoing(message, *encode_apart(message), followed=not is_bulk)
+        else:
+            kind, outgoing = Kind.CONTROL, Outgoing(message, encode(message))
         if outgoing.size > kind.limit - codec.BUNDLE_HEAD:
             raise TooLong(f"{type(message).__name__} of {outgoing.size} bytes on a {kind} connection")
         return self._lane(node, kind), outgoing
@@ -299,7 +302,14 @@ class Links:
         """Uses a connection until it ends."""
         pace = self._pace(lane.peer) if lane.kind is Kind.BULK else None
         connection = Connection(
-            lane.peer, lane.kind, dialler, frames, self._timing, relay, pace, partial(self._count, lane.peer)
+            lane.peer,
+            lane.kind,
+            dialler,
+            frames,
+            self._timing,
+            relay,
+            pace,
+            partial(self._meter.add, lane.peer),
         )
         lane.add(connection)
         try:
@@ -319,9 +329,6 @@ class Links:
             self._fail(lane.peer, lane.take_all())
             self._on_bulk_lost(lane.peer)
 
-    def _count(self, node: NodeId, size: int) -> None:
-        self._meter.add(node, size, trio.current_time())
-
     def _settle(self, lane: Lane) -> None:
         """After a connection has ended: dials again for what still waits, or forgets the lane."""
         self._dial_if_needed(lane)
@@ -333,12 +340,14 @@ class Links:
 
     async def _hear(self, sender: NodeId, messages: Sequence[Message]) -> None:
         """Calls are for the relay in this node; the rest is for its machines."""
-        calls = [message for message in messages if isinstance(message, Called | CallThrough)]
         assert self._nursery is not None, "serve() has started"
-        for call in calls:
-            self._nursery.start_soon(self.relay.hear, sender, call)
-        if len(calls) < len(messages):
-            others = [message for message in messages if not isinstance(message, Called | CallThrough)]
+        others = []
+        for message in messages:
+            if isinstance(message, _CALLS):
+                self._nursery.start_soon(self.relay.hear, sender, message)
+            else:
+                others.append(message)
+        if others:
             await self._on_messages(sender, others)
 
     async def welcome(self, node: NodeId, kind: Kind, frames: Frames) -> None:

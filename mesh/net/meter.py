@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
 
 from mesh.model.ids import NodeId
 
@@ -12,15 +12,19 @@ SECONDS = 5
 
 class Meter:
     def __init__(self) -> None:
-        self._seconds: deque[tuple[int, Counter[NodeId]]] = deque()
+        self._seconds: deque[tuple[int, dict[NodeId, int]]] = deque()
         """The newest last."""
+        self._passed: dict[NodeId, int] = {}
+        self._until = 0
+        """The newest, and its end."""
 
     def add(self, node: NodeId, size: int, now: float) -> None:
         """So many bytes went there, or came from there."""
-        if not self._seconds or self._seconds[-1][0] != int(now):
+        if now >= self._until:
             self._forget(now)
-            self._seconds.append((int(now), Counter()))
-        self._seconds[-1][1][node] += size
+            self._passed, self._until = defaultdict(int), int(now) + 1
+            self._seconds.append((int(now), self._passed))
+        self._passed[node] += size
 
     def rates(self, now: float) -> Counter[NodeId]:
         """Bytes a second, both ways together."""
@@ -28,7 +32,7 @@ class Meter:
         total: Counter[NodeId] = Counter()
         for second, passed in self._seconds:
             if second < int(now):
-                total += passed
+                total.update(passed)
         return Counter({node: size // SECONDS for node, size in total.items()})
 
     def _forget(self, now: float) -> None:

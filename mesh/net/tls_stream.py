@@ -1,14 +1,15 @@
 """One end of a TLS connection that trio waits for. OpenSSL reads and writes the socket itself.
 
 `trio.SSLStream` runs over any stream, so it copies all bytes through buffers of its own and takes several locks for each read
-and write: that is more than half of what a byte costs, and three quarters of a small message. Ours are always sockets.
+and write: that is more than half of what a byte costs, and of a small message. Ours are always sockets.
 """
 
 from __future__ import annotations
 
 import socket
 import ssl
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections import deque
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 
 import trio
 
@@ -19,13 +20,16 @@ _RECORD = 16 << 10
 
 
 class TlsStream(trio.abc.Stream):
-    """One task may read while another one writes. Raises BrokenResourceError for whatever goes wrong."""
+    """One task may read while others write. Raises BrokenResourceError for whatever goes wrong."""
 
     def __init__(
         self, plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool = False
     ) -> None:
         """Takes over the socket of `plain`, of which nothing is left."""
         tune(plain)
+        self.backlog: deque[bytes | memoryview] = deque()
+        """What the socket has not taken yet."""
+        self._flushing = trio.Lock()
         bare = socket.socket(fileno=plain.socket.detach())
         try:
             bare.setblocking(False)
@@ -66,34 +70,50 @@ class TlsStream(trio.abc.Stream):
         else:
             await self._wait(trio.lowlevel.wait_readable)
         pieces: list[bytes] = []
-        while room and (not pieces or len(pieces[-1]) == _RECORD):
+        while room:
             try:
-                pieces.append(self._socket.recv(min(room, _RECORD)))
-                room -= len(pieces[-1])
+                piece = self._socket.recv(min(room, _RECORD))
             except OSError as objection:
                 if pieces:
                     break
                 await self._give_way(objection)
+            else:
+                pieces.append(piece)
+                room = room - _RECORD if len(piece) == _RECORD else 0
         return pieces
 
     async def send_all(self, data: bytes | bytearray | memoryview) -> None:
-        """Where this is cancelled, the stream takes nothing more."""
-        await self.send_pieces((data,))
+        await trio.lowlevel.checkpoint()
+        self.put((data,))
+        await self.flush()
 
-    async def send_pieces(self, pieces: Iterable[bytes | bytearray | memoryview]) -> None:
-        """The same of all of them together, without a copy of the long ones."""
-        await trio.lowlevel.checkpoint_if_cancelled()
-        waited = False
-        for run in _in_records(pieces):
-            left = run
-            while left:
-                try:
-                    left = left[self._socket.send(left) :]
-                except OSError as objection:
+    def put(self, pieces: Sequence[bytes | bytearray | memoryview]) -> None:
+        """Sends what the socket takes of them at once, without a copy of the long ones. The rest is the `backlog`."""
+        if sum(map(len, pieces)) > _RECORD:
+            self.backlog += filter(None, _in_records(pieces))
+        elif joined := b"".join(pieces):
+            self.backlog.append(joined)
+        self._write()
+
+    async def flush(self) -> None:
+        """Returns once there is no backlog; where there is none, without a turn for other tasks."""
+        if self.backlog:
+            async with self._flushing:
+                while (objection := self._write()) is not None:
                     await self._give_way(objection)
-                    waited = True
-        if not waited:
-            await trio.lowlevel.cancel_shielded_checkpoint()
+
+    def _write(self) -> OSError | None:
+        """As much as the socket takes. Gives what it has objected to the rest."""
+        backlog = self.backlog
+        while backlog:
+            try:
+                sent = self._socket.send(backlog[0])
+            except OSError as objection:
+                return objection
+            run = backlog.popleft()
+            if sent < len(run):
+                backlog.appendleft(run[sent:])
+        return None
 
     async def wait_send_all_might_not_block(self) -> None:
         await self._wait(trio.lowlevel.wait_writable)
@@ -127,7 +147,7 @@ class TlsStream(trio.abc.Stream):
         await trio.lowlevel.checkpoint()
 
 
-def _in_records(pieces: Iterable[bytes | bytearray | memoryview]) -> Iterator[memoryview]:
+def _in_records(pieces: Sequence[bytes | bytearray | memoryview]) -> Iterator[memoryview]:
     """The same bytes in runs that fill their records, but for the last: a short one tells the reader that no more is there."""
     begun = bytearray()
     for piece in (memoryview(each) for each in pieces):

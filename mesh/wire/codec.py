@@ -109,9 +109,10 @@ class Codec:
         if cls is None:
             raise UnknownMessage(f"unknown type number {plain[0]}")
         try:
-            return cast("Message", coder_of(cls).unpack(plain[1:]))
+            message: Message = coder_of(cls).unpack(plain[1:])
         except Misfit as misfit:
             raise BadMessage(str(misfit)) from None
+        return message
 
 
 def bundle(encoded: Sequence[bytes]) -> bytes:

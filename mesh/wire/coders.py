@@ -13,7 +13,7 @@ import typing
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from enum import Enum
-from operator import attrgetter
+from operator import attrgetter, call
 from typing import Annotated, Any, NoReturn, get_args, get_origin
 
 from mesh.model.bounds import AtMost, Range
@@ -75,7 +75,7 @@ def _compile(cls: type[Any]) -> Coder:
             raise misfit(cls.__name__, value)
         values = values_of(value)
         try:
-            return [check(item) for check, item in zip(packs, values, strict=True)]
+            return list(map(call, packs, values))
         except Misfit:
             _name_field(cls, names, packs, values)
 
@@ -83,7 +83,7 @@ def _compile(cls: type[Any]) -> Coder:
         if type(plain) is not tuple or len(plain) < required:
             raise misfit(f"{cls.__name__} with {required} fields or more", plain)
         try:
-            return cls(*[check(item) for check, item in zip(unpacks, plain, strict=False)])
+            return cls(*map(call, unpacks, plain))
         except Misfit:
             _name_field(cls, names, unpacks, plain)
 
@@ -193,7 +193,7 @@ def _tuple(items: tuple[Any, ...], bound: AtMost | Range | None) -> Coder:
 def _many(item: Check, length: int) -> Check:
     def check(value: Any) -> Any:
         if type(value) is tuple and len(value) <= length:
-            return tuple([item(each) for each in value])
+            return tuple(map(item, value))
         raise misfit(f"tuple of at most {length}", value)
 
     return check
@@ -202,7 +202,7 @@ def _many(item: Check, length: int) -> Check:
 def _row(items: list[Check]) -> Check:
     def check(value: Any) -> Any:
         if type(value) is tuple and len(value) == len(items):
-            return tuple([item(each) for item, each in zip(items, value, strict=True)])
+            return tuple(map(call, items, value))
         raise misfit(f"tuple of {len(items)}", value)
 
     return check
