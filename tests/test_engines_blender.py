@@ -251,8 +251,9 @@ def test_large_frames_are_cut_where_processors_render_them_and_pieces_add_up(
     pieces = PIECES
 
     assert looked(pieces=pieces).picture == Picture(
-        640, 360, 64, ("R", "G", "B", "A"), ("*.exr",), has_last_step=True
+        640, 360, 32, ("R", "G", "B", "A"), ("*.exr",), has_last_step=True
     )
+    assert looked(pieces=pieces, size=[1920, 1080]).picture.bucket == 64
     assert looked(pieces=pieces | {"adaptive": True}).picture.bucket == 128
     assert looked(pieces=pieces | {"moves": True}).picture.bucket == 256
     assert looked(pieces=pieces, size=[16000, 9000]).picture.bucket == 256

@@ -33,9 +33,9 @@ ABOVE = 2
 """Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
 _SMALL = 256
 """Pixels of a frame's longer side up to which it is not cut."""
-_SIDES = (64, 128, 256)
+_SIDES = (32, 64, 128, 256)
 """Of buckets."""
-_MANY = 600
+_MANY = 1500
 """Buckets of a frame, beyond which smaller ones gain nothing."""
 _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
 """Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
@@ -137,7 +137,7 @@ def _picture(facts: Any, *, whole: bool) -> Picture:
 def _bucket_side(about: Any, pixels: int) -> int:
     """People wait for one bucket before they see anything, and nodes for one at the end: so it is small where that costs little.
     Adaptive sampling renders a margin around each row of them, and with a moving camera each costs a look at the whole scene."""
-    sides = _SIDES[2 if about["moves"] else 1 if about["adaptive"] else 0 :]
+    sides = _SIDES[3 if about["moves"] else 2 if about["adaptive"] else 0 :]
     return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
 

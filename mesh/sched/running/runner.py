@@ -153,7 +153,7 @@ class Runner:
         if first is None or not is_still or first == (0, layout.total):
             return first
         speed = inverse(usual_pace(job, self._core.me))
-        return next_piece(list(IntervalSet((first, *units))), layout.total, speed)
+        return next_piece(list(IntervalSet((first, *units))), job.manifest.picture.grid, speed)
 
     def _most_at_once(self, job: Job) -> int:
         """One frame; while a new job is dealt out, only this node's part of it, since what was begun cannot be given away."""
