@@ -301,9 +301,9 @@ def test_a_waiting_frame_with_a_last_step_is_cut_only_where_it_pays(
 
 
 def test_the_grain_is_twenty_steals_and_unknown_without_a_pace() -> None:
-    assert grain_of(pace=0.01, steal_seconds=0.003, factor=20) == 6
-    assert grain_of(pace=10.0, steal_seconds=0.003, factor=20) == 1
-    assert grain_of(pace=0.0, steal_seconds=0.003, factor=20) == 0
+    assert grain_of(pace=0.01, seconds=0.06) == 6
+    assert grain_of(pace=10.0, seconds=0.06) == 1
+    assert grain_of(pace=0.0, seconds=0.06) == 0
 
 
 def test_rich_and_near_victims_are_asked_more_often() -> None:

@@ -49,7 +49,7 @@ NEAR, FAR = 0.003, 0.04
 def test_only_who_would_give_something_is_asked(
     spare: int, theirs: float, mine: float, cost: float, worth: bool
 ) -> None:
-    assert worth_asking(spare, theirs, mine, cost, FACTOR) is worth
+    assert worth_asking(spare, theirs, mine, cost * FACTOR) is worth
 
 
 # --- the idle node ----------------------------------------------------------------------------------

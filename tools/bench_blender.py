@@ -85,7 +85,8 @@ if kind == "time":
         began = time.monotonic()
         bpy.ops.render.render(write_still=finished)
         return time.monotonic() - began
-    samples, denoises, scene.render.filepath = scene.cycles.samples, scene.cycles.use_denoising, more[0] + ".png"
+    samples, denoises = int(more[1]) or scene.cycles.samples, scene.cycles.use_denoising
+    scene.render.filepath = more[0] + ".png"
     seconds(1, finished=True)  # which loads all
     one = seconds(1)
     # Both with the denoiser, for which each sample has to write passes.
@@ -142,19 +143,16 @@ def _in_chunks(scene: Path, output: Path) -> None:
         list(workers.map(render, range(1, FRAMES + 1, CHUNK)))
 
 
-def _make_still(folder: Path, work: float) -> tuple[Path, int, int]:
-    """And its samples, and its size in percent. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or it is
-    not cut."""
+def _make_still(folder: Path, work: float) -> tuple[Path, int]:
+    """And its samples. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or
+    it is not cut."""
     samples = 1 << max(0, round(math.log2(work / 4)))
     percent = round(100 * math.sqrt(work / samples))
-    return _make(folder / "still.blend", samples, percent, denoised=True), samples, percent
+    return _make(folder / "still.blend", samples, percent, denoised=True), samples
 
 
 def _still(folder: Path, work: float) -> list[Case]:
-    scene, samples, percent = _make_still(folder, work)
-    plain = _make(
-        folder / "few samples.blend", 1, percent, denoised=True
-    )  # for the last step, when the other core rests
+    scene, samples = _make_still(folder, work)
     alone = _timed_on_both_cores(scene)
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
 
@@ -167,7 +165,7 @@ def _still(folder: Path, work: float) -> list[Case]:
         for _ in range(STILL_ROUNDS):
             together.append(render(samples))
             alone += _timed_on_both_cores(scene)
-            last_steps.append(_timed(plain)[2])
+            last_steps.append(_timed(scene, 1)[2])  # while the other core rests
     samplings = [sample * samples for _, sample, _ in alone]
     for name, times in (("sampling", samplings), ("last step", last_steps), ("two nodes", together)):
         print(f"{name}:", *(f"{seconds:.1f}" for seconds in times), file=sys.stderr)
@@ -186,7 +184,7 @@ def _until_done(client: Client, job: str) -> float:
 
 
 def _button(folder: Path, work: float) -> list[Case]:
-    scene, _, _ = _make_still(folder, work)
+    scene, _ = _make_still(folder, work)
     addon, times = folder / "addon.zip", folder / "times"
     script = Path(__file__).with_name("blender_button.py")
     with blender_mesh(folder, set_up(), _NODES) as nodes:
@@ -218,10 +216,10 @@ def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = Fal
     return scene
 
 
-def _timed(scene: Path) -> tuple[float, ...]:
-    """Seconds of a frame on one thread: before its samples, of each, and after them."""
+def _timed(scene: Path, samples: int = 0) -> tuple[float, ...]:
+    """Seconds of a frame on one thread: before its samples, of each, and after them. With the scene's own `samples` where none are given."""
     with tempfile.NamedTemporaryFile("r", dir=scene.parent) as seconds:
-        _blender("time", scene, seconds.name, threads=1)
+        _blender("time", scene, seconds.name, samples, threads=1)
         return tuple(map(float, seconds.read().split()))
 
 

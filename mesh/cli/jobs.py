@@ -14,7 +14,7 @@ from mesh.control.bodies import JobAction, JobDetail
 from mesh.control.convert import to_json
 from mesh.errors import Mistakes
 from mesh.model.status import ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
-from mesh.model.words import duration, percent, picture, plural
+from mesh.model.words import duration, listed, percent, picture, plural
 
 
 @click.command(cls=MeshCommand)
@@ -63,9 +63,9 @@ def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStat
 def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> tuple[str, ...]:
     number = frame.frames
     if frame.done:
-        return number, "done", percent(1.0), " and ".join(frame.nodes)
+        return number, "done", percent(1.0), listed(frame.nodes)
     if frame.failed:
-        return number, "failed", percent(frame.fraction), " and ".join(frame.nodes)
+        return number, "failed", percent(frame.fraction), listed(frame.nodes)
     under_way = sum(
         one.fraction * (one.buckets[1] - one.buckets[0]) / max(1, one.of_buckets) for _, one in doing
     )
@@ -73,7 +73,7 @@ def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> t
     state = "rendering" if doing else "begun" if frame.nodes else "waiting"
     if any(one.is_last_step for _, one in doing):
         state = "last step"
-    return number, state, percent(min(0.99, frame.fraction + under_way)), " and ".join(names)
+    return number, state, percent(min(0.99, frame.fraction + under_way)), listed(names)
 
 
 def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:

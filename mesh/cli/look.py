@@ -13,6 +13,7 @@ from mesh.cli.numbers import Finite
 from mesh.cli.printed import look_words
 from mesh.engines.writer_client import WriterClient
 from mesh.model.look import MOST_STOPS, DenoiserMissing, Depth, Look, Metering, OcioView, View
+from mesh.model.words import listed
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -99,7 +100,7 @@ def read_look(options: dict[str, Any]) -> Look:
 def check_look(look: Look, files: Sequence[str]) -> None:
     """Raises click.UsageError for a look of `files` that the renderer has written itself."""
     if files and look != Look():
-        endings = " and ".join(file.removeprefix("*") for file in files)
+        endings = listed(file.removeprefix("*") for file in files)
         raise click.UsageError(
             f"{' '.join(look_words(look))} cannot change the {endings} files that this renderer writes itself: "
             "set that in the scene, or by an option that `mesh submit SCENE --help` lists, and submit it anew"

@@ -19,7 +19,7 @@ from mesh.control.collection import FrameWritten, Looked, Update, Writing
 from mesh.control.convert import to_json
 from mesh.model.ids import JobId, short
 from mesh.model.status import ENDED, EventStatus, JobState, JobStatus
-from mesh.model.words import clock, duration, percent, plural, size
+from mesh.model.words import clock, duration, listed, percent, plural, size
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -195,7 +195,7 @@ class LineReport(_Quiet):
             self._written += 1
             left = self._job.eta_seconds if self._job else None
             tail = "" if left is None else f", {duration(left)} left"
-            by = " and ".join(update.nodes)
+            by = listed(update.nodes)
             self._say(
                 f"frame {update.frame} written ({self._written} of {self._frames}{tail}), rendered by {by}"
             )

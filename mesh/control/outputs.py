@@ -19,6 +19,7 @@ from pathlib import Path
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import FRAME_IN_MEMORY
+from mesh.model.words import listed
 
 DEFAULT_FOLDER = "renders"
 
@@ -131,7 +132,7 @@ def parse_output(
     chosen = own or tuple(f".{form.value}" for form in formats or Format)
     is_image = ending in (own or [f".{form.value}" for form in Format])
     if ending in _FOREIGN and not is_image:
-        written = " and ".join(own) if own else "EXR and PNG"
+        written = listed(own) if own else "EXR and PNG"
         raise BadOutput(
             text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
         )

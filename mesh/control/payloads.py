@@ -12,6 +12,7 @@ from mesh.control.bodies import JobPlan, SceneFile
 from mesh.control.frame_files import FrameNotRendered, FramesArePixels, file_in
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
+from mesh.model.words import listed
 from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
 from mesh.node.report import reasons
 from mesh.node.runtime import Node
@@ -51,7 +52,7 @@ class Payloads:
         off_hours = bool(there) and all(map(self._node.routing.is_closed, there))
         on_its_way = (BlobWaitsForHours if off_hours else BlobOnItsWay)(
             what=what,
-            names=" and ".join(map(self._node.directory.node_name, there or others)) or "this machine's disk",
+            names=listed(map(self._node.directory.node_name, there or others)) or "this machine's disk",
         )
         reason: str | None = None
         with trio.move_on_after(seconds) as patience:
@@ -90,7 +91,7 @@ class Payloads:
 
     def _where(self, holders: tuple[NodeId, ...]) -> str:
         """`it is on ada, away for 1:35, and grace, which does not send it`; empty where nobody is known to have it."""
-        found = " and ".join(
+        found = listed(
             f"{self._node.directory.node_name(node)}, {self._node.directory.absence(node) or 'which does not send it'}"
             for node in holders
         )

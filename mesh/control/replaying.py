@@ -20,6 +20,7 @@ from mesh.engines.protocol import Open, Refused, Replay, Story
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import format_frames
+from mesh.model.words import listed
 
 
 class NothingToReplay(MeshError):
@@ -78,7 +79,7 @@ def _check(plan: JobPlan, frame_number: int, x: int, y: int, sample: int) -> str
     settings = load_config(Paths.locate().config_file).engines.get(renderer.name, {})
     builds = {build.name: build.place for build in renderer.builds(settings)}
     if manifest.build not in builds:
-        raise OtherBuild(job=manifest.name, theirs=manifest.build, ours=" and ".join(builds) or "nothing")
+        raise OtherBuild(job=manifest.name, theirs=manifest.build, ours=listed(builds) or "nothing")
     return builds[manifest.build]
 
 

@@ -12,6 +12,7 @@ from mesh.identity.certificates import node_id_of
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.site_status import site_words
 from mesh.model.units import Unit
+from mesh.model.words import listed
 from mesh.node.journal import Journal
 from mesh.roster.roster import RosterChanged
 from mesh.sched import notifications as sched
@@ -97,7 +98,7 @@ class Narrator:
                 )
                 self._journal.say("job-submitted", text, job=job, at_ms=manifest.submitted_ms)
             case sched.JobDurable(job=job, nodes=nodes):
-                names = " and ".join(self._node(node) for node in nodes)
+                names = listed(self._node(node) for node in nodes)
                 text = f"{self._job(job)} is safe on {names}" if names else f"{self._job(job)} is stored here"
                 self._journal.say("job-durable", text, job=job)
             case sched.JobFinished(job=job, failed=failed):
@@ -137,11 +138,11 @@ class Narrator:
                 text = f"{self._node(other)} and {self._node(node)} render {self._what(job, unit)} of {self._job(job)} differently; a third node is to say which is wrong"
                 self._journal.say("audit-differs", text, node=node, job=job)
             case sched.NodeConvicted(job=job, node=node, unit=unit, witnesses=witnesses):
-                names = " and ".join(map(self._node, witnesses))
+                names = listed(map(self._node, witnesses))
                 text = f"{self._node(node)} gets no more work of any job: {names} found its {self._what(job, unit)} of {self._job(job)} false; what it rendered of that is rendered again, and `mesh include` lets it back in"
                 self._journal.say("node-convicted", text, node=node, job=job)
             case sched.SelfConvicted(job=job, unit=unit, witnesses=witnesses):
-                names = " and ".join(map(self._node, witnesses))
+                names = listed(map(self._node, witnesses))
                 text = f"{names} found what this machine rendered false ({self._what(job, unit)} of {self._job(job)}), and no node gives it work any more: check its memory and processor, then `mesh include {self._job(job)}` lets it back in"
                 self._journal.say("self-convicted", text, job=job)
             case sched.NodePardoned(job=job, node=node, by=by):
@@ -161,11 +162,11 @@ class Narrator:
                 text = f"{count(results, 'result')} of {self._job(job)} can no longer be read from this disk; others hold copies, or render them again"
                 self._journal.say("pixels-lost", text, job=job)
             case sched.ResultsAway(job=job, frames=frames, nodes=nodes, seconds=seconds):
-                names = " and ".join(map(self._node, nodes))
+                names = listed(map(self._node, nodes))
                 text = f"{count(frames, 'frame')} of {self._job(job)} cannot be had without {names}; rendered again in {seconds:.0f} s unless back by then"
                 self._journal.say("results-away", text, job=job)
             case sched.ResultsGivenUp(job=job, frames=frames, nodes=nodes):
-                names = " and ".join(map(self._node, nodes))
+                names = listed(map(self._node, nodes))
                 text = f"{names} did not come back: {count(frames, 'frame')} of {self._job(job)} that nobody else has are rendered again"
                 self._journal.say("results-given-up", text, job=job)
             case sched.NodeBlocked(job=job, node=node):
@@ -202,7 +203,7 @@ class Narrator:
                     else f"{who} lets all frames of {what} be rendered"
                 )
             case EditName.AFTER:
-                names = " and ".join(self._job(JobId(bytes.fromhex(word))) for word in edit.words)
+                names = listed(self._job(JobId(bytes.fromhex(word))) for word in edit.words)
                 return f"{who} lets {what} start {f'when {names} is done' if names else 'at once'}"
             case EditName.KEEPERS:
                 return f"other nodes keep the ledger of {what}"

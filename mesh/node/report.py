@@ -25,7 +25,7 @@ from mesh.model.status import (
     ShareStatus,
     Stage,
 )
-from mesh.model.words import duration
+from mesh.model.words import duration, listed
 from mesh.node.narrator import describe
 from mesh.node.runtime import Node
 from mesh.node.waiting import Reasons
@@ -160,7 +160,7 @@ def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
     job, name = node.directory.job_name(conviction.job), node.directory.node_name(convicted)
     manifest = node.core.scheduler.views.manifest(conviction.job)
     what = describe(unit, 1 if manifest is None else manifest.grid.count)
-    names = " and ".join(map(node.directory.node_name, witnesses))
+    names = listed(map(node.directory.node_name, witnesses))
     return f"{name} gets no work: {names} found its {what} of {job} false; `mesh include {job} {name}` lets it work again"
 
 

@@ -13,7 +13,7 @@ from mesh.model.ids import NodeId
 from mesh.model.site_status import CheckStep, SitesCheck, site_words
 from mesh.model.sites import NEVER, site_group
 from mesh.model.status import NodeState
-from mesh.model.words import plural
+from mesh.model.words import listed, plural
 from mesh.net.ways import first_of
 from mesh.net.websocket import Broken
 from mesh.node.runtime import Node
@@ -109,7 +109,7 @@ async def _outside(node: Node) -> Sequence[CheckStep]:
     direct = f"have {router} hand TCP port {node.surroundings.address[1]} on to this machine."
     relays = [relay for relay in node.core.reach.via if node.traffic.connected(relay)]
     if relays:
-        names = " and ".join(map(node.directory.node_name, relays))
+        names = listed(map(node.directory.node_name, relays))
         advice = f"Nothing has to be done. To be dialled directly, {direct}"
         return [CheckStep(True, f"Other sites cannot dial this node, and reach it through {names}.", advice)]
     found = f"{witness} cannot dial this node, and no relay has a connection to it."

@@ -108,7 +108,7 @@ class Reasons:
         if len(others) > _NAMED:
             names[_NAMED - 1 :] = ["other jobs"]
         few = 0 < len(behind.nodes) <= _NAMED
-        who = " and ".join(map(self.node_name, behind.nodes)) if few else "the nodes"
+        who = listed(map(self.node_name, behind.nodes)) if few else "the nodes"
         parts = (
             [f"{who} {'is' if len(behind.nodes) == 1 else 'are'} at {', and '.join(names)}"] if names else []
         )
@@ -164,7 +164,7 @@ class Reasons:
 
     def _nothing_renders(self, view: JobView) -> str:
         """It is bound to nodes that only submit and collect, which `--on local` on one of them does."""
-        names = " and ".join(map(self.node_name, view.on))
+        names = listed(map(self.node_name, view.on))
         verb = "renders" if len(view.on) == 1 else "render"
         return f"it may run only on {names}, which {verb} nothing (mesh join --no-render); let others with: {self.command(view, 'edit', '--on any')}"
 
@@ -208,10 +208,10 @@ class Reasons:
             case Obstacle.QUARANTINED:
                 return f"{count} {'is' if singular else 'are'} in quarantine, for coming and going"
             case Obstacle.NODES:
-                names = " and ".join(map(self.node_name, view.on))
+                names = listed(map(self.node_name, view.on))
                 return f"{count} {'is' if singular else 'are'} left out as it is for {names} only"
             case Obstacle.TAGS:
-                tags = " and ".join(view.tags)
+                tags = listed(view.tags)
                 return f"{count} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"
             case Obstacle.SITE:
                 return f"{count} {'is' if singular else 'are'} at another site than {view.policy.site}"

@@ -114,6 +114,6 @@ class SchedConfig:
     retain_seconds: float = 7 * 86400.0
     """Ledger and pixels of a finished job are kept so long."""
 
-    def steals_in_grain(self, cost: float) -> float:
-        """How many steals of `cost` seconds the smallest piece takes that is cut for one."""
-        return min(self.grain_factor, max(self.far_grain_factor, self.far_grain_seconds / cost))
+    def grain_seconds(self, cost: float) -> float:
+        """How long the smallest piece takes that is cut for a steal of `cost` seconds."""
+        return min(self.grain_factor * cost, max(self.far_grain_factor * cost, self.far_grain_seconds))

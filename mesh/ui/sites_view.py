@@ -21,7 +21,7 @@ from mesh.model.site_status import (
     SiteStatus,
     site_words,
 )
-from mesh.model.words import plural, size
+from mesh.model.words import listed, plural, size
 from mesh.ui.pieces import ACCENT, QUIET, node_dot, write_trimmed
 
 _STEP = 2
@@ -119,7 +119,7 @@ def _reached(node: SiteNode) -> Text:
 def _flows(flows: Sequence[FlowStatus]) -> Table:
     table = Table.grid(padding=(0, 2, 0, 0))
     for flow in flows:
-        between = " and ".join(map(site_words, dict.fromkeys(flow.sites)))
+        between = listed(map(site_words, dict.fromkeys(flow.sites)))
         table.add_row(
             Text(f" {between}"), Text(f"{plural(flow.streams, 'stream')}, {size(flow.passed)}", QUIET)
         )

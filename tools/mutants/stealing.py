@@ -141,8 +141,8 @@ MUTANTS = (
     Mutant(
         "distance-ignored",
         "sched/stealing/rules",
-        "grain_of(inverse(speed), cost,",
-        "grain_of(1 / speed, 0.0,",
+        "grain_of(inverse(speed), grain_seconds)",
+        "grain_of(1 / speed, 0.0)",
         _REQUESTS,
     ),
     Mutant(

@@ -78,16 +78,16 @@ def portion(
     return Portion(tail=min(count, most)) if count >= max(1, stock.grain) else Portion()
 
 
-def worth_asking(spare: float, theirs: float, mine: float, cost: float, factor: float) -> bool:
+def worth_asking(spare: float, theirs: float, mine: float, grain_seconds: float) -> bool:
     """Whether a victim of speed `theirs` with `spare` buckets would grant some of them to a thief of speed `mine` (buckets a
     second; 0 unknown). The same rule as in `portion`, with a margin of half as much again: the victim goes on while the
-    request is on its way, and a steal takes `cost` seconds."""
+    request is on its way, and cuts nothing that takes less than `grain_seconds`."""
     if spare < 1:
         return False
     speed = theirs or mine
     if speed <= 0:
         return True
-    grain = grain_of(inverse(speed), cost, factor)
+    grain = grain_of(inverse(speed), grain_seconds)
     return (spare + 1) * _part(mine, theirs, 1, 1) >= 1.5 * grain - 0.5
 
 
@@ -127,8 +127,8 @@ def _worth(victim: Candidate) -> float:
     return (victim.spare + 1) / (victim.cost + 0.001)
 
 
-def grain_of(pace: float, steal_seconds: float, factor: float) -> int:
-    """Buckets that take at least `factor` steals to render; 0 where the pace is not known."""
+def grain_of(pace: float, seconds: float) -> int:
+    """Buckets that take so many seconds to render, one at least; 0 where the pace is not known."""
     if pace <= 0:
         return 0
-    return max(1, round(factor * steal_seconds * inverse(pace)))
+    return max(1, round(seconds * inverse(pace)))

@@ -137,7 +137,7 @@ class Victim:
             tail=tail,
             in_hand=in_hand,
             frame=frame,
-            grain=grain_of(pace, cost, core.config.steals_in_grain(cost)),
+            grain=grain_of(pace, core.config.grain_seconds(cost)),
             chunk=job.policy.chunk * frame,
             nodes=1 + sum(count for child, count in job.tree.children.items() if child != thief),
             has_last_step=job.layout.has_last_step,

@@ -118,7 +118,7 @@ class WorkHints:
 
     def _ends(self, job: Job, claim: Claim, cost: float) -> bool:
         """Whether a node, by its claim, is rendering and will have finished everything too soon for a steal of `cost` seconds."""
-        now, seconds = self._core.now, cost * self._core.config.steals_in_grain(cost)
+        now, seconds = self._core.now, self._core.config.grain_seconds(cost)
         pace = inverse(claim.speed) or job.facts.effort.pace
         if pace <= 0 or not claim.activities:
             return False
@@ -126,8 +126,8 @@ class WorkHints:
         return spare * pace < seconds and all(left < seconds for _, left in under_way(job, claim, now))
 
     def _pays(self, hint: Hint, speed: float, cost: float) -> bool:
-        factor = self._core.config.steals_in_grain(cost)
-        return worth_asking(hint.spare, hint.speed, speed, cost, factor) or self._lies_about(hint)
+        seconds = self._core.config.grain_seconds(cost)
+        return worth_asking(hint.spare, hint.speed, speed, seconds) or self._lies_about(hint)
 
     def _lies_about(self, hint: Hint) -> bool:
         """Whether it is work of a node that may not render it: however little and however far, somebody has to fetch that."""
