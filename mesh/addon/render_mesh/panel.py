@@ -73,17 +73,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
             _tell(context, self.layout, sending.trouble, "ERROR")
         for note in sending.notes:
             _tell(context, self.layout, f"{sending.name}: {note}", "INFO", sending.folder)
-        if sending.folder:
-            self._draw_folders(context, sending)
-
-    def _draw_folders(self, context, sending):
-        """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
-        is_whole = sending.is_over and not sending.trouble and sending.stage != "cancelled"
-        words = f"The frames {'are in' if is_whole else 'so far are in'} {sending.folder}"
-        if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
-            words += f", and the files of File Output nodes below that, in {', '.join(others)}"
-        _write(context, self.layout, words, icon="FILE_FOLDER")
-        self.layout.operator("wm.path_open", text="Open the Folder").filepath = sending.folder
+        if sending.folder and sending.is_over:
+            _draw_folders(context, self.layout, sending)
 
 
 class RENDER_PT_mesh_jobs(bpy.types.Panel):
@@ -101,6 +92,10 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
         jobs = sorted(session.session.farm.status["jobs"], key=lambda job: job["state"] in _ENDED)
         for job in jobs[:SHOWN]:
             self._draw_job(context, job)
+            for sending in session.session.sent:
+                # Below its job while that runs: above, its buttons would move away as the first frame comes.
+                if sending.job == job["job"] and sending.folder and not sending.is_over:
+                    _draw_folders(context, self.layout, sending)
 
     def _draw_job(self, context, job):
         column, state = self.layout.column(align=True), job["state"]
@@ -157,6 +152,16 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
             column = self.layout.column(align=True)
             column.operator("render_mesh.invite", icon="ADD")
             column.operator("render_mesh.leave", icon="QUIT")
+
+
+def _draw_folders(context, layout, sending):
+    """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
+    is_whole = sending.is_over and not sending.trouble and sending.stage != "cancelled"
+    words = f"The frames {'are in' if is_whole else 'so far are in'} {sending.folder}"
+    if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
+        words += f", and the files of File Output nodes below that, in {', '.join(others)}"
+    _write(context, layout, words, icon="FILE_FOLDER")
+    layout.operator("wm.path_open", text="Open the Folder").filepath = sending.folder
 
 
 def _why_none(mesh):
