@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import hashlib
 import os
 import random
@@ -324,6 +325,22 @@ def test_nothing_is_left_of_sites_that_are_killed(tmp_path: Path) -> None:
     assert not alive
     assert set(os.listdir("/run")) == before
     assert find_keeper() is None
+
+
+def test_a_line_is_cut_and_healed() -> None:
+    def gets_through(address: str) -> bool:
+        """Nobody listens there, but a refusal is an answer."""
+        knock = f"import socket; s = socket.socket(); s.settimeout(1); print(s.connect_ex(({address!r}, 9)))"
+        return int(does("run", "home/1", sys.executable, "-c", knock)) == errno.ECONNREFUSED
+
+    try:
+        (address,) = re.findall(r"reach it at ([\d.]*\d)", does("up", "paris:1:open", "home:1", "--no-nodes"))
+        does("cut", "paris")
+        assert not gets_through(address)
+        does("heal", "paris")
+        assert gets_through(address)
+    finally:
+        does("down")
 
 
 def test_the_guide_s_chapter_on_several_sites_can_be_followed() -> None:

@@ -2,6 +2,8 @@
 
     up paris:4 berlin:4 home:1 --uplink 50mbit --rtt 40ms
     run berlin/2 mesh status             any command, on any of the machines
+    cut berlin                           its line goes dead,
+    heal berlin                          and comes back
     down
 
 A site is PATH:NODES, and is entered by nobody from outside, as at home. With :forwarded its router hands ports 7401, 7402 ...
@@ -25,7 +27,7 @@ import psutil
 
 from mesh.errors import ExitCode, MeshError
 from tools.namespaces import NeedsRoot
-from tools.sites.keeper import ENTER, ROOM, keep
+from tools.sites.keeper import CUT, ENTER, HEAL, ROOM, keep
 from tools.sites.network import Inbound, Site
 
 _KEEPER = (sys.executable, "-m", "tools.sites", "keep")
@@ -39,8 +41,8 @@ class NoSites(MeshError):
     """No sites are up; `python -m tools.sites up paris:2 home:1` makes some."""
 
 
-class NoSuchMachine(MeshError):
-    """There is no machine {name}. There are: {names}."""
+class NotThere(MeshError):
+    """There is no {kind} {name}. There are: {names}."""
 
     exit_code = ExitCode.USAGE
 
@@ -94,19 +96,19 @@ def up(arguments: list[str]) -> int:
     return keeper.wait()
 
 
-def run(name: str, command: list[str]) -> int:
-    """Becomes the command. Raises NoSites, NoSuchMachine."""
+def run(kind: str, name: str, program: str, *arguments: str) -> int:
+    """Becomes a program that the keeper has written for a machine or a site. Raises NoSites, NotThere."""
     keeper = find_keeper()
     if keeper is None:
         raise NoSites()
     room = Path(f"/proc/{keeper.pid}/root{ROOM}")
-    names = sorted(str(file.parent.relative_to(room)) for file in room.rglob(ENTER))
+    names = sorted(str(file.parent.relative_to(room)) for file in room.rglob(program) if file.is_file())
     if name not in names:
-        raise NoSuchMachine(name=name, names=", ".join(names))
+        raise NotThere(kind=kind, name=name, names=", ".join(names))
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath)))
     there = ("nsenter", f"--target={keeper.pid}", "--mount", "--pid", f"--wdns={Path.cwd()}")
-    program = (*there, str(ROOM / name / ENTER), *(command or ["bash"]))
-    os.execvpe(program[0], program, {**os.environ, "PATH": path})
+    command = (*there, str(ROOM / name / program), *arguments)
+    os.execvpe(command[0], command, {**os.environ, "PATH": path})
 
 
 def down() -> int:
@@ -125,7 +127,7 @@ def _parser() -> argparse.ArgumentParser:
         description=__doc__,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    commands = parser.add_subparsers(dest="command", required=True, metavar="{up,run,down}")
+    commands = parser.add_subparsers(dest="command", required=True, metavar="{up,run,cut,heal,down}")
     starting = commands.add_parser("up", help="Make sites, with nodes that have joined one mesh.")
     for making in (starting, commands.add_parser("keep")):  # what `up` starts
         making.add_argument("sites", nargs="+", type=read_site, metavar="PATH:NODES[:forwarded|:open]")
@@ -143,6 +145,8 @@ def _parser() -> argparse.ArgumentParser:
     running = commands.add_parser("run", help="Run a command on a machine; a shell, where none is given.")
     running.add_argument("machine", metavar="SITE/N")
     running.add_argument("line", nargs=argparse.REMAINDER, metavar="COMMAND")
+    for name, does in ((CUT, "Make a site's line dead."), (HEAL, "Bring it back.")):
+        commands.add_parser(name, help=does).add_argument("site", metavar="SITE")
     commands.add_parser("down", help="End all of it.")
     return parser
 
@@ -156,7 +160,9 @@ def main() -> int:
             case "up":
                 return up(sys.argv[2:])
             case "run":
-                return run(arguments.machine, arguments.line)
+                return run("machine", arguments.machine, ENTER, *(arguments.line or ["bash"]))
+            case "cut" | "heal":
+                return run("site", arguments.site, arguments.command)
             case "down":
                 return down()
             case _:

@@ -23,6 +23,8 @@ ROOM = Path("/run/mesh")
 """Folders of all machines, as they see it themselves."""
 ENTER = "enter"
 """In the folder of each: a program that runs its arguments there."""
+CUT, HEAL = "cut", "heal"
+"""In the folder of each site: programs that do so to its line."""
 _PATIENCE = 60.0
 
 
@@ -34,6 +36,9 @@ def keep(sites: Sequence[Site], rate: str, rtt: float, *, with_nodes: bool) -> N
     with Sites(sites, rate, rtt) as network:
         for machine in network.machines:
             _write_entrance(network, machine)
+        for site in sites:
+            _write_program(ROOM / site.path / CUT, network.to_cut_off(site.path))
+            _write_program(ROOM / site.path / HEAL, network.to_heal(site.path))
         if with_nodes:
             _say(f"Starting {plural(len(network.machines), 'node')}.")
             with joined(network, ROOM) as nodes:
@@ -50,8 +55,12 @@ def _write_entrance(network: Sites, machine: str) -> None:
     enter = ROOM / machine / ENTER
     enter.parent.mkdir(parents=True)
     within = shlex.join((*network.within(machine), "env", f"MESH_HOME={enter.parent}"))
-    enter.write_text(f'#!/bin/sh\nexec {within} "$@"\n')
-    enter.chmod(0o755)
+    _write_program(enter, f'exec {within} "$@"')
+
+
+def _write_program(file: Path, lines: str) -> None:
+    file.write_text(f"#!/bin/sh -e\n{lines}\n")
+    file.chmod(0o755)
 
 
 def _tell(network: Sites) -> None:

@@ -8,6 +8,8 @@ Each site is a switch and a router; the routers meet in a namespace that is the 
 
 from __future__ import annotations
 
+import shlex
+import subprocess
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -142,11 +144,22 @@ class Sites:
 
     def cut_off(self, site: str) -> None:
         """From now on its line is dead."""
-        self._internet.ip("link", "set", self._line(site), "down")
+        subprocess.run(["sh", "-ec", self.to_cut_off(site)], check=True)
 
     def heal(self, site: str) -> None:
-        self._internet.ip("link", "set", self._line(site), "up")
-        self._lead(self.sites[self._numbers[site] - 1])
+        subprocess.run(["sh", "-ec", self.to_heal(site)], check=True)
+
+    def to_cut_off(self, site: str) -> str:
+        """What a shell has to do for that."""
+        return self._in_internet(("link", "set", self._line(site), "down"))
+
+    def to_heal(self, site: str) -> str:
+        """What a shell has to do for that: a line that was down has lost its routes."""
+        routes = self._routes(self.sites[self._numbers[site] - 1])
+        return self._in_internet(("link", "set", self._line(site), "up"), *routes)
+
+    def _in_internet(self, *commands: Sequence[str]) -> str:
+        return "\n".join(shlex.join((*self._internet.within, "ip", *command)) for command in commands)
 
     # --- building -----------------------------------------------------------------------------------
 
@@ -176,7 +189,8 @@ class Sites:
         ends = cable.plug(router, "line"), cable.plug(self._internet, name)
         router.ip("address", "add", self._public(site), "dev", "line")
         router.ip("route", "add", "default", "dev", "line")
-        self._lead(site)
+        for route in self._routes(site):
+            self._internet.ip(*route)
         for machine, device in ((router, "line"), (self._internet, name)):
             with machine.entered():
                 Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
@@ -187,14 +201,11 @@ class Sites:
             router.run("nft", "-f", "-", package="nftables", text=self._rules(site))
         return ends
 
-    def _lead(self, site: Site) -> None:
-        """The internet knows the way to a site."""
-        known = [
-            self._public(site),
-            *([f"{self._network(site)}.0/24"] if site.inbound is Inbound.OPEN else []),
-        ]
-        for addresses in known:
-            self._internet.ip("route", "replace", addresses, "dev", self._line(site.path))
+    def _routes(self, site: Site) -> list[tuple[str, ...]]:
+        """What to tell `ip`, so that the internet knows the way to a site."""
+        inside = [f"{self._network(site)}.0/24"] if site.inbound is Inbound.OPEN else []
+        line = self._line(site.path)
+        return [("route", "replace", addresses, "dev", line) for addresses in (self._public(site), *inside)]
 
     def _rules(self, site: Site) -> str:
         forwarded = [f"{site.path}/{number}" for number in range(1, site.nodes + 1)]
