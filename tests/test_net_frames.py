@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import cast
 
 import pytest
 import trio
 from hypothesis import given, strategies
 
-from mesh.net.frames import Frame, Frames
+from mesh.net.frames import Frame, Frames, Kind
 from mesh.net.tls_stream import TlsStream
-from mesh.net.websocket import Dismissed, HungUp
+from mesh.net.websocket import Broken, Dismissed, HungUp
 
 
 class Loop:
@@ -19,6 +21,7 @@ class Loop:
 
     def __init__(self, step: int) -> None:
         self.step, self.left, self.reads = step, b"", 0
+        self.backlog: list[bytes] = []
 
     def put(self, pieces: Iterable[bytes]) -> None:
         self.left += b"".join(pieces)
@@ -66,3 +69,52 @@ def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_b
         assert stream.reads == 1
 
     trio.run(test)
+
+
+@pytest.mark.parametrize(
+    "head",
+    [
+        (Kind.PING, 5, 0),
+        (Kind.PONG, 0, 3),
+        (Kind.BYE, 1, 1),
+        (Kind.HELLO, 0, 0),
+        (9, 1000, 0),
+        (Kind.DATA, 1 << 30, 0),
+    ],
+)
+def test_what_is_no_frame_is_known_by_its_head(head: tuple[int, int, int]) -> None:
+    stream = Loop(1000)
+    stream.put([struct.pack(">BII", *head)])
+    with pytest.raises(Broken, match="no frame"):
+        trio.run(Frames(cast(TlsStream, stream)).receive)
+
+
+@pytest.mark.parametrize("kind", [Kind.PING, Kind.DATA])
+def test_a_flood_of_them_leaves_other_tasks_their_turns(kind: Kind) -> None:
+    stream, turns = Loop(1 << 20), 0
+    stream.put([struct.pack(">BII", kind, 0, 0)] * 1000)
+
+    async def count() -> None:
+        nonlocal turns
+        while True:
+            turns += 1
+            await trio.lowlevel.checkpoint()
+
+    async def test() -> None:
+        frames = Frames(cast(TlsStream, stream))
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(count)
+            with suppress(HungUp):
+                while True:
+                    await frames.receive(10)
+            nursery.cancel_scope.cancel()
+
+    trio.run(test)
+    assert turns >= 1000 // 10 - 1
+
+
+def test_no_goodbye_takes_along_what_a_dropped_node_has_not_got_yet() -> None:
+    stream = Loop(1000)
+    stream.backlog.append(b"the rest of a block")
+    trio.run(Frames(cast(TlsStream, stream)).close)
+    assert not stream.left

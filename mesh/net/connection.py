@@ -142,6 +142,7 @@ class Connection:
         self._timing = timing
         self._scope = trio.CancelScope()
         self._is_abandoned = False
+        """The scope knows that too, but looks at the clock each time that it is asked."""
         self._unconfirmed: deque[Message] = deque()
         self._held: list[Message] = []
         """Taken to be sent, and not yet let through by the pace."""
@@ -151,7 +152,8 @@ class Connection:
         self._retire_at = math.inf
         self._retiring = trio.Event()
         self._has_heard = False
-        self._owes_answer = False
+        self._has_turn = False
+        """A message has come since the last one was sent."""
         self.turned_away = False
         """It ended before the other side had said anything. TLS 1.3 is done at the dialler before the other has looked at its
         certificate."""
@@ -177,10 +179,10 @@ class Connection:
     def answer(self, outgoing: Outgoing) -> bool:
         """Sends it at once, if it is the first message since one has come and nothing is in its way. Whatever follows it waits
         for the task that writes, and goes together."""
-        if not self._owes_answer or self._frames.has_backlog or self._is_abandoned:
+        if not self._has_turn or self._is_abandoned or self._pace is not None or self._frames.has_backlog:
             return False
         if outgoing.followed:
-            self._held.append(outgoing.message)
+            self._unconfirmed.append(outgoing.message)
         if not self._put((_frame((outgoing,)),), outgoing.size):
             self.wake()
         return True
@@ -237,7 +239,7 @@ class Connection:
                 return
             if self._pace is not None:
                 await self._pace.take(came)
-            self._owes_answer = self._pace is None
+            self._has_turn = True
             self._use(came)
             await on_messages(self.peer, messages)
 
@@ -256,10 +258,12 @@ class Connection:
             await self._wake.wait()
             self._wake = trio.Event()
             frames, size = self._gather(take)
-            if frames and self._pace is not None:
-                await self._pace.opened()
-                await self._pace.take(size)
             if frames:
+                if self._pace is not None:
+                    await self._pace.opened()
+                    await self._pace.take(size)
+                self._unconfirmed += self._held
+                self._held.clear()
                 self._put(frames, size)
             await self._frames.flush()
 
@@ -276,11 +280,9 @@ class Connection:
         return frames, size
 
     def _put(self, frames: Sequence[Frame], size: int) -> bool:
-        """Those of the messages that are held. Tells whether all of it has left."""
+        """Tells whether the socket has taken all of them."""
         self._frames.put(*frames)
-        self._unconfirmed += self._held
-        self._held.clear()
-        self._owes_answer = False
+        self._has_turn = False
         self._sent.set()
         self._use(size)
         return not self._frames.has_backlog

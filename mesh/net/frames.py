@@ -34,6 +34,10 @@ class Kind(IntEnum):
     HELLO = 4
 
 
+_LONGEST: dict[int, int] = {Kind.PING: 0, Kind.PONG: 0, Kind.BYE: MAX_MESSAGE}
+"""Bytes of data, of the frames that are about the connection itself."""
+
+
 class _Pieces:
     """Bytes as they came. They are copied once, when they are taken."""
 
@@ -68,6 +72,8 @@ class Frames:
         """What was read and not asked for yet."""
         self._head: tuple[int, int, int] | None = None
         """Of the next frame, where it has been taken from there."""
+        self._may_hold_more = True
+        """Whether a whole frame may be there without reading."""
         self._awaited: deque[trio.Event] = deque()
         """For each ping that is not answered yet."""
         self._pongs = 0
@@ -112,27 +118,38 @@ class Frames:
 
     async def receive(self, most: int = 1) -> list[Frame]:
         """The next one, and up to `most` in all of those that have come with it. Raises HungUp, Broken."""
-        while not (frames := self._take(most)):
-            await self._read()
-        return frames
+        while True:
+            if self._may_hold_more:
+                await trio.lowlevel.checkpoint()
+            else:
+                await self._read()
+            if frames := self._take(most):
+                return frames
 
     def _take(self, most: int) -> list[Frame]:
         """Those that are here in full. Whatever else follows them waits until they are dealt with: a pong says that they are."""
         ahead = self._ahead
         frames: list[Frame] = []
-        while len(frames) < most and (self._head or ahead.size >= _HEAD.size):
-            self._head = kind, length, of_block = self._head or _HEAD.unpack(ahead.take(_HEAD.size))
-            is_data, size = kind == Kind.DATA, length + of_block
-            if size > MAX_MESSAGE and not frames:
-                raise Broken("it sent what is no frame")
-            if size > min(ahead.size, MAX_MESSAGE) or (frames and not is_data):
+        self._may_hold_more = False
+        for _ in range(most):
+            if self._head is None:
+                if ahead.size < _HEAD.size:
+                    return frames
+                self._head = _HEAD.unpack(ahead.take(_HEAD.size))
+            kind, length, of_block = self._head
+            is_data = kind == Kind.DATA and length + of_block <= MAX_MESSAGE
+            if not is_data and frames:
                 break
+            if not is_data and (of_block or length > _LONGEST.get(kind, -1)):
+                raise Broken("it sent what is no frame")
+            if ahead.size < length + of_block:
+                return frames
             self._head = None
-            data, block = ahead.take(length), ahead.take(of_block) if of_block else b""
             if is_data:
-                frames.append((data, block))
+                frames.append((ahead.take(length), ahead.take(of_block) if of_block else b""))
             else:
-                self._hear(kind, data)
+                self._hear(kind, ahead.take(length))
+        self._may_hold_more = True
         return frames
 
     def _hear(self, kind: int, data: bytes) -> None:
@@ -171,7 +188,10 @@ class Frames:
             raise Broken(f"no answer for {seconds:g} s") from None
 
     async def close(self, dismissal: bytes = b"") -> None:
-        """Says goodbye, to whom `dismissal` is shown for good, if that can be done soon."""
+        """Says goodbye, to whom `dismissal` is shown for good, if that can be done soon. Behind a backlog it is not said:
+        the other end is to get nothing more of that."""
+        if self.has_backlog:
+            return
         with trio.move_on_after(CLOSE_SECONDS):
             try:
                 await self._say(Kind.BYE, dismissal)

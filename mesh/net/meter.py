@@ -15,8 +15,9 @@ class Meter:
         self._seconds: deque[tuple[int, dict[NodeId, int]]] = deque()
         """The newest last."""
         self._passed: dict[NodeId, int] = {}
+        """In the newest second,"""
         self._until = 0
-        """The newest, and its end."""
+        """which ends then."""
 
     def add(self, node: NodeId, size: int, now: float) -> None:
         """So many bytes went there, or came from there."""

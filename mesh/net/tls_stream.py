@@ -88,7 +88,8 @@ class TlsStream(trio.abc.Stream):
         await self.flush()
 
     def put(self, pieces: Sequence[bytes | bytearray | memoryview]) -> None:
-        """Sends what the socket takes of them at once, without a copy of the long ones. The rest is the `backlog`."""
+        """Sends what the socket takes of them at once, without a copy of the long ones. The rest is the `backlog`, so they must
+        not change until that is gone. What goes wrong is raised by `flush`."""
         if sum(map(len, pieces)) > _RECORD:
             self.backlog += filter(None, _in_records(pieces))
         elif joined := b"".join(pieces):
