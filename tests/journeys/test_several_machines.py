@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from datetime import timedelta
 from pathlib import Path
 
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
-from tests.journeys.computers import CTRL_C, Computer, computers
+from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
 from tests.real_nodes import wait_for
 
 CHEAP = "--resolution 96x64 --samples 4"
@@ -31,6 +32,24 @@ def test_three_machines_render_for_any_of_them_and_the_frames_outlive_who_asked(
         # then its frames are to be had from any other, and are the same
         ada.does(left.proposed("collect"))
         assert ada.files("renders") == frames
+
+
+def test_the_guide_s_two_nodes_on_one_machine_render_together(tmp_path: Path) -> None:
+    guide = (Path(__file__).parents[2] / "docs/guide.md").read_text()
+    found, invite, join, submit = (
+        f"MESH_HOME={tmp_path}/{line}"
+        for line in re.findall(r"^    MESH_HOME=/tmp/(.+)$", guide, re.MULTILINE)
+    )
+    with computers(tmp_path, "ada") as (ada,):
+        ada.joins(found)
+        code = ada.does(invite).split()[0]
+        second = ada.starts(join)
+        second.until("nvite code")
+        second.press(code + ENTER)
+        second.until("stop with Ctrl-C")
+
+        assert "safe on one" in ada.does(f"{submit} {CHEAP}")
+        assert len(ada.files("renders")) == 2 * 24
 
 
 def has_expired(guest: Computer, founder: Computer) -> None:
