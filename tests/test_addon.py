@@ -95,7 +95,7 @@ def test_the_mesh_is_told_in_a_line() -> None:
         ({"done": 3}, "3 of 24 frames, 1:35 left"),
         ({"done": 0, "total": 1}, "rendering"),
         ({"waiting": "no node has the tag gpu"}, "no node has the tag gpu"),
-        ({"state": JobState.PAUSED}, "paused"),
+        ({"state": JobState.PAUSED, "waiting": "go on with: mesh resume 7f3a"}, "paused"),
     ],
 )
 def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
@@ -324,8 +324,8 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     # It may be looked at later, but not as that of another project's file of this name.
     found = ended(Finding(farm, "note", 7, str(tmp_path / "two"), ours.jobs).begin())
     assert Path(found.picture).read_text() == "this is 0007"
-    assert "no frame 8 of note" in ended(Finding(farm, "note", 8, "", ours.jobs).begin()).trouble
-    assert "no frame 7 of note" in ended(Finding(farm, "note", 7, "", other.jobs).begin()).trouble
+    assert "has rendered frame 8 of note" in ended(Finding(farm, "note", 8, "", ours.jobs).begin()).trouble
+    assert "has rendered frame 7 of note" in ended(Finding(farm, "note", 7, "", other.jobs).begin()).trouble
 
     # What has not changed is not rendered again, and all else is.
     again = Sending(farm, "note", seventh, 7, str(tmp_path / "again"), earlier=[sending])
@@ -384,5 +384,9 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
 
 
 def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
-    assert cut_short_words({8, 1, 2, 7, 11}).startswith("it has written only frames 1-2, 7-8, 11. ")
-    assert cut_short_words({3}).startswith("it has written only frame 3. ")
+    assert cut_short_words({8, 1, 2, 7, 11}, overwrites=True).startswith(
+        "cancelled after writing frames 1-2, 7-8, 11. To go on, delete any older frames"
+    )
+    assert cut_short_words({3}, overwrites=False).startswith(
+        "cancelled after writing frame 3. Render Animation goes on"
+    )

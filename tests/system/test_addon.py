@@ -84,7 +84,7 @@ def test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(
     shown, broken, namesake = said["words"]
     assert shown == ""
     assert "ZeroDivisionError" in broken
-    assert "no frame 4" in namesake
+    assert "has rendered frame 4" in namesake
 
 
 @pytest.fixture(scope="module")

@@ -38,7 +38,7 @@ class Animation(Sending):
             self.stage = "cancelled"
             self.notes.append("a newer job writes these frames, so this one is stopped")
         elif self.stage == "cancelled" and self._written:
-            self.notes.append(cut_short_words(self._written))
+            self.notes.append(cut_short_words(self._written, "--overwrite" in self._writing))
         return trouble
 
     def _bring(self, frame, picture):

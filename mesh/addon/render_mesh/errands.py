@@ -94,6 +94,8 @@ class Sending(Errand):
         """Where the frames of an animation are written, once one is."""
         self.other_folders = ()
         """Where the other files of these frames are: those of File Output nodes."""
+        self.newest = None
+        """The frame that has come last."""
         self.content = None
         """All that the picture of a single frame depends on, once that is known."""
         self.arrived = Arrived(words[0])
@@ -170,7 +172,7 @@ class Sending(Errand):
 
     def _bring(self, frame, picture):
         self.arrived.add(frame, picture)
-        self.picture = picture
+        self.picture, self.newest = picture, frame
 
     def _note(self, line):
         if line.startswith("Note: "):
@@ -261,7 +263,7 @@ class Finding(Errand):
             else:
                 self.picture = self._picture
                 return ""
-        return reason or f"The mesh has no frame {self._frame} of {self.name} that was sent from here."
+        return reason or f"No job from here has rendered frame {self._frame} of {self.name}."
 
 
 class Having(Errand):

@@ -4,6 +4,7 @@ Render, too."""
 
 import os
 import time
+from itertools import zip_longest
 
 import bpy
 
@@ -43,7 +44,11 @@ class RENDER_PT_mesh(bpy.types.Panel):
     def draw(self, context):
         mesh, layout = session.session, self.layout
         status = mesh.farm.status
-        _write(context, layout, farm_words(status) if status else _why_none(mesh), icon="NETWORK_DRIVE")
+        if status:  # with room for its pace, or all buttons would move when the first frame comes
+            longest = farm_words({**status, "frames_a_minute": 100})
+            _write(context, layout, farm_words(status), icon="NETWORK_DRIVE", room_for=longest)
+        else:
+            _write(context, layout, _why_none(mesh), icon="NETWORK_DRIVE")
         if status is None and mesh.farm.has_run:
             layout.operator("render_mesh.start", icon="PLAY")
         buttons = layout.column(align=True)
@@ -157,7 +162,7 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
 def _draw_folders(context, layout, sending):
     """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
     is_whole = sending.is_over and not sending.trouble and sending.stage != "cancelled"
-    words = f"The frames {'are in' if is_whole else 'so far are in'} {sending.folder}"
+    words = f"{'The frames are' if is_whole else 'What has come is'} in {sending.folder}"
     if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
         words += f", and the files of File Output nodes below that, in {', '.join(others)}"
     _write(context, layout, words, icon="FILE_FOLDER")
@@ -183,12 +188,12 @@ def _tell(context, layout, text, icon, folder=""):
         layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
 
 
-def _write(context, layout, text, icon="NONE"):
-    """A text of several lines, where the panel is narrow."""
+def _write(context, layout, text, icon="NONE", room_for=""):
+    """A text of several lines, where the panel is narrow; as many at least as that other text has."""
     width = max(20, int(context.region.width / (LETTER * context.preferences.system.ui_scale)) - 6)
     column = layout.column(align=True)
     column.scale_y = 0.8
-    for line in lines_of(text, width):
+    for line, _ in zip_longest(lines_of(text, width), lines_of(room_for, width), fillvalue=""):
         column.label(text=line, icon=icon)
         icon = "BLANK1" if icon != "NONE" else icon
 

@@ -109,7 +109,10 @@ class Session:
         if self.in_window and self.in_window.trouble:
             return f"{self.in_window.trouble} See the panel Render Mesh, among the render properties.", True
         if sending := self._coming():
-            return f"Render mesh: {sending.stage}{'' if sending.is_animation else ' · Esc cancels'}", False
+            if not sending.is_animation:
+                return f"Render mesh: {sending.stage} · Esc cancels", False
+            shown = "" if sending.newest is None else f" · this is frame {sending.newest}"
+            return f"Render mesh: {sending.stage}{shown}", False
         return "", False
 
     def _remember(self, sending, scene):

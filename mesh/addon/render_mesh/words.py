@@ -85,7 +85,7 @@ def farm_words(status):
 
 def at_words(job):
     """What a job is at, and how long it takes."""
-    if job["waiting"]:
+    if job["waiting"] and job["state"] != "paused":  # that sentence names a command, and here is a button
         return job["waiting"]
     if job["state"] != "running":
         return job["state"]
@@ -114,11 +114,14 @@ def duration(seconds):
     return f"{minutes}:{rest:02d}" if minutes else f"{rest} s"
 
 
-def cut_short_words(frames):
+def cut_short_words(frames, overwrites):
     """Of a cancelled animation that has written these frames. Nodes render them in no order, so no folder shows where it stopped."""
     runs = [
         [frame for _, frame in run]
         for _, run in groupby(enumerate(sorted(frames)), lambda one: one[1] - one[0])
     ]
     named = ", ".join(f"{run[0]}-{run[-1]}" if len(run) > 1 else str(run[0]) for run in runs)
-    return f"it has written only frame{'s' * (len(frames) > 1)} {named}. Any others in that folder are older"
+    written = f"cancelled after writing frame{'s' * (len(frames) > 1)} {named}"
+    if not overwrites:
+        return f"{written}. Render Animation goes on with those that are missing"
+    return f"{written}. To go on, delete any older frames in its folder, untick Output > Overwrite and press Render Animation"

@@ -40,7 +40,9 @@ def _against_shot(scene: Any) -> list[str]:
         return ["another renderer than Cycles"]
     if not CUTS_SINCE <= bpy.app.version < CUTS_BEFORE:
         since, before = ("{}.{}".format(*version) for version in (CUTS_SINCE, CUTS_BEFORE))
-        return [f"Blender {bpy.app.version_string} (versions from {since} on and before {before} cut frames)"]
+        return [
+            f"Blender {bpy.app.version_string} (from {since} on, and before {before}, nodes share a frame)"
+        ]
     layers = [layer for layer in scene.view_layers if layer.use]
     has = {
         "no view layer": not layers,
