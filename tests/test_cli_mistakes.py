@@ -156,7 +156,7 @@ def test_join_tells_of_its_options_and_of_mesh_toml_at_once(mesh: Mesh, home: Pa
         ("invite --uses 0 --hours nan", ("--uses: 0", "--hours: nan")),
         ("logs still-life a --lines b", ("FRAME: a", "--lines: b")),
         ("jobs --state idle --last 0", ("--state: 'idle'", "--last: 0")),
-        ("show a b", ("b is more than it takes.",)),
+        ("show a b", ("This command has no use for b.",)),
         ("submit --xyzzy a.glb --samples 0", ("There is no option --xyzzy.", "--samples: 0")),
         (
             "submit a.glb --samples",

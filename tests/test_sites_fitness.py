@@ -63,7 +63,7 @@ def test_small_changes_are_not_told() -> None:
         (
             merits(uptime=1e5, rate=1e7, round_trip=0.02, load=0.1),
             True,
-            "can be dialled, up for over a day, fast network, near other sites, has time, is a relay already; ",
+            "can be dialled, up for over a day, fast network, near other sites, has time, holds the office; ",
         ),
         (
             merits(uptime=4000, rate=1e6, round_trip=0.2, load=0.9),

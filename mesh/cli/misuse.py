@@ -128,7 +128,7 @@ class MeshCommand(click.Command):
                 with found:
                     param.handle_parse_result(click.Context(self, ctx.parent, ctx.info_name), given, rest)
         if rest and sure:
-            found.add(Misuse(said=f"{' '.join(rest)} is more than it takes.", command=ctx.command_path))
+            found.add(Misuse(said=f"This command has no use for {' '.join(rest)}.", command=ctx.command_path))
         values, defaults = self._read(ctx, typed), self._read(ctx, [])
         ctx.params = {name: defaults[name] if value is None else value for name, value in values.items()}
         return sure and all(

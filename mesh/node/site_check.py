@@ -21,6 +21,7 @@ from mesh.sites.events import NOWHERE, Seen
 
 _MOST_TRIED = 16
 """Nodes of this site that are dialled."""
+_LINE = "If it has worked before, see to the lines of both sites. Else"
 _MOST_WITNESSES = 3
 """Nodes of other sites that are asked how they see this one, until one answers."""
 _PATIENCE = 20.0
@@ -99,7 +100,7 @@ async def _outside(node: Node) -> Sequence[CheckStep]:
     """Whether nodes of other sites can dial this one, and what they do where they cannot."""
     seen = await _sight(node)
     if seen is None:
-        advice = "It has to reach one of them itself: let outgoing TCP connections to their port through (7401, or 443 where they listen there), or name a `proxy` under [[site.links]] in mesh.toml."
+        advice = f"{_LINE} it has to reach one of them itself: let outgoing TCP connections to their port through (7401, or 443 where they listen there), or name a `proxy` under [[site.links]] in mesh.toml."
         return [CheckStep(False, "No node of another site could be asked how it sees this one.", advice)]
     witness = node.directory.node_name(seen.by)
     if seen.dialled != NOWHERE:
@@ -156,7 +157,7 @@ def _advice(node: Node, relays: Sequence[NodeId]) -> str:
     for relay in relays:
         member = node.core.membership.view(relay)
         if member is not None and member.meta.outside != NOWHERE:
-            return f"Let outgoing TCP connections to {write_endpoint(member.meta.outside)} through the firewall here, or name a `proxy` under [[site.links]] in mesh.toml."
+            return f"{_LINE} let outgoing TCP connections to {write_endpoint(member.meta.outside)} through the firewall here, or name a `proxy` under [[site.links]] in mesh.toml."
     return (
         _no_relay(node)
         or "Run `mesh sites check` there: one of its nodes has to reach others, or to be reached by them."

@@ -102,7 +102,7 @@ def why(office: Office, state: NodeState, fitness: int) -> str:
     if state is NodeState.SUSPECT and office is Office.NONE:
         return "it does not answer"
     if fitness == NEVER:
-        return "it is not to be one" if office is Office.NONE else "for want of others"
+        return "set so, or just started" if office is Office.NONE else "for want of others"
     return "it is always to be one" if fitness == ALWAYS else f"fitness {fitness} of {ALWAYS}"
 
 

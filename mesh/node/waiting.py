@@ -183,7 +183,7 @@ class Reasons:
                 return f", or: {self.command(view, name, options)}"
         if Obstacle.SITE in kept_out:
             others = ", ".join(site for site in self.sites() if site != view.policy.site)
-            return ", or submit it anew " + (
+            return f", or {self.command(view, 'cancel')} and submit it anew " + (
                 f"for a site that there is: {others}" if others else "without --site"
             )
         return f", or: mesh resubmit {short(view.job)}" if Obstacle.BUILD in kept_out else ""

@@ -77,7 +77,7 @@ def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, .
         (told & Merit.FAST, "fast network", "little traffic seen"),
         (told & Merit.NEAR, "near other sites", "far from other sites" if told & Merit.FAR else ""),
         (not told & Merit.BUSY, "has time", "busy"),
-        (in_office, "is a relay already", ""),
+        (in_office, "holds the office", ""),
     )
     return (
         tuple(good for holds, good, _ in facts if holds),

@@ -113,7 +113,7 @@ def _reached(node: SiteNode) -> Text:
         return Text(f"dialled at {node.outside}")
     if node.via:
         return Text(f"reached through {' or '.join(node.via)}")
-    return Text("not dialled from outside yet", QUIET)
+    return Text("no way in is known yet", QUIET)
 
 
 def _flows(flows: Sequence[FlowStatus]) -> Table:

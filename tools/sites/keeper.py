@@ -37,8 +37,9 @@ def keep(sites: Sequence[Site], rate: str, rtt: float, *, with_nodes: bool) -> N
         for machine in network.machines:
             _write_entrance(network, machine)
         for site in sites:
-            _write_program(ROOM / site.path / CUT, network.to_cut_off(site.path))
-            _write_program(ROOM / site.path / HEAL, network.to_heal(site.path))
+            folder, says = ROOM / site.path, f"\necho The line of {site.path} is"
+            _write_program(folder / CUT, f"{network.to_cut_off(site.path)}{says} dead.")
+            _write_program(folder / HEAL, f"{network.to_heal(site.path)}{says} up.")
         if with_nodes:
             _say(f"Starting {plural(len(network.machines), 'node')}.")
             with joined(network, ROOM) as nodes:
