@@ -5,6 +5,7 @@ from __future__ import annotations
 from tools.mutants.mutant import Mutant
 
 _CALLS = "tests/test_net_relay.py"
+_ANSWERS = "tests/test_net_answers.py"
 _COSTS = "tests/test_sched_costs.py"
 _BOUND = "tests/test_sched_constraints.py -k every_constraint"
 _FELLOWS = "tests/test_blocks_fellows.py"
@@ -90,10 +91,14 @@ MUTANTS = (
     Mutant(
         "a-handshake-is-a-hello",
         "net/frames",
-        "if await frames._read(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):",
-        "if True:",
+        "with trio.move_on_after(seconds):",
+        "if frames:\n            return frames\n        with trio.move_on_after(seconds):",
         "tests/test_net_links.py -k by_mistake",
     ),
+    Mutant(
+        "answers-pass-the-queue-s-bound", "net/connection", " or self._frames.has_backlog:", ":", _ANSWERS
+    ),
+    Mutant("answers-are-not-followed", "net/connection", "if outgoing.followed:", "if False:", _ANSWERS),
     Mutant("trade-with-the-holder-s-site", "blocks/fellows", " if site not in served))", "))", _FELLOWS),
     Mutant("trade-beyond-the-holder", "blocks/fellows", " <= nearest)", ")", _FELLOWS),
     Mutant(
