@@ -10,7 +10,11 @@ _DONE = "tests/test_sched_finishing.py"
 
 MUTANTS = (
     Mutant(
-        "stills-begin-at-the-top", "sched/running/stills", "positions // 2", "0", "tests/test_sched_stills.py"
+        "stills-begin-at-the-top",
+        "sched/running/stills",
+        "grid.rows // 2 * grid.columns",
+        "0",
+        "tests/test_sched_stills.py",
     ),
     Mutant(
         "last-step-before-all-pieces",
