@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from mesh.model.ids import Boot, NodeId
@@ -57,7 +59,8 @@ def test_a_part_of_a_still_is_rendered_a_few_seconds_at_a_time_and_never_much_of
 ) -> None:
     bench = Bench()
     bench.peer(A)
-    job = bench.offered(manifest(frames=1, buckets=240, has_last_step=True), by=A)
+    still = manifest(frames=1, has_last_step=True)
+    job = bench.offered(replace(still, picture=replace(still.picture, width=20 * 64, height=12 * 64)), by=A)
     asked = sent(bench.effects, StealRequest)[-1]
     bench.hear(A, StealGrant(job, asked.request, Boot(1), (16, 16 + part), pace))
     assert bench.render().unit == Unit(1, *piece)
