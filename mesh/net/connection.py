@@ -281,11 +281,11 @@ class Connection:
 
     def _put(self, frames: Sequence[Frame], size: int) -> bool:
         """Tells whether the socket has taken all of them."""
-        self._frames.put(*frames)
+        has_left = self._frames.put(*frames)
         self._has_turn = False
         self._sent.set()
         self._use(size)
-        return not self._frames.has_backlog
+        return has_left
 
     def _use(self, size: int) -> None:
         self._used = trio.current_time()

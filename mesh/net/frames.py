@@ -34,6 +34,7 @@ class Kind(IntEnum):
     HELLO = 4
 
 
+_DATA = Kind.DATA.value
 _LONGEST: dict[int, int] = {Kind.PING: 0, Kind.PONG: 0, Kind.BYE: MAX_MESSAGE}
 """Bytes of data, of the frames that are about the connection itself."""
 
@@ -52,6 +53,8 @@ class _Pieces:
     def take(self, size: int) -> bytes:
         """So many must be there."""
         self.size -= size
+        if size and size == len(self._pieces[0]):
+            return bytes(self._pieces.popleft())
         taken = []
         while size > 0:
             taken.append(self._pieces.popleft())
@@ -98,12 +101,13 @@ class Frames:
                 return frames
         raise Broken("it did not say hello")
 
-    def put(self, *frames: Frame) -> None:
-        """Sends them in one go, as far as that takes no waiting; the rest goes with `flush`."""
+    def put(self, *frames: Frame) -> bool:
+        """Sends them in one go, as far as that takes no waiting, and tells whether that was all; the rest goes with `flush`."""
         pieces: list[bytes] = []
         for data, block in frames:
-            pieces += (_HEAD.pack(Kind.DATA, len(data), len(block)), data, block)
+            pieces += (_HEAD.pack(_DATA, len(data), len(block)), data, block)
         self._stream.put(pieces)
+        return not self._stream.backlog
 
     @property
     def has_backlog(self) -> bool:
@@ -137,7 +141,7 @@ class Frames:
                     return frames
                 self._head = _HEAD.unpack(ahead.take(_HEAD.size))
             kind, length, of_block = self._head
-            is_data = kind == Kind.DATA and length + of_block <= MAX_MESSAGE
+            is_data = kind == _DATA and length + of_block <= MAX_MESSAGE
             if not is_data and frames:
                 break
             if not is_data and (of_block or length > _LONGEST.get(kind, -1)):

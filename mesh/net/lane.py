@@ -62,7 +62,7 @@ class Lane:
             connection.kept = kept
 
     def has_room(self, size: int) -> bool:
-        return not self._queue or (
+        return (
             len(self._queue) < self.kind.queue_messages and self._queued_bytes + size <= self.kind.queue_bytes
         )
 
@@ -71,9 +71,13 @@ class Lane:
             self._room = self._room or trio.Event()
             await self._room.wait()
 
+    def answer(self, outgoing: Outgoing) -> bool:
+        """Whether it has gone at once, without being queued."""
+        if self._queue or not self._connections:
+            return False
+        return self._connections[0].answer(outgoing)
+
     def put(self, outgoing: Outgoing) -> None:
-        if self._connections and not self._queue and self._connections[0].answer(outgoing):
-            return
         self._queue.append(outgoing)
         self._queued_bytes += outgoing.size
         if self._connections:

@@ -122,11 +122,15 @@ class Links:
         """Queues `message` for `node`. A full queue is a failed sending, and so is asking for blocks outside of a link's hours."""
         lane, outgoing = self._prepare(node, message)
         pace = self._pace(node) if type(message) in self._asking else None
-        if lane.has_room(outgoing.size) and (pace is None or pace.is_open):
+        if pace is not None and not pace.is_open:
+            self._fail(node, [message])
+        elif lane.answer(outgoing):
+            return
+        elif lane.has_room(outgoing.size):
             lane.put(outgoing)
             self._dial_if_needed(lane)
         else:
-            self._fail(lane.peer, [message])
+            self._fail(node, [message])
 
     async def send_when_room(self, node: NodeId, message: Message) -> None:
         """Queues `message` once the queue has room, for whoever has much to send."""

@@ -30,6 +30,8 @@ class TlsStream(trio.abc.Stream):
         self.backlog: deque[bytes | memoryview] = deque()
         """What the socket has not taken yet."""
         self._flushing = trio.Lock()
+        self._may_hold_more = True
+        """OpenSSL keeps the rest of a record for which there was no room."""
         bare = socket.socket(fileno=plain.socket.detach())
         try:
             bare.setblocking(False)
@@ -65,7 +67,7 @@ class TlsStream(trio.abc.Stream):
 
     async def receive_pieces(self, room: int) -> list[bytes]:
         """The same as it comes, for whoever puts it together with more."""
-        if self._socket.pending():
+        if self._may_hold_more and self._socket.pending():
             await trio.lowlevel.checkpoint()
         else:
             await self._wait(trio.lowlevel.wait_readable)
@@ -79,6 +81,7 @@ class TlsStream(trio.abc.Stream):
                 await self._give_way(objection)
             else:
                 pieces.append(piece)
+                self._may_hold_more = len(piece) == room
                 room = room - _RECORD if len(piece) == _RECORD else 0
         return pieces
 

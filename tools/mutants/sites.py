@@ -292,7 +292,7 @@ MUTANTS = (
         "pass",
         _PACE,
     ),
-    Mutant("downloads-at-all-hours", "net/links", " and (pace is None or pace.is_open)", "", _PACE),
+    Mutant("downloads-at-all-hours", "net/links", "pace is not None and not pace.is_open", "False", _PACE),
     Mutant("one-pace-for-all-links", "node/routing", "return self._paces.get(link.url)", "break", _PACE),
     Mutant(
         "relayed-for-ever",
