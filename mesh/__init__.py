@@ -1,3 +1,3 @@
 """The render mesh: peers that find each other, share frames and lose no work."""
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
