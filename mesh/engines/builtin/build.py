@@ -1,6 +1,6 @@
-"""The exact build of the built-in engine, as a name: jobs pin it, and only nodes that have it take part.
+"""The build name of the built-in renderer. A job is rendered only by nodes that have the build it names.
 
-Loads neither numba nor numpy: a node says what it can render without loading a renderer.
+This module imports neither numba nor numpy, so a node can announce its builds without loading the renderer.
 """
 
 from __future__ import annotations
@@ -8,23 +8,24 @@ from __future__ import annotations
 import hashlib
 from functools import cache
 from importlib.metadata import version
-from pathlib import Path
 
-_PACKAGE = Path(__file__).parent.parent.parent
-# Everything that decides a pixel: the path tracer, the glue around it, and what reads scenes.
-_SOURCES = ("render/**/*.py", "engines/builtin/**/*.py", "scenes/**/*.py")
-_LIBRARIES = ("numba", "llvmlite", "numpy", "OpenImageIO", "DracoPy", "pillow")
+PIXEL_VERSION = 1
+"""Raise this whenever a change to the code alters any pixel."""
+_BUILD = "builtin-46d94f3a8935"
+_VERIFIED = {
+    "numba": "0.68.1",
+    "llvmlite": "0.50.0",
+    "numpy": "2.4.6",
+    "OpenImageIO": "3.2.2.0",
+    "DracoPy": "2.2.0",
+    "pillow": "13.0.0",
+}
 
 
 @cache
 def engine_build() -> str:
-    """`builtin-` and 12 hexadecimal digits over the sources and the libraries that pixels depend on."""
-    digest = hashlib.sha256()
-    for pattern in _SOURCES:
-        for source in sorted(_PACKAGE.glob(pattern)):
-            text = source.read_bytes()
-            digest.update(f"{source.relative_to(_PACKAGE).as_posix()} {len(text)}\n".encode())
-            digest.update(text)
-    for library in _LIBRARIES:
-        digest.update(f"{library} {version(library)}\n".encode())
-    return f"builtin-{digest.hexdigest()[:12]}"
+    """Return the name of the pixel version, or a name of its own for other versions of the libraries."""
+    installed = {library: version(library) for library in _VERIFIED}
+    if installed == _VERIFIED:
+        return _BUILD
+    return f"builtin-{hashlib.sha256(repr((PIXEL_VERSION, installed)).encode()).hexdigest()[:12]}"
