@@ -29,7 +29,14 @@ class ExitCode(IntEnum):
 class MeshError(Exception):
     """Something went wrong: {reason}."""
 
+    kind: str = "MeshError"
+    """The name that programs match on in the control API's answers. A released kind never changes, even if its class is
+    renamed. It is not inherited: an error that declares none, such as an engine's own, gets its class name."""
     exit_code: ExitCode = ExitCode.REFUSED
+
+    def __init_subclass__(cls, **kwargs: object) -> None:
+        super().__init_subclass__(**kwargs)
+        cls.kind = vars(cls).get("kind", cls.__name__)
 
     def __init__(self, **details: object) -> None:
         super().__init__(details)
@@ -47,6 +54,8 @@ class MeshError(Exception):
 
 class SeveralErrors(MeshError):
     """{sentences}"""
+
+    kind = "SeveralErrors"
 
     def __init__(self, errors: Iterable[MeshError]) -> None:
         self._each = tuple(errors)
@@ -104,14 +113,18 @@ class Mistakes:
 class BadFrameSet(MeshError):
     """The frame set {text!r} is not understood: {reason}. Write it like 1-240, 1-240x2 or 1,5,10-20."""
 
+    kind = "BadFrameSet"
     exit_code = ExitCode.USAGE
 
 
 class BadConfig(MeshError):
     """The setting {field} in {where} is wrong: {reason}. {hint}"""
 
+    kind = "BadConfig"
     exit_code = ExitCode.USAGE
 
 
 class BadOption(BadConfig):
     """{field}: {reason}. {hint}"""
+
+    kind = "BadOption"

@@ -102,7 +102,7 @@ def _make_way(client: Client, old: JobStatus) -> str:
     try:
         client.act(old.job, JobAction.CANCEL)
     except RefusedByNode as error:
-        if error.details["kind"] != NotYourJob.__name__:
+        if error.details["kind"] != NotYourJob.kind:
             raise
         return f"the old job {old.short} stays. {error}"
     return ""

@@ -29,9 +29,13 @@ class LastAdmin(MeshError):
     """{name} is the only admin of this mesh: without it nobody could let in, renew or remove machines. Make another one
     first, with `mesh grant NODE admin`."""
 
+    kind = "LastAdmin"
+
 
 class RemovesItself(MeshError):
     """{name} is this very machine. Remove it on another admin's; or run `mesh leave` to stop its node."""
+
+    kind = "RemovesItself"
 
 
 class TakesRootKey(MeshError):
@@ -39,18 +43,25 @@ class TakesRootKey(MeshError):
     first: run `mesh root export FILE` there, and `mesh root import FILE` here. Where it lies in a safe already, or that
     machine is lost: `mesh remove {name} --with-root-key`."""
 
+    kind = "TakesRootKey"
+
 
 class IsAdmin(MeshError):
     """{name} is an admin already."""
+
+    kind = "IsAdmin"
 
 
 class IsNoAdmin(MeshError):
     """{name} is no admin."""
 
+    kind = "IsNoAdmin"
+
 
 class UnknownInvite(MeshError):
     """No open invite is called {text!r}. `mesh invites` lists those there are."""
 
+    kind = "UnknownInvite"
     exit_code = ExitCode.USAGE
 
 

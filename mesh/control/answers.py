@@ -15,7 +15,7 @@ def answer_error(error: MeshError, status: int) -> JSONResponse:
 
 
 def _refusal(error: MeshError) -> dict[str, object]:
-    return {"error": str(error), "kind": type(error).__name__, "exit_code": int(error.exit_code)}
+    return {"error": str(error), "kind": error.kind, "exit_code": int(error.exit_code)}
 
 
 class HeardOut:

@@ -59,7 +59,7 @@ def build_app(service: MeshService) -> ASGIApp:
 
 async def _on_error(_request: Request, error: Exception) -> Response:
     refusal = cast(MeshError, error)
-    unknown = type(refusal).__name__.startswith("Unknown")
+    unknown = refusal.kind.startswith("Unknown")
     return answer_error(refusal, 404 if unknown else _STATUS[refusal.exit_code])
 
 

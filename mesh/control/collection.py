@@ -45,6 +45,8 @@ class Writer(Protocol):
 class PayloadsLost(MeshError):
     """{count} of {name} could not be had for {seconds:.0f} s. {reason}"""
 
+    kind = "PayloadsLost"
+
 
 @dataclass(frozen=True, slots=True)
 class FrameWritten:

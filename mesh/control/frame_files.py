@@ -12,14 +12,19 @@ from mesh.errors import ExitCode, MeshError
 class FrameNotRendered(MeshError):
     """Frame {frame} of {name} is not rendered yet."""
 
+    kind = "FrameNotRendered"
+
 
 class FramesArePixels(MeshError):
     """Frames of {name} are pixels, of which `mesh collect` makes files."""
+
+    kind = "FramesArePixels"
 
 
 class UnknownFile(MeshError):
     """The frame has no file {name!r}, but {files}."""
 
+    kind = "UnknownFile"
     exit_code = ExitCode.USAGE
 
 

@@ -59,7 +59,7 @@ def document() -> Json:
 def _operation(route: Route, components: dict[str, Json]) -> Json:
     operation: dict[str, Json] = {
         "summary": route.about,
-        "operationId": route.handler.__name__,
+        "operationId": route.operation,
         "parameters": [_path(name) for name in re.findall(r"\{(\w+)\}", route.path)]
         + [_query(query) for query in route.query],
         "responses": {

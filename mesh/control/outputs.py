@@ -36,28 +36,39 @@ _OWN_FORMATS = " (`mesh submit SCENE --help` lists the renderer's own options, s
 class BadOutput(MeshError):
     """The output {text!r} is not understood: {reason}. Give a folder, or a pattern such as renders/shot.#### for the files."""
 
+    kind = "BadOutput"
     exit_code = ExitCode.USAGE
 
 
 class OutputExists(MeshError):
     """{names} in {folder} would be overwritten. Add --overwrite to replace them, or --skip-existing to keep them."""
 
+    kind = "OutputExists"
+
 
 class UnwritableFolder(MeshError):
     """The folder {folder} cannot be written to: {reason}. Choose another with -o."""
+
+    kind = "UnwritableFolder"
 
 
 class OutputDiskFull(MeshError):
     """The disk of {folder} is full."""
 
+    kind = "OutputDiskFull"
+
 
 class FolderLost(MeshError):
     """Frames cannot be written to {folder} any more: {reason}."""
+
+    kind = "FolderLost"
 
 
 class NoRoomForFrame(MeshError):
     """A frame takes {need:.1f} GB on the disk of {folder} while it is put together, which has {free:.1f} GB left. Make
     room, choose another disk with -o, or ask for a smaller --resolution or fewer layers."""
+
+    kind = "NoRoomForFrame"
 
 
 class Format(StrEnum):

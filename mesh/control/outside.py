@@ -22,9 +22,13 @@ _INSTALLED = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
 class FilesOutside(MeshError):
     """{file} uses {count} from outside of its project {project}: {names}. Send them along with --allow-outside{always}"""
 
+    kind = "FilesOutside"
+
 
 class NoProject(FilesOutside):
     """{file} lies in {folder} among things of all kinds, so that nothing there counts as its own, and it uses {count}: {names}. Move it into a folder of its own with them, or send them along with --allow-outside{always}"""
+
+    kind = "NoProject"
 
 
 def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: Iterable[str]) -> None:

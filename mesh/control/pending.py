@@ -36,9 +36,13 @@ logger = logging.getLogger(__name__)
 class NothingToFollow(MeshError):
     """{name} waits for its files and is no job of the mesh yet, so that no job can come after it. Submit this one with --wait-for-files too, or once {name} has begun."""
 
+    kind = "NothingToFollow"
+
 
 class NotBegun(MeshError):
     """{name} waits for its files and has not begun. Until it does it can only be looked at, collected and cancelled."""
+
+    kind = "NotBegun"
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,7 @@ _BUCKET = struct.Struct("<4I")
 class UnknownPlane(MeshError):
     """The result has no plane {name!r}, but {planes}."""
 
+    kind = "UnknownPlane"
     exit_code = ExitCode.USAGE
 
 

@@ -26,6 +26,7 @@ from mesh.model.words import listed
 class NothingToReplay(MeshError):
     """{job} cannot be replayed so: {reason}."""
 
+    kind = "NothingToReplay"
     exit_code = ExitCode.USAGE
 
 
@@ -33,14 +34,20 @@ class OtherBuild(MeshError):
     """{job} was rendered by {theirs}, but this machine has {ours}, whose paths may differ. Run the command where that
     version is installed."""
 
+    kind = "OtherBuild"
+
 
 class ReplayRefused(MeshError):
     """{reason}"""
+
+    kind = "ReplayRefused"
 
 
 class ReplayerDied(MeshError):
     """The process that replays the sample ended by itself (status {status}). Run the command with --debug to see its
     messages, and report them."""
+
+    kind = "ReplayerDied"
 
 
 BRIGHTEST = -1

@@ -63,6 +63,8 @@ class Query:
 
 @dataclass(frozen=True, slots=True)
 class Route:
+    operation: str
+    """The OpenAPI `operationId`. Generated clients name their methods after it, so a released one never changes."""
     method: str
     path: str
     about: str
@@ -75,8 +77,16 @@ class Route:
 _JOB = "a job's id, the beginning of one, or its name"
 
 ROUTES: tuple[Route, ...] = (
-    Route("GET", "/v1/program", "The version and process of this node.", handlers.program, ProgramInfo),
     Route(
+        "program",
+        "GET",
+        "/v1/program",
+        "The version and process of this node.",
+        handlers.program,
+        ProgramInfo,
+    ),
+    Route(
+        "status",
         "GET",
         "/v1/status",
         "Everything at one moment; with `wait`, as soon as the revision differs from `after`.",
@@ -87,8 +97,9 @@ ROUTES: tuple[Route, ...] = (
             Query("wait", float, 0.0, "seconds to wait for a change at most", high=MAX_WAIT),
         ),
     ),
-    Route("GET", "/v1/nodes", "Every node known.", handlers.nodes, NodeList),
+    Route("nodes", "GET", "/v1/nodes", "Every node known.", handlers.nodes, NodeList),
     Route(
+        "node",
         "GET",
         "/v1/nodes/{id}",
         "One node, by name, short id or the beginning of its id.",
@@ -96,6 +107,7 @@ ROUTES: tuple[Route, ...] = (
         NodeStatus,
     ),
     Route(
+        "sites",
         "GET",
         "/v1/sites",
         "The sites, who speaks for each, and how others reach it.",
@@ -103,6 +115,7 @@ ROUTES: tuple[Route, ...] = (
         SitesStatus,
     ),
     Route(
+        "check_sites",
         "POST",
         "/v1/sites/check",
         "Try whether this node and those of other sites reach each other.",
@@ -110,6 +123,7 @@ ROUTES: tuple[Route, ...] = (
         SitesCheck,
     ),
     Route(
+        "jobs",
         "GET",
         "/v1/jobs",
         "The jobs known, newest first: those that all of the parameters leave.",
@@ -122,6 +136,7 @@ ROUTES: tuple[Route, ...] = (
         ),
     ),
     Route(
+        "check",
         "POST",
         "/v1/checks",
         "Say what is wrong with a job before its files are stored; done where nothing is.",
@@ -130,6 +145,7 @@ ROUTES: tuple[Route, ...] = (
         body=CheckRequest,
     ),
     Route(
+        "submit",
         "POST",
         "/v1/jobs",
         "Submit a job whose files were stored before.",
@@ -138,6 +154,7 @@ ROUTES: tuple[Route, ...] = (
         body=SubmitRequest,
     ),
     Route(
+        "submit_pending",
         "POST",
         "/v1/pending-jobs",
         "Submit a job as soon as all files of its scene are there, read by the node from where they are said to be.",
@@ -145,8 +162,9 @@ ROUTES: tuple[Route, ...] = (
         SubmitReceipt,
         body=PendingRequest,
     ),
-    Route("GET", "/v1/jobs/{id}", "One job; `id` is " + _JOB + ".", handlers.job, JobDetail),
+    Route("job", "GET", "/v1/jobs/{id}", "One job; `id` is " + _JOB + ".", handlers.job, JobDetail),
     Route(
+        "frames",
         "GET",
         "/v1/jobs/{id}/frames",
         "A job frame by frame, a thousand at a time.",
@@ -155,6 +173,7 @@ ROUTES: tuple[Route, ...] = (
         query=(Query("after", int, 0, "how many frames were seen already"),),
     ),
     Route(
+        "frame_file",
         "GET",
         "/v1/jobs/{id}/frames/{frame}/file",
         "A file of a frame as its renderer wrote it, fetched from other nodes where this one lacks it.",
@@ -166,6 +185,7 @@ ROUTES: tuple[Route, ...] = (
         ),
     ),
     Route(
+        "plan",
         "GET",
         "/v1/jobs/{id}/plan",
         "What a job renders and how; its scene's files are blobs of the job.",
@@ -173,6 +193,7 @@ ROUTES: tuple[Route, ...] = (
         JobPlan,
     ),
     Route(
+        "results",
         "GET",
         "/v1/jobs/{id}/results",
         "What was rendered, in the order this node learned of it.",
@@ -181,6 +202,7 @@ ROUTES: tuple[Route, ...] = (
         query=(Query("after", int, 0, "the cursor of the page before"),),
     ),
     Route(
+        "attempts",
         "GET",
         "/v1/jobs/{id}/attempts",
         "All tries at one frame, failed ones first; without `frame`, every failed try of the job. And those under way.",
@@ -189,6 +211,7 @@ ROUTES: tuple[Route, ...] = (
         query=(Query("frame", int, -1, "the frame's number", low=-1),),
     ),
     Route(
+        "change",
         "POST",
         "/v1/jobs/{id}/change",
         "Change a job's priority, category, tags, nodes or frames while it runs.",
@@ -196,8 +219,16 @@ ROUTES: tuple[Route, ...] = (
         JobStatus,
         body=JobChange,
     ),
-    Route("POST", "/v1/jobs/{id}/{action}", "Cancel, pause, resume or retry a job.", handlers.act, JobStatus),
     Route(
+        "act",
+        "POST",
+        "/v1/jobs/{id}/{action}",
+        "Cancel, pause, resume or retry a job.",
+        handlers.act,
+        JobStatus,
+    ),
+    Route(
+        "put_blob",
         "POST",
         "/v1/blobs",
         "Store bytes; answers with the name to submit them under.",
@@ -210,6 +241,7 @@ ROUTES: tuple[Route, ...] = (
         body=BYTES,
     ),
     Route(
+        "known_blobs",
         "POST",
         "/v1/blobs/known",
         "Which files need not be stored again, by the marks that they were stored with.",
@@ -218,6 +250,7 @@ ROUTES: tuple[Route, ...] = (
         body=FileMarks,
     ),
     Route(
+        "get_blob",
         "GET",
         "/v1/blobs/{digest}",
         "A blob's bytes, fetched from other nodes where this one lacks them.",
@@ -229,6 +262,7 @@ ROUTES: tuple[Route, ...] = (
         ),
     ),
     Route(
+        "pixels",
         "GET",
         "/v1/blobs/{digest}/pixels",
         "Pixels of a result, one bucket after the other: left, top, width and height (uint32), then the planes of each pixel "
@@ -242,6 +276,7 @@ ROUTES: tuple[Route, ...] = (
         ),
     ),
     Route(
+        "invite",
         "POST",
         "/v1/invites",
         "Make a code that lets other machines join.",
@@ -249,11 +284,25 @@ ROUTES: tuple[Route, ...] = (
         InviteCode,
         body=InviteRequest,
     ),
-    Route("GET", "/v1/invites", "The invites that still let somebody in.", handlers.invites, InviteList),
     Route(
-        "POST", "/v1/invites/withdraw", "Take back invites.", handlers.withdraw, Withdrawn, body=Withdrawal
+        "invites",
+        "GET",
+        "/v1/invites",
+        "The invites that still let somebody in.",
+        handlers.invites,
+        InviteList,
     ),
     Route(
+        "withdraw",
+        "POST",
+        "/v1/invites/withdraw",
+        "Take back invites.",
+        handlers.withdraw,
+        Withdrawn,
+        body=Withdrawal,
+    ),
+    Route(
+        "remove",
         "POST",
         "/v1/nodes/{id}/remove",
         "Put a node out of the mesh for good.",
@@ -261,10 +310,22 @@ ROUTES: tuple[Route, ...] = (
         Removed,
         body=Removal,
     ),
-    Route("POST", "/v1/nodes/{id}/grant", "Make a node's machine an admin's.", handlers.grant, Named),
-    Route("POST", "/v1/nodes/{id}/revoke", "Take an admin's right from a node.", handlers.revoke, Named),
-    Route("GET", "/v1/log", "Who did what to the mesh and to jobs, oldest first.", handlers.log, MeshLog),
     Route(
+        "grant", "POST", "/v1/nodes/{id}/grant", "Make a node's machine an admin's.", handlers.grant, Named
+    ),
+    Route(
+        "revoke",
+        "POST",
+        "/v1/nodes/{id}/revoke",
+        "Take an admin's right from a node.",
+        handlers.revoke,
+        Named,
+    ),
+    Route(
+        "log", "GET", "/v1/log", "Who did what to the mesh and to jobs, oldest first.", handlers.log, MeshLog
+    ),
+    Route(
+        "rotate_key",
         "POST",
         "/v1/rotate-key",
         "Replace the key that seals gossip, without a pause.",
@@ -272,7 +333,12 @@ ROUTES: tuple[Route, ...] = (
         RotatedKey,
     ),
     Route(
-        "POST", "/v1/leave", "Hand back work, tell the others, and stop this node.", handlers.leave, Nothing
+        "leave",
+        "POST",
+        "/v1/leave",
+        "Hand back work, tell the others, and stop this node.",
+        handlers.leave,
+        Nothing,
     ),
 )
 

@@ -23,6 +23,7 @@ MOST_LIMIT = 1000
 class BadTerms(MeshError):
     """The job cannot be treated like that: {reason}. See `mesh submit --help` and `mesh edit --help` for what is allowed."""
 
+    kind = "BadTerms"
     exit_code = ExitCode.USAGE
 
 

@@ -31,18 +31,21 @@ from mesh.scenes.pack import SceneNames, gather
 class BadJobName(MeshError):
     """The job name {name!r} cannot be used: {reason}. Choose another with --name."""
 
+    kind = "BadJobName"
     exit_code = ExitCode.USAGE
 
 
 class NoSceneFile(MeshError):
     """There is no scene file {file}. Check the path or, where it is still to come, submit it with --wait-for-files."""
 
+    kind = "NoSceneFile"
     exit_code = ExitCode.USAGE
 
 
 class SceneIsFolder(MeshError):
     """{file} is a folder. Name the scene file in it that is to be rendered."""
 
+    kind = "SceneIsFolder"
     exit_code = ExitCode.USAGE
 
 

@@ -177,6 +177,8 @@ class GivenUp(Exception):
 class FailedHere(MeshError):
     """{reason}"""
 
+    kind = "FailedHere"
+
 
 class Session(ABC):
     """One open scene, the only one of its process. Used by one thread at a time, and ended with its process.
@@ -217,9 +219,13 @@ class Session(ABC):
 class NoBuild(MeshError):
     """No node has the renderer {engine}{which}. {hint}"""
 
+    kind = "NoBuild"
+
 
 class NotInstallable(MeshError):
     """{engine} cannot be set up by this program. Install it as its makers say; `mesh engines` lists what is found."""
+
+    kind = "NotInstallable"
 
 
 class Engine(ABC, Generic[Options]):

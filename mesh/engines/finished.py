@@ -35,9 +35,13 @@ _NOTES = (".txt", ".log", ".json", ".csv")
 class BadFiles(MeshError):
     """The files of a rendered frame are damaged: {reason}. They must be rendered again."""
 
+    kind = "BadFiles"
+
 
 class FileInTheWay(MeshError):
     """{file} exists, and frame {frame} has a file of that name."""
+
+    kind = "FileInTheWay"
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,9 +33,13 @@ _LONGEST = 4096
 class ProgramMissing(FailedHere):
     """{program} cannot be started: {reason}. Its node offers what it has not."""
 
+    kind = "ProgramMissing"
+
 
 class ProgramFailed(FailedHere):
     """{program} {how}{words}."""
+
+    kind = "ProgramFailed"
 
 
 def run(

@@ -25,12 +25,14 @@ TEST_ENGINES = "MESH_TEST_ENGINES"
 class NoEngine(MeshError):
     """There is no engine {name!r} here, but {known}. Choose one of them with --engine, or install the package that has it."""
 
+    kind = "NoEngine"
     exit_code = ExitCode.USAGE
 
 
 class NoEngineFor(MeshError):
     """{file} is not a scene file that an engine here knows: those end in {endings}. Name one with --engine: {known}."""
 
+    kind = "NoEngineFor"
     exit_code = ExitCode.USAGE
 
 

@@ -19,6 +19,8 @@ from mesh.scenes.folder import scene_file
 class FalseTraits(MeshError):
     """{name} says of its renderer {engine} what is not so in this version: its results could not be told from false ones. Submit it again from a machine with the same version."""
 
+    kind = "FalseTraits"
+
 
 def scene_of(request: Open, work: Path, compiling: Callable[[], None]) -> tuple[Engine[Any], Scene[Any]]:
     """The engine, and what it is to open. Raises NoEngine, BadOptions, FalseTraits, NotOfScene."""

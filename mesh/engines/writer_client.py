@@ -25,6 +25,8 @@ from mesh.model.unfinished import unfinished
 class WriterRefused(MeshError):
     """{reason}"""
 
+    kind = "WriterRefused"
+
     def __init__(self, *, reason: str, code: int) -> None:
         super().__init__(reason=reason)
         self.exit_code = ExitCode(code)
@@ -33,14 +35,20 @@ class WriterRefused(MeshError):
 class PayloadUseless(WriterRefused):
     """{reason}"""
 
+    kind = "PayloadUseless"
+
 
 class NameTaken(WriterRefused):
     """{reason}"""
+
+    kind = "NameTaken"
 
 
 class WriterDied(MeshError):
     """The process that writes frames ended by itself while writing {what} ({how}); --debug shows its messages.
     Nothing half-written was left."""
+
+    kind = "WriterDied"
 
 
 def _start() -> subprocess.Popen[bytes]:

@@ -18,6 +18,7 @@ class DenoiserMissing(MeshError):
     """Denoising needs Open Image Denoise, which is not installed here. Install it with
     `pip install 'render-mesh[denoise]'`, or leave --denoise away."""
 
+    kind = "DenoiserMissing"
     exit_code = ExitCode.USAGE
 
 

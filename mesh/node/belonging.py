@@ -33,6 +33,7 @@ class RemovedFromMesh(MeshError):
     rendered stays with the others. To let it in again, as a new node, run `mesh invite` on an admin's machine, and
     `mesh join --code` here."""
 
+    kind = "RemovedFromMesh"
     exit_code = ExitCode.NO_MESH
 
 
