@@ -1,0 +1,236 @@
+"""Records the data folders of a small farm, as a given release writes them, for the migration tests.
+
+    python -m tools.releases.folders 03456bd /path/to/that/release/.venv/bin/python
+
+The release's own `mesh` program runs three nodes on loopback. The result is `tests/releases/<commit>/farm.tar.xz`, with
+one data folder for each node, and `farm.json`, which lists node ids, jobs, digests of collected files and an open invite.
+The keys in the archive belong to this test farm only.
+
+The recorded farm has to outlive the usual limits. Its certificates are valid from ten years ago until thirty years from
+now, its `mesh.toml` keeps ended jobs for ten years, and its invite is open for as long. Nothing else is changed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import base64
+import hashlib
+import json
+import os
+import socket
+import struct
+import subprocess
+import tarfile
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+RELEASES = Path(__file__).parents[2] / "tests" / "releases"
+NODES = ("founder", "member1", "member2")
+MISSING_SCENE = "/projects/export/late.gltf"
+_SETTINGS = "[jobs]\nkeep_days = 3650\n"
+_PICTURE = ("--resolution", "32x18", "--samples", "4")
+_LARGE_PICTURE = ("--resolution", "72x24", "--aov", "all")
+"""Two buckets with Cryptomatte layers, large enough to be stored in files of their own."""
+_NOT_RECORDED = ("logs", "spool", "kernels", "control", "engines")
+_WAIT_SECONDS = 900.0
+
+_MESH = """
+import socket, sys
+from datetime import timedelta
+from mesh.identity import certificates
+certificates.BACKDATED = timedelta(days=3650)
+certificates.NODE_LIFE = timedelta(days=365 * 30)
+certificates.ISSUER_LIFE = certificates.ROOT_LIFE = timedelta(days=365 * 40)
+socket.gethostname = lambda: "workstation"
+from mesh.cli import main
+sys.exit(main())
+"""
+"""The release's `mesh` program, with long-lived certificates and a neutral host name."""
+
+
+def unpack(commit: str, folder: Path) -> dict[str, Any]:
+    """Puts a release's data folders into `folder`, one for each of `NODES`, and returns the content of `farm.json`."""
+    with tarfile.open(RELEASES / commit / "farm.tar.xz") as archive:
+        for member in archive:
+            path = folder / member.name
+            content = archive.extractfile(member)
+            if content is None:
+                path.mkdir(parents=True)
+            else:
+                path.write_bytes(content.read())
+            path.chmod(member.mode)
+    facts: dict[str, Any] = json.loads((RELEASES / commit / "farm.json").read_text("utf-8"))
+    return facts
+
+
+def digests(folder: Path) -> dict[str, str]:
+    """The SHA-256 of each file in `folder`, by name."""
+    return {file.name: hashlib.sha256(file.read_bytes()).hexdigest() for file in sorted(folder.iterdir())}
+
+
+@dataclass(frozen=True, slots=True)
+class Farm:
+    """Runs one release's commands on the data folders in `folder`."""
+
+    python: Path
+    folder: Path
+
+    def mesh(self, node: str, *arguments: str) -> str:
+        done = subprocess.run(
+            self._command(*arguments), capture_output=True, text=True, check=False, **self._on(node)
+        )
+        if done.returncode:
+            raise RuntimeError(f"mesh {' '.join(arguments)} failed on {node}: {done.stderr}")
+        return done.stdout
+
+    def ask(self, node: str, *arguments: str) -> Any:
+        return json.loads(self.mesh(node, *arguments, "--json"))
+
+    def submit(self, node: str, name: str, *arguments: str, scene: str = "triangle.gltf") -> None:
+        self.mesh(node, "submit", scene, "--name", name, "--detach", *_PICTURE, *arguments)
+
+    @contextmanager
+    def running(self, node: str, port: int, *arguments: str, code: str | None = None) -> Iterator[None]:
+        (self.folder / node).mkdir()
+        (self.folder / node / "mesh.toml").write_text(_SETTINGS)
+        code_is_argument = "--code " not in self.mesh(node, "join", "--help")
+        if code is not None:
+            arguments = (code if code_is_argument else "--code", *arguments)
+        options = ("--name", node, "--loopback", "--no-discovery", "--port", str(port), "--threads", "1")
+        command = self._command("join", *arguments, *options, "--headless", "--ephemeral")
+        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True, **self._on(node)) as process:
+            assert process.stdin is not None
+            if code is not None and not code_is_argument:
+                print(code, file=process.stdin, flush=True)
+            _wait(f"{node} to start", lambda: self._answers(node))
+            yield
+
+    def _answers(self, node: str) -> bool:
+        done = subprocess.run(self._command("nodes"), capture_output=True, check=False, **self._on(node))
+        return done.returncode == 0
+
+    def _command(self, *arguments: str) -> list[str]:
+        return [str(self.python), "-c", _MESH, *arguments]
+
+    def _on(self, node: str) -> dict[str, Any]:
+        variables = {**os.environ, "MESH_HOME": str(self.folder / node), "LOGNAME": "artist"}
+        return {"cwd": self.folder, "env": variables}
+
+
+def _wait(what: str, happened: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + _WAIT_SECONDS
+    while not happened():
+        if time.monotonic() > deadline:
+            raise RuntimeError(f"timed out waiting for {what}")
+        time.sleep(1.0)
+
+
+def _triangle() -> str:
+    corners = base64.b64encode(struct.pack("<9f", -1, 0, 0, 1, 0, 0, 0, 1, 0)).decode()
+    bounds = {"min": [-1, 0, 0], "max": [1, 1, 0]}
+    return json.dumps(
+        {
+            "asset": {"version": "2.0"},
+            "scenes": [{"nodes": [0]}],
+            "nodes": [{"mesh": 0}],
+            "meshes": [{"primitives": [{"attributes": {"POSITION": 0}}]}],
+            "accessors": [{"bufferView": 0, "componentType": 5126, "count": 3, "type": "VEC3", **bounds}],
+            "bufferViews": [{"buffer": 0, "byteLength": 36}],
+            "buffers": [{"byteLength": 36, "uri": f"data:application/octet-stream;base64,{corners}"}],
+        }
+    )
+
+
+def _free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return int(server.getsockname()[1])
+
+
+def _play(farm: Farm) -> dict[str, Any]:
+    """Runs the farm, and returns what the tests compare with."""
+    founder, member1, member2 = NODES
+    (farm.folder / "triangle.gltf").write_text(_triangle())
+    with ExitStack() as nodes:
+        port = _free_port()
+        nodes.enter_context(farm.running(founder, port, "--found"))
+        invite = farm.ask(founder, "invite", "--uses", "3", "--hours", "87600")["code"]
+        for member in (member1, member2):
+            nodes.enter_context(farm.running(member, 0, "--at", f"127.0.0.1:{port}", code=invite))
+        farm.mesh(founder, "rotate-key")
+        farm.submit(founder, "finished", "--frames", "1-3", "--turntable", "--on", member1)
+        farm.submit(member1, "finished-by-member", *_LARGE_PICTURE, "--on", member1)
+        farm.submit(founder, "unfinished", "--frames", "1-4", "--seed", "2", "--on", member1, "--paused")
+        farm.mesh(founder, "edit", "unfinished", "--frames", "1-2")
+        farm.mesh(founder, "resume", "unfinished")
+        farm.submit(member1, "edited", "--frames", "1-2", "--seed", "3", "--paused")
+        farm.submit(member2, "cancelled", "--frames", "1-2", "--seed", "4", "--paused")
+        farm.submit(
+            founder, "waiting", "--frames", "1-2", "--turntable", "--wait-for-files", scene=MISSING_SCENE
+        )
+        files = {}
+        for job in ("finished", "finished-by-member"):
+            farm.mesh(founder, "collect", job, "-o", f"out/{job}")
+            files[job] = digests(farm.folder / "out" / job)
+        farm.mesh(member1, "edit", "edited", "--category", "lighting")
+        farm.mesh(founder, "edit", "edited", "--priority", "4")
+        farm.mesh(member2, "cancel", "cancelled")
+        for node in NODES:
+            _wait(f"{node} to know every job", lambda node=node: _is_settled(farm, node))  # type: ignore[misc]
+        return {
+            "invite": invite,
+            "files": files,
+            "nodes": farm.ask(founder, "nodes"),
+            "jobs": farm.ask(founder, "jobs"),
+        }
+
+
+def _is_settled(farm: Farm, node: str) -> bool:
+    jobs = {job["name"]: job for job in farm.ask(node, "jobs")}
+    return (
+        jobs.keys() >= {"unfinished", "edited", "cancelled"}
+        and jobs["unfinished"]["frames_done"] == 2
+        and jobs["edited"]["priority"] == 4
+        and jobs["cancelled"]["state"] == "cancelled"
+    )
+
+
+def _pack(farm: Farm, target: Path) -> None:
+    """Raises RuntimeError if a file names the machine that recorded it."""
+    host = f"@{socket.gethostname()}"
+    private = [os.fsencode(one) for one in (farm.folder, farm.python.parents[1], host)]
+
+    def recorded(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
+        if Path(member.name).name in _NOT_RECORDED:
+            return None
+        for text in private:
+            if member.isfile() and text in (farm.folder / member.name).read_bytes():
+                raise RuntimeError(f"{member.name} contains {text!r}")
+        member.uid, member.gid, member.uname, member.gname, member.mtime = 0, 0, "", "", 0
+        return member
+
+    with tarfile.open(target, "w:xz") as archive:
+        for node in NODES:
+            archive.add(farm.folder / node, node, filter=recorded)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Record the data folders of a small farm of one release.")
+    parser.add_argument("commit", help="the release's commit, which names the folder in tests/releases")
+    parser.add_argument("python", type=Path, help="the Python of an environment that has the release")
+    options = parser.parse_args()
+    target = RELEASES / options.commit
+    target.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory() as folder:
+        farm = Farm(options.python.absolute(), Path(folder))
+        facts = _play(farm)
+        _pack(farm, target / "farm.tar.xz")
+    (target / "farm.json").write_text(json.dumps(facts, indent=1) + "\n", "utf-8")
+
+
+if __name__ == "__main__":
+    main()
