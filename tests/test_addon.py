@@ -83,10 +83,10 @@ def test_it_is_the_python_of_the_oldest_blender_that_it_is_for(path: Path) -> No
 
 def test_the_mesh_is_told_in_a_line() -> None:
     nodes = [node_status("ada", is_me=True), node_status("grace"), node_status("eve", state="dead")]
-    assert farm_words(to_json(mesh_status(nodes=(nodes[0],)))) == "Local farm, 1 node"
+    assert farm_words(to_json(mesh_status(nodes=(nodes[0],)))) == "Local farm, 1 machine"
     nodes += [node_status(name, site="berlin") for name in ("konrad", "emmy", "max")]
     told = farm_words(to_json(mesh_status(nodes=tuple(nodes), frames_a_minute=12.3)))
-    assert told == "Local farm, 2 nodes · berlin, 3 nodes · 12 frames a minute"
+    assert told == "Local farm, 2 machines · berlin, 3 machines · 12 frames a minute"
 
 
 @pytest.mark.parametrize(
@@ -110,15 +110,15 @@ def test_jobs_that_are_over_are_told_apart_by_their_time() -> None:
 
 
 def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:
-    said = "Put it there, or go on without it with --allow-missing."
-    assert for_blender(said) == "Put it there, or go on without it with “Without Missing Files”."
+    said = "Restore it, or use --allow-missing to render without it."
+    assert for_blender(said) == "Restore it, or use “Allow Missing Files” to render without it."
     assert options_in(for_blender(said)) == ["--allow-missing"]
     helped = mesh_command(tmp_path, "submit", "shot.blend", "--help").stdout
     assert all(option in helped for option in SETTINGS)
 
 
 def test_commands_that_the_program_proposes_can_be_copied() -> None:
-    said = "`mesh engines` lists them. Set it up with `mesh engines install blender 4.2`."
+    said = "`mesh engines` lists them. Install it with `mesh engines install blender 4.2`."
     assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])
     assert with_commands("join them with: ffmpeg -i 'a b'", "/my film") == (
         "join them with this command:",
@@ -319,7 +319,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     sending = Sending(farm, "note", seventh, 7, str(tmp_path / "one"), start=True, history=ours).begin()
     ended(sending, lambda: stages.update({sending.stage: None}))
     assert (sending.trouble, Path(sending.picture).read_text()) == ("", "this is 0007")
-    assert next(iter(stages)) == "starting the mesh on this computer"
+    assert next(iter(stages)) == "starting the farm on this machine"
 
     # It may be looked at later, but not as that of another project's file of this name.
     found = ended(Finding(farm, "note", 7, str(tmp_path / "two"), ours.jobs).begin())
@@ -342,7 +342,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
 
     # Where all frames are there and are to stay, that is said.
     (note,) = ended(Sending(farm, "note", [*words, *output, "--skip-existing"]).begin()).notes
-    assert note.startswith("all frames are there already")
+    assert note.startswith("all frames already exist")
 
     # F12 may show its frames, until something else is written in their place.
     (tmp_path / "frames" / "a.03.txt").write_text("of another job")
@@ -369,7 +369,7 @@ def test_a_program_that_says_nothing_is_told_by_its_code() -> None:
     heard: list[object] = []
     said = 'import sys; print(\'{"event": "ä"}\'); sys.stderr.write("Looking.\\n"); sys.exit(4)'
     trouble = installation.run(["-c", said], heard.append, heard.append, lambda: True)
-    assert (heard, trouble) == ([{"event": "ä"}, "Looking."], "`mesh -c` ended with code 4.")
+    assert (heard, trouble) == ([{"event": "ä"}, "Looking."], "`mesh -c` exited with code 4.")
 
 
 def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -385,8 +385,8 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
 
 def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
     assert cut_short_words({8, 1, 2, 7, 11}, overwrites=True).startswith(
-        "cancelled after writing frames 1-2, 7-8, 11. To go on, delete any older frames"
+        "cancelled after writing frames 1-2, 7-8, 11. To continue, delete any older frames"
     )
     assert cut_short_words({3}, overwrites=False).startswith(
-        "cancelled after writing frame 3. Render Animation goes on"
+        "cancelled after writing frame 3. Press Render Animation to render the missing"
     )

@@ -39,8 +39,8 @@ def test_submit_tells_of_options_scene_output_look_and_nodes_at_once(mesh: Mesh,
         outcome,
         "--samples: 0 cannot be used",
         "The frame set '9-1' is not understood",
-        "--focus belongs to --f-stop",
-        "There is no environment image sun.hdr.",
+        "--focus needs --f-stop",
+        "The environment image sun.hdr does not exist.",
         "There is no scene file nowhere.glb.",
         "--view: 'nice' is not one of",
         "The output 'out.####.jpg' is not understood",
@@ -58,8 +58,8 @@ def test_submit_tells_of_all_that_the_scene_lacks(mesh: Mesh, node: FakeService)
     check(
         outcome,
         "The job name 'a/b' cannot be used",
-        "triangle.gltf has no camera called 'Side'.",
-        "triangle.gltf has no clip called 'Walk'.",
+        "triangle.gltf has no camera named 'Side'.",
+        "triangle.gltf has no clip named 'Walk'.",
         "triangle.gltf needs a file that cannot be read: triangle.bin.",
     )
     assert node.blobs == {}
@@ -97,13 +97,13 @@ def test_beside_an_option_that_is_like_none_the_scene_is_looked_at(
     mesh: Mesh, node: FakeService, typed: tuple[str, ...]
 ) -> None:
     outcome = mesh("submit", *typed, "--camera", "Side")
-    check(outcome, "There is no option --xyzzy.", "triangle.gltf has no camera called 'Side'.")
+    check(outcome, "There is no option --xyzzy.", "triangle.gltf has no camera named 'Side'.")
 
 
 def test_a_job_left_to_the_mesh_where_no_node_runs_is_told_with_the_rest(mesh: Mesh) -> None:
     check(
         mesh("submit", "triangle.gltf", "--detach", "--camera", "Side"),
-        "triangle.gltf has no camera called 'Side'.",
+        "triangle.gltf has no camera named 'Side'.",
         "With --detach a job is left to the mesh, but no node runs on this machine",
     )
 

@@ -79,4 +79,4 @@ def test_no_help_speaks_of_types(name: str) -> None:
 
 def test_blur_of_no_time_is_refused(mesh: Mesh) -> None:
     said = one_sentence(mesh("submit", "triangle.gltf", "--motion-steps", "8"))
-    assert said.startswith("--motion-steps belongs to --shutter")
+    assert said.startswith("--motion-steps needs --shutter")

@@ -56,7 +56,10 @@ def test_a_command_s_own_help_begins_with_its_line_in_the_list(name: str) -> Non
         (["submit", "a.glb", "--noise", "nan"], "nan cannot be used; give a number, "),
         (["submit", "a.glb", "--shutter", "nan"], "nan cannot be used; give a number, "),
         (["submit", "a.glb", "--exposure", "nan"], "nan cannot be used; give a number, "),
-        (["submit", "a.glb", "--aov", "beauty"], "'beauty' holds a name of no layer; there are position,"),
+        (
+            ["submit", "a.glb", "--aov", "beauty"],
+            "'beauty' contains an unknown layer name. The layers are position,",
+        ),
         (["invite", "--hours", "inf"], "inf"),
         (["submit", "a.glb", "--memory", "lots"], "'lots' is not a size such as 16 GB"),
         (["submit", "a.glb", "--on", "any,render1"], "'any' leaves no sense in naming others"),

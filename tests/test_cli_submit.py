@@ -98,7 +98,7 @@ def test_without_being_told_to_wait_submit_says_how_to(mesh: Mesh, node: FakeSer
     Path("triangle.bin").unlink()
     outcome = mesh("submit", "triangle.gltf")
     assert one_sentence(outcome).endswith(
-        "or, where files are still to come, submit it with --wait-for-files."
+        "If the files are still being written, submit it with --wait-for-files."
     )
     outcome = mesh("submit", "nothing.gltf")
     assert one_sentence(outcome).endswith("or, where it is still to come, submit it with --wait-for-files.")

@@ -90,5 +90,5 @@ def test_a_job_whose_scene_file_was_not_sent_is_none() -> None:
     opening = Opening(cast(Node, node), cast(Steering, SimpleNamespace(policy=lambda terms: terms)))
     files = (SceneFile("shot.glb", Digest(bytes(32)), 1),)
     request = SubmitRequest("shot", "ada", files, "../private.glb", (1,), **traced_parts(RenderSettings()))
-    with pytest.raises(NotOfScene, match=r"'\.\./private\.glb' is none of the files"):
+    with pytest.raises(NotOfScene, match=r"'\.\./private\.glb' was not submitted with"):
         trio.run(opening.open, request, 1)

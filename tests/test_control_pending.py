@@ -27,7 +27,7 @@ SCENE = {
     "scenes": [{"nodes": []}],
     "images": [{"uri": "wood.png"}],
 }
-NOTE = "images that nothing shows cannot be read: wood.png is no PNG, JPEG or WebP image, or a damaged one"
+NOTE = "some unused images cannot be read: wood.png is damaged or is not a PNG, JPEG or WebP image"
 BEGUN = JobId(b"b" * 32)
 QUICK = Pauses(look=0.005, settle=0.0, again=0.01)
 
@@ -301,7 +301,7 @@ def test_a_choice_that_the_scene_does_not_offer_is_said(tmp_path: Path) -> None:
     async def life(pending: PendingJobs) -> None:
         write_all(tmp_path)
         job = await pending.add(a_request(tmp_path, options=pack(Options(camera="left"))))
-        assert "no camera called 'left'" in pending.status(job).waiting
+        assert "no camera named 'left'" in pending.status(job).waiting
 
     living(tmp_path, node, life)
     assert not node.submitted

@@ -96,10 +96,10 @@ def test_one_blender_renders_one_frame_after_the_other(opened: Opens) -> None:
 @pytest.mark.parametrize(
     ("act", "error", "words"),
     [
-        ("abort", FrameFailed, "SIGABRT. Its last words: .*smoke cache: no such grid"),
+        ("abort", FrameFailed, "SIGABRT. End of its log: .*smoke cache: no such grid"),
         ("fail", FrameFailed, "CUDA out of memory"),
-        ("nothing", NotAllWritten, r"has not written \*\.png"),
-        ("empty", NotAllWritten, r"has not written \*\.png"),
+        ("nothing", NotAllWritten, r"did not write \*\.png"),
+        ("empty", NotAllWritten, r"did not write \*\.png"),
     ],
 )
 def test_what_goes_wrong_costs_one_attempt_and_says_why(
@@ -123,7 +123,7 @@ def test_a_blender_that_neither_speaks_nor_computes_is_found_out(
     monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.1)
     session = opened(_1="hang")
 
-    with pytest.raises(Hanging, match="last words: stand-in"):
+    with pytest.raises(Hanging, match="End of its log: stand-in"):
         render(session, 1)
 
 
@@ -156,13 +156,13 @@ def test_how_much_may_grow_depends_on_the_scene_and_the_machine(
 
 
 def test_a_device_that_is_not_here_is_an_error(opened: Opens) -> None:
-    with pytest.raises(NoDevice, match=r"on cuda, and Blender 4\.5\.1 finds none here"):
+    with pytest.raises(NoDevice, match=r"device cuda, but Blender 4\.5\.1 finds none on this machine"):
         opened(load={"done": {"lacks": "cuda"}})
 
 
 def test_a_file_that_cannot_be_opened_fails_everywhere(opened: Opens) -> None:
-    with pytest.raises(BlenderFailed, match="no camera 'X'"):
-        opened(load={"failed": "There is no camera 'X' in this file, but A."})
+    with pytest.raises(BlenderFailed, match="no camera named 'X'"):
+        opened(load={"failed": "This file has no camera named 'X'. Available: A."})
 
 
 @pytest.mark.parametrize("colors", [__file__, "../config.ocio"], ids=["absolute", "above"])
@@ -286,7 +286,7 @@ def test_an_older_file_is_cut_unless_another_version_renders_it_than_has_looked(
     prepared = Prepared("shot", Blender(), plan, gather(plan.files[0].local, names_of(plan)).files, ())
 
     assert prepared.request((), "4.5.9", "ada").picture.has_last_step
-    assert prepared.warnings_of("4.5.9") == ("Blender 4.5.9 renders this file, which 4.2 has saved",)
+    assert prepared.warnings_of("4.5.9") == ("Blender 4.5.9 renders this file, which was saved by 4.2",)
     assert prepared.request((), "4.2.3", "ada").picture == Picture(640, 360, files=("*.exr",))
     assert "--blender 4.5" in prepared.warnings_of("4.2.3")[0]
 
@@ -307,7 +307,7 @@ def test_a_blender_of_an_older_generation_than_the_file_is_refused(
 ) -> None:
     (problem,) = looked(asked=Options(blender="3.4")).problems
 
-    assert "4.5 has saved it, and 3.4 is too old" in str(problem)
+    assert "saved by Blender 4.5, and 3.4 is too old" in str(problem)
     assert not looked(asked=Options(blender="4.2")).problems
 
 
@@ -320,9 +320,9 @@ def test_it_is_told_what_the_version_lacks_that_has_saved_the_file(
 
     (note,) = Prepared("shot", Blender(), plan, (), ()).warnings_of("4.5.9", mesh)
 
-    assert note == "Blender 4.5.9 renders this file, which 3.4 has saved: no node has 3.4.1 with denoiser"
+    assert note == "Blender 4.5.9 renders this file, which was saved by 3.4: no node has 3.4.1 with denoiser"
     assert not Blender().unexpected(Options(blender="4.5", saved_by=(3, 4)), "4.5.9"), "it was asked for"
-    assert "switch denoising off" in Blender().without(plan.options, plan.needs)
+    assert "turn denoising off" in Blender().without(plan.options, plan.needs)
 
 
 @pytest.mark.parametrize("sound", [False, True])
@@ -331,7 +331,7 @@ def test_it_is_told_that_the_movie_of_the_frames_lacks_the_sound(
 ) -> None:
     (note,) = looked(movie=24, sound=sound).notes
 
-    assert ("none of its sound" in note) is sound
+    assert ("have no sound" in note) is sound
 
 
 def test_builds_whose_pictures_differ_have_different_names() -> None:
@@ -368,16 +368,16 @@ def test_what_is_missing_may_be_left_out(looked: Callable[..., Plan[Options]]) -
 
     assert [file.name for file in plan.files] == ["shot.blend"]
     assert not plan.problems
-    assert "without what is missing" in plan.notes[0]
+    assert "without these missing files" in plan.notes[0]
 
 
 @pytest.mark.parametrize(
     ("content", "here", "words"),
     [
-        (b"BLENDER-v405REND", (), "install blender 4.5`, on this machine"),
+        (b"BLENDER-v405REND", (), "install blender 4.5` on this machine"),
         (gzip.compress(b"BLENDER_v279REND"), (), "install blender 4.2`"),
         (b"\x1f\x8b damaged", (), "install blender 5.0`"),
-        (zstandard.compress(b"BLENDER17-01v0500REND"), ("3.4.1",), "3.4.1.*blender 5.0`, on this machine"),
+        (zstandard.compress(b"BLENDER17-01v0500REND"), ("3.4.1",), "3.4.1.*blender 5.0` on this machine"),
         (b"BLENDER17-01v0501REND", (), "Blender 5.1 from blender.org on this machine"),
     ],
     ids=["plain", "old", "damaged", "newer", "newest"],

@@ -53,7 +53,7 @@ def test_where_no_node_has_it_what_helps_is_named(
 @pytest.mark.parametrize("asked", ["4.5.18-sse", "3.4.1-debian13", "latest", "4,2", "4.x", "4"])
 def test_no_other_build_takes_the_place_of_one_that_is_named(asked: str) -> None:
     with pytest.raises(
-        NoBuild, match=f"blender {asked}. The mesh has 3.4.1-debian12.*Give --blender a version"
+        NoBuild, match=f"blender {asked}. The mesh has 3.4.1-debian12.*Set --blender to a version"
     ):
         choose(Options(blender=asked, saved_by=(4, 5)), BUILDS)
 

@@ -112,8 +112,8 @@ def test_how_far_it_is_is_read_from_what_it_says(tmp_path: Path, node: dict[str,
 @pytest.mark.parametrize(
     ("what", "kind", "words"),
     [
-        ("fail", ProgramFailed, "ended with status 1: Unknown shader 'wood'."),
-        ("nothing", NothingWritten, "has written no .txt file. Its command must write to {output}."),
+        ("fail", ProgramFailed, "exited with status 1: Unknown shader 'wood'."),
+        ("nothing", NothingWritten, "wrote no .txt file. Its command must write to {output}."),
     ],
 )
 def test_a_program_that_fails_is_told_with_its_last_words(
@@ -168,12 +168,12 @@ def test_files_beside_the_scene_go_along_where_they_are_named(tmp_path: Path, no
 @pytest.mark.parametrize(
     ("arguments", "extra", "words"),
     [
-        (("word=will be",), (), "word=will be cannot be used; give one of is, was"),
-        (("tense=past",), (), "tense is no argument of it; there are word"),
-        (("past",), (), "'past' is not like NAME=VALUE"),
-        ((), ("maps/*.png",), "No file beside note.txt is like 'maps/*.png'"),
-        ((), ("../*",), "No file beside note.txt is like '../*'"),
-        ((), ("/etc/passwd",), "No file beside note.txt is like '/etc/passwd'"),
+        (("word=will be",), (), "word=will be is not valid; expected one of is, was"),
+        (("tense=past",), (), "it has no argument named tense (its arguments: word)"),
+        (("past",), (), "'past' is not of the form NAME=VALUE"),
+        ((), ("maps/*.png",), "No file next to note.txt matches 'maps/*.png'"),
+        ((), ("../*",), "No file next to note.txt matches '../*'"),
+        ((), ("/etc/passwd",), "No file next to note.txt matches '/etc/passwd'"),
     ],
 )
 def test_what_a_command_cannot_be_told_is_said_at_submit(
@@ -186,7 +186,7 @@ def test_what_a_command_cannot_be_told_is_said_at_submit(
 def test_a_node_goes_by_its_own_template_whatever_a_job_says(tmp_path: Path, node: dict[str, Any]) -> None:
     plan = planned(tmp_path, node, "this")
     for arguments in (("word=; rm -rf /",), ("run=sh",), ("output=/etc/passwd",)):
-        with pytest.raises(MeshError, match="The command scribble cannot be run so"):
+        with pytest.raises(MeshError, match="The command scribble cannot be run:"):
             opened(tmp_path, node, replace(plan, options=Options("scribble", arguments)))
 
 
@@ -221,13 +221,13 @@ GOOD: dict[str, Any] = {"run": ["povray", "+I{scene}"], "output": ".png"}
 @pytest.mark.parametrize(
     ("changes", "field", "words"),
     [
-        ({"run": "povray +I{scene}"}, "run", "the words of a command"),
-        ({"run": ["{word}"]}, "run", "a program by its name"),
-        ({"run": ["povray", "{camera}"]}, "run", "'{camera}' wants what there is not"),
-        ({"run": ["povray", "{scene.parent}"]}, "run", "wants what there is not"),
-        ({"run": ["povray", "{width:>9999999}"]}, "run", "wants what there is not"),
-        ({"run": ["povray", "{"]}, "run", "is not understood"),
-        ({"output": "png"}, "output", "the ending of what it writes"),
+        ({"run": "povray +I{scene}"}, "run", "a command as a list of strings"),
+        ({"run": ["{word}"]}, "run", "a program name or a full path"),
+        ({"run": ["povray", "{camera}"]}, "run", "'{camera}' contains an unknown placeholder or format"),
+        ({"run": ["povray", "{scene.parent}"]}, "run", "contains an unknown placeholder or format"),
+        ({"run": ["povray", "{width:>9999999}"]}, "run", "contains an unknown placeholder or format"),
+        ({"run": ["povray", "{"]}, "run", "cannot be parsed"),
+        ({"output": "png"}, "output", "the file extension of the output"),
         ({"shell": True}, "shell", "there is no such setting"),
         ({"arguments": {"scene": {}}}, "arguments.scene", "its name cannot be used"),
         ({"arguments": {"size": {"from": 9, "to": 1}}}, "arguments.size", "{ from = 0, to = 11 }"),
@@ -236,7 +236,7 @@ GOOD: dict[str, Any] = {"run": ["povray", "+I{scene}"], "output": ".png"}
             "arguments.size.default",
             "from 1 to 9",
         ),
-        ({"arguments": {"name": {"text": "("}}}, "arguments.name.text", "no regular expression"),
+        ({"arguments": {"name": {"text": "("}}}, "arguments.name.text", "not a valid regular expression"),
     ],
 )
 def test_a_template_that_makes_no_sense_is_told_by_its_place(
@@ -254,7 +254,7 @@ def test_a_text_can_be_no_option_and_no_path(value: str) -> None:
         {"povray": GOOD | {"run": ["povray", "{name}"], "arguments": {"name": {}}}}
     ).values()
     assert template.fill_in({}, {"name": "beauty pass"}) == ("povray", "beauty pass")
-    with pytest.raises(ValueError, match="cannot be used"):
+    with pytest.raises(ValueError, match="is not valid"):
         template.fill_in({}, {"name": value})
 
 
@@ -269,7 +269,7 @@ def test_only_pictures_come_into_the_user_s_folder(tmp_path: Path, name: str) ->
     data = b"".join(pack([File("x" * (len(name) - 4) + ".png", b"make me run")]))
     payload, frame = tmp_path / "payload", tmp_path / "out" / "shot.0001"
     payload.write_bytes(data.replace(b"x" * (len(name) - 4) + b".png", name.encode()))
-    with pytest.raises(BadFiles, match="no name of a picture"):
+    with pytest.raises(BadFiles, match="not a valid image name"):
         unpack([payload], frame, Existing.OVERWRITE)
     assert not frame.parent.exists()
 

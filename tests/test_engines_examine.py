@@ -75,17 +75,17 @@ def test_images_that_cannot_be_read_are_all_told_by_name_with_the_choice(tmp_pat
     with pytest.raises(UnreadableImages) as caught:
         prepare(wish(gltf, tmp_path))
     assert str(caught.value).startswith(
-        "scene.glb uses 3 images that cannot be read: damaged.png is no PNG, JPEG or WebP image, or a damaged one,"
-        " lost.png is not there, C:/wood.png refers to 'C:/wood.png', which is not a path relative to the scene."
+        "scene.glb uses 3 images that cannot be read: damaged.png is damaged or is not a PNG, JPEG or WebP image,"
+        " lost.png is missing, C:/wood.png refers to 'C:/wood.png', which is not a path relative to the scene."
     )
-    assert str(caught.value).endswith("or go on without: --allow-missing.")
+    assert str(caught.value).endswith("or use --allow-missing to render without them.")
 
 
 def test_with_allow_missing_every_renderer_goes_on_without_them(tmp_path: Path) -> None:
     asked = wish(textured("lost.png"), tmp_path, allow_missing=True)
     prepared = prepare(asked)
     assert prepared.plan.options.without == ("images[0]",)
-    assert prepared.warnings == ("it is rendered without an image: lost.png is not there",)
+    assert prepared.warnings == ("it is rendered without an image: lost.png is missing",)
     scene = open_scene(asked.wish.scene, without=prepared.plan.options.without)
     assert (scene.images, scene.materials[0].metallic_roughness_texture) == ((), None)
     # and without it none does
@@ -97,7 +97,7 @@ def test_an_image_that_nothing_shows_keeps_nobody_from_rendering(tmp_path: Path)
     Image.new("RGB", (1, 1)).save(tmp_path / "there.png")
     prepared = prepare(wish(textured("there.png", "lost.png"), tmp_path))
     assert prepared.plan.options.without == ()
-    assert prepared.warnings == ("images that nothing shows cannot be read: lost.png is not there",)
+    assert prepared.warnings == ("some unused images cannot be read: lost.png is missing",)
 
 
 def test_an_image_that_ends_early_is_found_out(tmp_path: Path) -> None:
@@ -156,5 +156,5 @@ def test_a_process_of_its_own_looks(tmp_path: Path) -> None:
     asked.wish.scene.write_bytes(triangle().glb())
     assert look_through(request) is not None
     # and where a file ends it, that is told
-    with pytest.raises(CheckerDied, match=r"reads gone\.glb ended by itself"):
+    with pytest.raises(CheckerDied, match=r"reads gone\.glb exited unexpectedly"):
         look_through(replace(request, entry="gone.glb"))

@@ -98,9 +98,7 @@ def test_a_scene_whose_need_is_foreseen_is_refused_before_it_is_read(
     assert isinstance(said, Refused)
     # what claims more than its bytes can hold is wrong everywhere
     assert bool(said.needs) == bool(need)
-    assert said.reason.startswith(
-        "hall.glb needs at least 2000.0 GB of memory, and this machine has "
-    ) == bool(need)
+    assert said.reason.startswith("hall.glb needs at least 2000.0 GB of memory, but only ") == bool(need)
 
 
 @pytest.mark.parametrize(
@@ -149,5 +147,5 @@ def test_a_frame_that_does_not_fit_is_told_by_the_writer_which_goes_on(
     monkeypatch.setattr("mesh.render.output.assemble", too_large)
     said = answer(WriteFrame(3, Picture(8, 8), (), ("a.exr",)))
     assert isinstance(said, WriteFailed)
-    assert said.reason.startswith("Frame 3 does not fit into this machine's ")
+    assert said.reason.startswith("Frame 3 cannot be assembled in this machine's ")
     assert said.exit_code == ExitCode.REFUSED

@@ -47,7 +47,7 @@ class FakeRenderer:
     pid = 1
     log = ""
     logged = 0
-    fate = "ended with status 0"
+    fate = "exited with status 0"
     busy = True
     memory = 0
 

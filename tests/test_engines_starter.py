@@ -23,9 +23,9 @@ UNIT = Unit(1, 0, 8)
 @pytest.mark.parametrize(
     ("status", "told"),
     [
-        (1, "ended with status 1"),
-        (-9, "was ended by SIGKILL, as systems do when memory runs out"),
-        (-40, "was ended by signal 40"),
+        (1, "exited with status 1"),
+        (-9, "was killed by SIGKILL, which often means that the machine ran out of memory"),
+        (-40, "was killed by signal 40"),
     ],
 )
 def test_it_is_told_how_a_renderer_ended_by_whatever_signal(status: int, told: str) -> None:
@@ -83,7 +83,7 @@ def test_a_renderer_goes_on_without_its_starter_and_the_next_job_has_a_new_one(t
 @pytest.mark.parametrize(
     ("loads", "told"),
     [
-        ("threading.Thread(target=threading.Event().wait, daemon=True).start()", "began threads"),
+        ("threading.Thread(target=threading.Event().wait, daemon=True).start()", "started threads"),
         ("missing.library", "NameError: name 'missing' is not defined"),
         ("os.abort()", "SIGABRT"),
     ],

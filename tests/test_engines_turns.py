@@ -57,7 +57,7 @@ def test_a_second_renderer_waits_until_the_first_has_compiled(tmp_path: Path) ->
         assert line(first.stdout) == "rendering\n"
         with renderer(tmp_path) as second:
             # given a second one, which says that it waits
-            assert "waits" in line(second.stderr)
+            assert "waiting for another process" in line(second.stderr)
             assert not (tmp_path / MARK).exists()
             # when the first has pixels, then the second goes on while the first renders more of them
             say(first)
@@ -72,7 +72,7 @@ def test_a_renderer_that_dies_while_it_compiles_leaves_the_turn_to_the_next(tmp_
     with renderer(tmp_path) as first:
         assert line(first.stdout) == "rendering\n"
         with renderer(tmp_path) as second:
-            assert "waits" in line(second.stderr)
+            assert "waiting for another process" in line(second.stderr)
             first.kill()
             assert line(second.stdout) == "rendering\n"
             assert not (tmp_path / MARK).exists()
@@ -89,7 +89,7 @@ def test_where_kernels_are_compiled_nobody_waits(tmp_path: Path) -> None:
 
 
 def test_who_is_about_to_wait_for_a_compiler_is_told(tmp_path: Path) -> None:
-    assert "once on this machine" in "".join(compile_notice(tmp_path))
+    assert "once on each machine" in "".join(compile_notice(tmp_path))
     (tmp_path / MARK).touch()
     assert compile_notice(tmp_path) == ()
 
@@ -116,7 +116,7 @@ def test_where_no_lock_can_be_made_everybody_compiles(
     (tmp_path / "file").touch()
     with compile_in_turn(tmp_path / "file" / "kernels", lambda: False):
         pass
-    assert "no turns in compiling" in capsys.readouterr().err
+    assert "compiled without waiting for other processes" in capsys.readouterr().err
 
 
 # Compiles until its standard input is closed.
@@ -128,7 +128,7 @@ def test_a_renderer_waits_for_the_helper_that_compiles_while_its_scene_is_opened
     assert helper is not None and helper.stdin is not None
     with renderer(tmp_path) as one:
         # given a renderer whose scene is open before the helper is done
-        assert "waits" in line(one.stderr)
+        assert "waiting for another process" in line(one.stderr)
         # when the helper ends, then it goes on
         helper.stdin.close()
         assert line(one.stdout) == "rendering\n"

@@ -96,7 +96,7 @@ def test_a_payload_is_not_believed_which_frame_it_is_and_how_large(
     file = Path(payload(tmp_path, 4))
     data = file.read_bytes()
     file.write_bytes(data[:4] + struct.pack("<6I", *claim) + data[28:])
-    with pytest.raises(PayloadUseless, match="another picture"):
+    with pytest.raises(PayloadUseless, match="do not belong to frame"):
         writer.write(WriteFrame(1, PICTURE, (str(file),), (str(tmp_path / "f.exr"),)))
 
 

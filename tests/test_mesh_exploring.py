@@ -42,11 +42,11 @@ def test_a_renderer_is_offered_once_it_was_tried(tmp_path: Path) -> None:
         assert ("blender", "4.5.1", frozenset({"gpu", "cuda", "eevee"})) in node.builds
         assert submitted.returncode == ExitCode.REFUSED
         assert "No node has the renderer blender with denoiser." in errors
-        assert "Set it up with `mesh engines install blender 4.5`" in errors
+        assert "Install it with `mesh engines install blender 4.5`" in errors
         # And of a file that is too new for it, one hears at once that no other node could render it either
         scene.write_bytes(b"BLENDER17-01v0900REND")
         errors = mesh_command(nodes["ada"].home, "submit", str(scene), "--detach").stderr
-        assert "cannot look through it" in errors
+        assert "is too old to inspect it" in errors
         assert re.search(
             r"No node has the renderer blender 9\.0, .* The mesh has .*4\.5\.1.* on each machine", errors
         )

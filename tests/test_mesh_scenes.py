@@ -73,7 +73,7 @@ def test_a_texture_that_cannot_be_read_is_a_choice(home: Path, tmp_path: Path) -
     gltf.add("materials", {"pbrMetallicRoughness": {"baseColorTexture": {"index": 0}}})
     done = submit(home, gltf, tmp_path)
     assert done.returncode == ExitCode.REFUSED
-    assert "wood.png is not there" in done.stderr
+    assert "wood.png is missing" in done.stderr
     assert "--allow-missing" in done.stderr
     assert submit(home, gltf, tmp_path, "--allow-missing").returncode == 0
     # and so is one that a link leads to

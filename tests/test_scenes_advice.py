@@ -33,13 +33,13 @@ def sampled(first: int, last: int, fps: float) -> ClipInfo:
         (sampled(1, 24, 24), AT_24, [1], []),
         (sampled(1, 24, 24), AT_24, ALL, ["frames 1-24 are frames 2-25 here"]),
         (sampled(101, 130, 30), AT_30, ALL, ["frames 101-130 are frames 102-131 here"]),
-        (sampled(0, 29, 30), AT_24, ALL, ["30 frames a second: with --fps 30, which is 24 now,"]),
+        (sampled(0, 29, 30), AT_24, ALL, ["30 frames a second, but this job uses 24. Use --fps 30"]),
         # Every second of 24 frames, or 12 a second: nobody knows.
         (sampled(0, 14, 12), AT_24, ALL, []),
         # What is exported at 23.976 has frames a thousandth shorter than at 24.
         (sampled(0, 29, 24.024), AT_24, ALL, ["--fps 24.024"]),
         (sampled(101, 130, 30), AT_24, ALL, ["--fps 30", "frames 101-130 are frames 102-131 here"]),
-        (sampled(0, 29, 30), AT_30, range(101, 131), ["after the end of its animation, frame 30:"]),
+        (sampled(0, 29, 30), AT_30, range(101, 131), ["its animation ends at frame 30, before all"]),
         # Without a keyframe for each frame the rate is not to be known, and --fps is taken to be right.
         (
             ClipInfo("Scene", 130 / 30, 101 / 30, 29 / 30),
@@ -59,9 +59,9 @@ def test_blenders_frames_are_told_as_frames_here(clip, settings, frames, said):
 
 def test_an_empty_scene_is_told_with_the_others_that_there_are():
     (said,) = advice(replace(PLAIN, least_memory=0), ALL, AT_24)
-    assert said.startswith("no mesh stands in its scene")
+    assert said.startswith("its scene contains no meshes")
     (said,) = advice(replace(PLAIN, least_memory=0, scenes=("stage", "props")), ALL, AT_24)
-    assert said.endswith(": --scene NAME chooses one of stage, props")
+    assert said.endswith(". Use --scene NAME to choose one of stage, props")
 
 
 def test_of_other_programs_nothing_is_said_about_frames():
@@ -72,7 +72,7 @@ def test_clips_that_do_not_play_are_named_unless_one_was_chosen():
     clips = (ClipInfo("walk", 1.0), ClipInfo("camera", 9.0), ClipInfo("run", 1.0, plays=False))
     info = replace(PLAIN, clips=clips)
     assert advice(info, ALL, AT_24) == (
-        "of its clips walk, camera play, and not run: --clip NAME chooses one",
+        "of its clips, walk, camera play, but not run. Use --clip NAME to choose one",
     )
     assert advice(info, ALL, RenderSettings(clip="run")) == ()
     assert advice(replace(PLAIN, clips=clips[:2]), ALL, AT_24) == ()
@@ -87,12 +87,12 @@ def test_clips_that_do_not_play_are_named_unless_one_was_chosen():
         (
             0.6,
             (960, 540),
-            "more is seen at the sides than its camera frames: --resolution 576x960 shows just that",
+            "the image shows more at the sides than its camera frames. Use --resolution 576x960 to match the camera",
         ),
         (
             2.39,
             (960, 540),
-            "less is seen at the sides than its camera frames: --resolution 960x402 shows just that",
+            "the image shows less at the sides than its camera frames. Use --resolution 960x402 to match the camera",
         ),
     ],
 )
@@ -113,7 +113,7 @@ def test_which_of_several_cameras_is_taken_is_told_unless_one_was_chosen():
     # Blender does not export which of them was the active one.
     info = replace(PLAIN, cameras=tuple(CameraInfo(name, None) for name in ("Close", "Wide", "Top")))
     assert advice(info, [1], AT_24) == (
-        "its first camera, Close, is taken: --camera NAME chooses another of Wide, Top",
+        "its first camera, Close, is used. Use --camera NAME to choose another: Wide, Top",
     )
     assert advice(info, [1], RenderSettings(camera="Top")) == ()
     assert advice(replace(info, cameras=info.cameras[:1]), [1], AT_24) == ()

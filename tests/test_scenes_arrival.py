@@ -100,7 +100,7 @@ def test_a_scene_that_is_half_written_is_read_again_when_it_changes(tmp_path: Pa
     arrival = arrival_of(entry, settle=0.0)
     said = arrival.look(0.0).lacking
     assert said.startswith(
-        "shot.gltf is complete; as it is, shot.gltf cannot be rendered: the file is not valid"
+        "shot.gltf is complete; at the moment, shot.gltf cannot be rendered: the file is not valid"
     )
     assert not said.endswith(".")
     entry.write_bytes(whole)
@@ -119,7 +119,7 @@ def test_a_folder_is_no_file_and_an_extra_file_counts(tmp_path: Path) -> None:
     entry = write_all(tmp_path)
     (tmp_path / "sky.hdr").mkdir()
     arrival = arrival_of(entry, (tmp_path / "sky.hdr",), settle=0.0)
-    assert arrival.look(0.0).lacking == "a file is there: sky.hdr (no file)"
+    assert arrival.look(0.0).lacking == "a file is there: sky.hdr (not a file)"
     (tmp_path / "sky.hdr").rmdir()
     write(tmp_path / "sky.hdr", b"light")
     assert arrival.look(1.0).lacking == ""

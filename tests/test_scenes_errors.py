@@ -21,7 +21,7 @@ def test_the_scene_that_the_table_breaks_is_whole(tmp_path):
 @pytest.mark.parametrize(
     ("place", "value", "sentence"),
     [
-        (("asset", "version"), "1.0", "asset.version is '1.0'; only glTF 2.0 is known"),
+        (("asset", "version"), "1.0", "asset.version is '1.0', but only glTF 2.0 is supported"),
         (("meshes",), {}, "meshes should be an array, not an object"),
         (("meshes", 0), 7, "meshes[0] should be an object, not a number"),
         (
@@ -40,16 +40,16 @@ def test_the_scene_that_the_table_breaks_is_whole(tmp_path):
             "primitives[0].indices should be SCALAR, but accessors[0] is VEC3",
         ),
         (("meshes", 0, "primitives", 0, "material"), -1, "material is -1; it should be at least 0"),
-        (("accessors", 0, "count"), 4, "accessors[0] reaches to byte 48, but bufferViews[0] has 36"),
+        (("accessors", 0, "count"), 4, "accessors[0] ends at byte 48, but bufferViews[0] has 36"),
         (("accessors", 0, "count"), 10**18, "accessors[0].count is"),
         (("accessors", 0, "count"), "3", "accessors[0].count should be a whole number, not a string"),
-        (("accessors", 0, "type"), "VEC5", "accessors[0].type is 'VEC5', which is no accessor type"),
+        (("accessors", 0, "type"), "VEC5", "accessors[0].type is 'VEC5', which is not a valid accessor type"),
         (
             ("accessors", 0, "componentType"),
             5124,
-            "accessors[0].componentType is 5124, which is no component type",
+            "accessors[0].componentType is 5124, which is not a valid component type",
         ),
-        (("accessors", 0, "byteOffset"), 2**52, "accessors[0] reaches to byte"),
+        (("accessors", 0, "byteOffset"), 2**52, "accessors[0] ends at byte"),
         (("bufferViews", 0, "buffer"), 3, "bufferViews[0].buffer refers to buffers[3]"),
         (("bufferViews", 0, "byteLength"), 10**9, "but buffers[0] has"),
         (("nodes", 1, "children"), [1], "nodes[1] is its own ancestor"),
@@ -142,10 +142,10 @@ whole = triangle().glb()
 @pytest.mark.parametrize(
     ("data", "sentence"),
     [
-        (b"", "does not begin with the glTF mark"),
+        (b"", "does not begin with the glTF signature"),
         (whole[:8], "ends within its 12-byte header"),
-        (whole[:60], f"says it has {len(whole)} bytes but holds 60"),
-        (whole[:4] + struct.pack("<I", 1) + whole[8:], "has container version 1, only 2 is known"),
+        (whole[:60], f"declares {len(whole)} bytes but contains 60"),
+        (whole[:4] + struct.pack("<I", 1) + whole[8:], "has container version 1, but only 2 is supported"),
         (whole[:12] + struct.pack("<I", 10**6) + whole[16:], "has a chunk of 1000000 bytes at byte 12"),
         (whole[:8] + struct.pack("<I", 12) + whole[12:], "has no JSON chunk"),
         (whole[:16] + b"BIN\0" + whole[20:], "does not begin with a JSON chunk"),
@@ -169,7 +169,7 @@ def test_a_broken_container_is_refused(tmp_path, data, sentence):
 def test_other_formats_are_refused_by_name(tmp_path):
     path = tmp_path / "scene.obj"
     path.write_bytes(b"v 0 0 0\n")
-    with pytest.raises(UnknownFormat, match=r"scene\.obj is not a scene file that can be read here"):
+    with pytest.raises(UnknownFormat, match=r"scene\.obj is not a supported scene file"):
         open_scene(path)
 
 
@@ -179,10 +179,10 @@ LFS = b"version https://git-lfs.github.com/spec/v1\noid sha256:00\nsize 36\n"
 @pytest.mark.parametrize(
     ("name", "sentence"),
     [
-        ("scene.gltf", "the file only points to the scene"),
-        ("scene.glb", "the file only points to the scene"),
-        ("triangle.bin", "buffers[0].uri only points to its bytes"),
-        ("wood.png", "images[0] (wood.png) only points to the image"),
+        ("scene.gltf", "the file is only a Git LFS pointer"),
+        ("scene.glb", "the file is only a Git LFS pointer"),
+        ("triangle.bin", "buffers[0].uri is only a Git LFS pointer"),
+        ("wood.png", "images[0] (wood.png) is only a Git LFS pointer"),
     ],
 )
 def test_what_git_lfs_has_not_fetched_is_told(tmp_path, name, sentence):

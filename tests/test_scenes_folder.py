@@ -62,7 +62,7 @@ def test_files_of_the_scene_are_found(scene: Path, name: str) -> None:
     ],
 )
 def test_nothing_else_is(scene: Path, name: str) -> None:
-    with pytest.raises(NotOfScene, match="none of the files that came with the scene"):
+    with pytest.raises(NotOfScene, match="was not submitted with the scene"):
         scene_file(scene, name)
 
 
@@ -104,7 +104,7 @@ def test_a_renderer_opens_no_private_file_for_anybody(
 
     *_, said = Unframer().feed(answers.getvalue())
     assert isinstance(said, Refused)
-    assert said.reason.startswith(f"{private!r} is none of the files that came with the scene")
+    assert said.reason.startswith(f"{private!r} was not submitted with the scene")
     assert not said.needs, "it is refused everywhere"
 
 

@@ -148,7 +148,7 @@ def test_normals_that_are_not_numbers_are_ignored_with_a_warning(tmp_path):
     scene = gltf.open(tmp_path)
     assert scene.meshes[0].normals.tolist() == [[0, 0, 1]] * 3
     assert scene.warnings == (
-        "attributes whose numbers are not all finite are left out: meshes[0].primitives[0].attributes.NORMAL",
+        "attributes with non-finite values are ignored: meshes[0].primitives[0].attributes.NORMAL",
     )
 
 

@@ -73,13 +73,13 @@ def test_what_changes_nothing_is_read_without_a_word(
 @pytest.mark.parametrize(
     ("place", "value", "seen", "note"),
     [
-        ((*PBR, "roughnessFactor"), 1.5, lambda s: material(s).roughness == 1.0, "numbers outside their range, 0 to 1, are taken to its end: materials[0].pbrMetallicRoughness.roughnessFactor"),
-        (("materials", 0, "extensions", "KHR_materials_ior", "ior"), 0.5, lambda s: material(s).ior == 1.0, "1 to 100, are taken to its end"),
-        (("materials", 0, "alphaMode"), "GLASS", lambda s: material(s).alpha_mode is AlphaMode.OPAQUE, "materials are opaque whose alpha mode is unknown"),
-        (("samplers", 0, "wrapS"), 5, lambda s: material(s).normal_texture.wrap_s is Wrap.REPEAT, "textures repeat where their wrapping mode is unknown"),
-        (("animations", 0, "samplers", 0, "interpolation"), "EASE", lambda s: s.duration == 1.0, "joined by lines where their interpolation is unknown"),
-        ((*LIGHT, "type"), "area", lambda s: s.at(0).lights == (), "lamps of unknown kinds are left out"),
-        ((*LIGHT, "intensity"), -3, lambda s: s.at(0).lights[0].intensity == 0.0, "0 and above, are taken to its end"),
+        ((*PBR, "roughnessFactor"), 1.5, lambda s: material(s).roughness == 1.0, "numbers outside their range, 0 to 1, are clamped: materials[0].pbrMetallicRoughness.roughnessFactor"),
+        (("materials", 0, "extensions", "KHR_materials_ior", "ior"), 0.5, lambda s: material(s).ior == 1.0, "1 to 100, are clamped"),
+        (("materials", 0, "alphaMode"), "GLASS", lambda s: material(s).alpha_mode is AlphaMode.OPAQUE, "materials with an unknown alpha mode are rendered opaque"),
+        (("samplers", 0, "wrapS"), 5, lambda s: material(s).normal_texture.wrap_s is Wrap.REPEAT, "textures with an unknown wrapping mode repeat"),
+        (("animations", 0, "samplers", 0, "interpolation"), "EASE", lambda s: s.duration == 1.0, "with an unknown interpolation are interpolated linearly"),
+        ((*LIGHT, "type"), "area", lambda s: s.at(0).lights == (), "lights of unknown types are ignored"),
+        ((*LIGHT, "intensity"), -3, lambda s: s.at(0).lights[0].intensity == 0.0, "0 and above, are clamped"),
         (("meshes", 0, "primitives"), [], lambda s: s.meshes == (), ""),
         (("accessors", 1, "count"), 0, lambda s: s.meshes == (), "there are no triangles in: mesh 1"),
     ],
@@ -108,7 +108,7 @@ def test_triangles_whose_vertices_are_missing_are_left_out(tmp_path) -> None:
     gltf.json["meshes"][0]["primitives"][0]["indices"] = gltf.accessor([0, 1, 2, 1, 2, 65535], "uint16")
     scene = gltf.open(tmp_path)
     assert len(scene.meshes[0].triangles) == 1
-    assert scene.warnings == ("triangles whose vertices are not in the file are left out: mesh 1",)
+    assert scene.warnings == ("triangles whose vertices are not in the file are skipped: mesh 1",)
 
 
 def test_attributes_of_another_length_are_cut_or_left_out(tmp_path) -> None:
@@ -203,7 +203,7 @@ def test_names_may_be_as_windows_has_them(tmp_path) -> None:
     )
     scene = open_scene(tmp_path / "scene.glb")
     assert material(scene).name == "Größe"
-    assert scene.warnings == ("its text is not in UTF-8, and taken to be in Windows-1252",)
+    assert scene.warnings == ("its text is not valid UTF-8 and is read as Windows-1252",)
 
 
 def test_a_clip_whose_bounds_are_null_is_inspected(tmp_path) -> None:

@@ -261,14 +261,14 @@ def test_a_variant_swaps_materials(tmp_path, variant, expected):
 
 
 def test_an_unknown_variant_is_answered_with_the_known_ones(tmp_path):
-    with pytest.raises(NoSuchChoice, match=r"has no variant called 'noon'\. It has: day, night"):
+    with pytest.raises(NoSuchChoice, match=r"has no variant named 'noon'\. It has: day, night"):
         variants().open(tmp_path, variant="noon")
 
 
 def test_an_unknown_extension_that_is_only_used_becomes_a_warning(tmp_path):
     gltf = Gltf()
     gltf.json["extensionsUsed"] = ["VENDOR_magic"]
-    assert gltf.open(tmp_path).warnings == ("extensions that are not supported are left out: VENDOR_magic",)
+    assert gltf.open(tmp_path).warnings == ("unsupported extensions are ignored: VENDOR_magic",)
 
 
 def png_of_size(width, height):
@@ -286,8 +286,8 @@ def png_of_size(width, height):
 @pytest.mark.parametrize(
     ("width", "height", "sentence"),
     [
-        (100_000, 100_000, r"images\[0\] is 100000 x 100000; the most is 32768"),
-        (30_000, 30_000, r"images\[0\] and the other images have 900000000 pixels; the most is 268435456"),
+        (100_000, 100_000, r"images\[0\] is 100000 x 100000; the maximum is 32768"),
+        (30_000, 30_000, r"images\[0\] and the other images have 900000000 pixels; the maximum is 268435456"),
         (16_000, 12_000, r"images\[0\] is a damaged image"),
     ],
 )

@@ -162,9 +162,9 @@ def test_a_compressed_index_list_is_read_through_its_view(tmp_path):
     [
         ({"count": 5}, "has 5 elements of 4 bytes for a view of 864 bytes"),
         ({"count": 10**9, "length": 4 * 10**9}, "cannot be decompressed: it is too short"),
-        ({"mode": "ATTRIBUTES"}, "cannot be decompressed: its header is not that of attributes"),
+        ({"mode": "ATTRIBUTES"}, "cannot be decompressed: it does not have an attribute stream header"),
         ({"mode": "ATTRIBUTES", "stride": 6, "count": 144}, "byteStride should be a multiple of 4"),
-        ({"data": b""}, "its header is not that of triangles"),
+        ({"data": b""}, "it does not have a triangle stream header"),
         ({"mode": "OTHER"}, "mode is 'OTHER'; it should be one of ATTRIBUTES"),
     ],
 )

@@ -90,7 +90,7 @@ def test_the_first_clip_plays_unless_another_is_named(tmp_path):
         gltf.json["animations"][clip]["name"] = name
     assert where(gltf.open(tmp_path).at(0.0))[0] == 1
     assert where(gltf.open(tmp_path, clip="run").at(0.0))[0] == 2
-    with pytest.raises(NoSuchChoice, match=r"no clip called 'fly'\. It has: walk, run"):
+    with pytest.raises(NoSuchChoice, match=r"no clip named 'fly'\. It has: walk, run"):
         gltf.open(tmp_path, clip="fly")
 
 
@@ -195,7 +195,7 @@ def test_what_pointers_move_in_vain_is_told_in_one_sentence(tmp_path):
     for pointer in ("/materials/0/alphaCutoff", f"{LAMP[:-1]}7/intensity", "/cameras/0/perspective/zfar"):
         move(gltf, pointer, [0.0, 1.0])
     assert gltf.open(tmp_path).warnings == (
-        "the clip Scene also moves /materials/0/alphaCutoff and 1 more, which stand still here",
+        "the clip Scene also animates /materials/0/alphaCutoff and 1 more, which is not supported and is ignored",
     )
 
 
@@ -347,5 +347,5 @@ def test_an_animation_that_flings_a_node_beyond_all_measure_is_refused(tmp_path)
     gltf = triangle()
     gltf.json["nodes"][0]["scale"] = [1e14] * 3
     gltf.json["scenes"][0]["nodes"] = [gltf.add("nodes", {"children": [0], "scale": [1e14] * 3})]
-    with pytest.raises(BadScene, match=r"nodes\[0\] is moved or scaled beyond all measure"):
+    with pytest.raises(BadScene, match=r"nodes\[0\] is moved or scaled beyond the supported range"):
         gltf.open(tmp_path)

@@ -104,7 +104,7 @@ def test_names_may_differ_as_they_do_between_systems(tmp_path):
         ("C:\\x.bin", "which is not a path relative to the scene"),
         ("file:///x.bin", "which is not a path relative to the scene"),
         ("https://host/x.bin", "which is not a path relative to the scene"),
-        ("a%00b.bin", "which has characters that a file name may not have everywhere"),
+        ("a%00b.bin", "which contains characters that some systems do not allow in file names"),
         (".", "which names no file"),
     ],
 )
@@ -127,7 +127,7 @@ def test_what_could_not_be_opened_is_refused_at_once(tmp_path):
     with pytest.raises(UnsupportedExtension):
         find_files(path)
     path.write_bytes(triangle().glb()[:-4])
-    with pytest.raises(BadScene, match="cut off or damaged"):
+    with pytest.raises(BadScene, match="truncated or damaged"):
         find_files(path)
 
 
@@ -182,7 +182,7 @@ def test_an_unknown_camera_is_answered_with_the_known_ones(tmp_path):
     path.write_bytes(full().glb())
     info = inspect(path)
     info.check_camera("Hero")
-    with pytest.raises(NoSuchChoice, match=r"has no camera called 'hero'\. It has: Hero\."):
+    with pytest.raises(NoSuchChoice, match=r"has no camera named 'hero'\. It has: Hero\."):
         info.check_camera("hero")
 
 

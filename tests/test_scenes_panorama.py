@@ -32,8 +32,8 @@ def test_images_of_the_usual_kinds_may_light_a_scene(tmp_path: Path, head: bytes
     [
         (b"", "it is empty"),
         (b"version https://git-lfs.github.com/spec/v1\n", "git lfs pull"),
-        (b"<!DOCTYPE html><html>", "no image of a kind that is read here"),
-        (b"glTF\x02\x00\x00\x00", "no image of a kind that is read here"),
+        (b"<!DOCTYPE html><html>", "not in a supported image format"),
+        (b"glTF\x02\x00\x00\x00", "not in a supported image format"),
     ],
 )
 def test_what_is_no_image_is_refused_saying_why(tmp_path: Path, content: bytes, reason: str) -> None:
@@ -85,5 +85,5 @@ def test_a_damaged_picture_is_called_as_people_call_it(tmp_path: Path) -> None:
 def test_a_picture_cannot_fill_the_memory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Image.new("RGB", (4, 2)).save(tmp_path / "sky.png")
     monkeypatch.setattr("mesh.scenes.panorama.MAX_PIXELS", 7)
-    with pytest.raises(NoPanorama, match="it has 4 x 2 pixels, and the most is 7"):
+    with pytest.raises(NoPanorama, match="it has 4 x 2 pixels, and the maximum is 7"):
         read_panorama(tmp_path / "sky.png", "sky.png")

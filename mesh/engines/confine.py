@@ -75,11 +75,11 @@ class Confined:
     def __str__(self) -> str:
         """For people, after `renderers are`."""
         if not self.whole:
-            return "not confined, which takes Landlock and seccomp (Linux 5.13 on x86-64)"
+            return "not confined, because that needs Landlock and seccomp (Linux 5.13 on x86-64)"
         words = "confined to their scene"
         if not self.keeps_signals:
-            words += ", though they could end programs of the same user (Linux 6.12 prevents it)"
-        return f"{words}; programs by bubblewrap too" if self.wrapped else words
+            words += ", but can kill other programs of the same user (Linux 6.12 prevents this)"
+        return f"{words}; external programs also run in bubblewrap" if self.wrapped else words
 
 
 def confinement() -> Confined:
@@ -114,11 +114,11 @@ def _drop_capabilities() -> None:
     """Programs that it starts have no more either, since `no_new_privileges` holds."""
     header = struct.pack("Ii", _CAPABILITIES_VERSION, 0)
     held = ctypes.create_string_buffer(24)
-    checked(libc().capget(header, held), "to tell of capabilities")
+    checked(libc().capget(header, held), "to report capabilities")
     effective, permitted, _, *_ = struct.unpack("6I", held.raw)
     left = struct.pack("6I", effective & _CAPABILITIES, permitted & _CAPABILITIES, 0, 0, 0, 0)
     no_new_privileges()
-    checked(libc().capset(header, left), "to give capabilities up")
+    checked(libc().capset(header, left), "to drop capabilities")
 
 
 # --- Landlock -----------------------------------------------------------------------------------------------

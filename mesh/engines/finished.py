@@ -39,7 +39,7 @@ class BadFiles(MeshError):
 
 
 class FileInTheWay(MeshError):
-    """{file} exists, and frame {frame} has a file of that name."""
+    """{file} already exists, and frame {frame} would write a file with the same name."""
 
     kind = "FileInTheWay"
 
@@ -84,7 +84,7 @@ def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
     BadFiles."""
     mark, count = _COUNT.unpack((yield _COUNT.size))
     if mark != MARK or not 0 < count <= MOST_FILES:
-        raise BadFiles(reason="its head is not one this version writes")
+        raise BadFiles(reason="its header is not in a format that this version supports")
     rows = []
     for _ in range(count):
         length, size = _ROW.unpack((yield _ROW.size))
@@ -102,7 +102,7 @@ def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
         found.append(Packed(name, at, size))
         at += size
     if at != total:
-        raise BadFiles(reason=f"{total} bytes where {at} belong")
+        raise BadFiles(reason=f"{total} bytes instead of {at}")
     return tuple(found)
 
 
@@ -158,7 +158,7 @@ def _check_place(target: Path) -> None:
     if any(len(os.fsencode(part)) > _FILE_NAME_MAX for part in target.parts):
         raise BadFiles(reason=f"a name in {str(target)[:200]!r} is too long")
     if target.is_dir() or any(folder.is_file() for folder in target.parents):
-        raise BadFiles(reason=f"{target} takes a file for a folder, or a folder for a file")
+        raise BadFiles(reason=f"{target} uses a file as a folder, or a folder as a file")
 
 
 def _copy(source: BinaryIO, target: BinaryIO, size: int) -> None:
@@ -192,7 +192,7 @@ def _check_name(name: str) -> None:
     if any(part.startswith(".") for part in PurePosixPath(_example(name)).parts) or (
         beside and _PICTURE.fullmatch(PurePosixPath(name).suffix) is None
     ):
-        raise BadTree(reason=f"{name[:80]!r} is no name of a picture")
+        raise BadTree(reason=f"{name[:80]!r} is not a valid image name")
 
 
 def _example(name: str) -> str:
@@ -202,5 +202,5 @@ def _example(name: str) -> str:
 def _read(payload: BinaryIO, size: int) -> bytes:
     data = payload.read(size)
     if len(data) != size:
-        raise BadFiles(reason="it is cut short")
+        raise BadFiles(reason="it is truncated")
     return data

@@ -312,17 +312,17 @@ class EngineHost:
                 for task in self._given(job.renderer)[:1]:
                     self._news.extend(EngineWarned(task.attempt, sentence) for sentence in warnings)
             case _:
-                raise BadMessage(f"a renderer does not say {type(message).__name__}")
+                raise BadMessage(f"the renderer sent an unexpected {type(message).__name__} message")
 
     def _done(self, task: Task, job: OpenJob, unit: Unit, seconds: float, payload: bytes | None) -> None:
         asked = task.unit
         if (unit.frame, unit.start) != (asked.frame, asked.start) or not unit.start < unit.stop <= asked.stop:
-            raise BadMessage(f"a renderer was asked for {asked}, and says that it has {unit}")
+            raise BadMessage(f"the renderer was asked for {asked} but returned {unit}")
         result: Path | bytes | None = payload
         if payload is None:
             result = job.renderer.take(task.target, self._spool / task.target)
         if result is None:
-            self._fail(task, "the renderer has written no pixels", retryable=True)
+            self._fail(task, "the renderer wrote no pixels", retryable=True)
             return
         self._close(task)
         if not task.stopping:

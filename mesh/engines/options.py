@@ -26,7 +26,7 @@ Options = TypeVar("Options")
 
 
 class BadOptions(MeshError):
-    """The options of the job are not understood by {engine} here: {reason}. Submit it from a machine with the same version."""
+    """The {engine} engine on this machine cannot read the job's options: {reason}. Submit the job from a machine with the same version."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

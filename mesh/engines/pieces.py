@@ -42,9 +42,9 @@ def _read(file: str, picture: Picture, frame: int, control: Control) -> Payload 
         if (piece.unit.frame, piece.grid, piece.planes) == (frame, picture.grid, picture.planes):
             return replace(piece, buckets=tuple(buckets))
     except (BadPixels, OSError) as error:
-        control.warn(f"a piece of frame {frame} is rendered again, for it cannot be read: {error}")
+        control.warn(f"a piece of frame {frame} is rendered again because it cannot be read: {error}")
         return None
-    control.warn(f"a piece of frame {frame} is rendered again, for it shows something else")
+    control.warn(f"a piece of frame {frame} is rendered again because it does not match the frame")
     return None
 
 
@@ -60,7 +60,9 @@ def _rendered(session: Session, gap: Unit, control: Control) -> list[Payload]:
     pieces: list[Payload] = []
     while gap.size > 0:
         piece = session.render(gap, control)
-        assert not isinstance(piece, Files), "a session made files of a piece"
+        assert not isinstance(piece, Files), (
+            "the engine returned files instead of pixels for a piece of a frame"
+        )
         pieces.append(piece)
         gap = Unit(gap.frame, piece.unit.stop, gap.stop)
     return pieces

@@ -31,7 +31,7 @@ _LONGEST = 4096
 
 
 class ProgramMissing(FailedHere):
-    """{program} cannot be started: {reason}. Its node offers what it has not."""
+    """{program} cannot be started: {reason}. The node offers a program that it cannot run."""
 
     kind = "ProgramMissing"
 

@@ -17,7 +17,7 @@ from mesh.scenes.folder import scene_file
 
 
 class FalseTraits(MeshError):
-    """{name} says of its renderer {engine} what is not so in this version: its results could not be told from false ones. Submit it again from a machine with the same version."""
+    """{name} describes its renderer {engine} differently from this version, so its results could not be verified. Submit it again from a machine with the same version."""
 
     kind = "FalseTraits"
 

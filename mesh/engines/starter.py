@@ -72,7 +72,7 @@ def _load(name: str) -> str:
         return traceback.format_exc()
     finally:
         del os.environ[_THREADS_OF_NUMPY]
-    return f"the engine {name} began threads while it was loaded\n" if has_threads() else ""
+    return f"the engine {name} started threads while it was being loaded\n" if has_threads() else ""
 
 
 def _tell_ends(control: socket.socket) -> None:

@@ -38,7 +38,7 @@ def answer(request: Message) -> Message:
         case CheckLook():
             return _report("the look", lambda: _check_look(request))
         case _:
-            raise ValueError(f"a writer is not asked for {type(request).__name__}")
+            raise ValueError(f"the writer received an unexpected {type(request).__name__} request")
 
 
 def _report(what: str, write: Callable[[], Written]) -> Message:
@@ -76,7 +76,7 @@ def _pixels(payload: Path, request: WriteFrame) -> Payload:
     data, picture = payload.read_bytes(), request.picture
     head, _ = unfold(data)
     if (head.unit.frame, head.grid, head.planes) != (request.frame, picture.grid, picture.planes):
-        raise BadPixels(reason=f"they are of another picture than frame {request.frame} of their job")
+        raise BadPixels(reason=f"they do not belong to frame {request.frame} of their job")
     return decode(data)
 
 

@@ -45,8 +45,7 @@ class NameTaken(WriterRefused):
 
 
 class WriterDied(MeshError):
-    """The process that writes frames ended by itself while writing {what} ({how}); --debug shows its messages.
-    Nothing half-written was left."""
+    """The process that writes frames exited unexpectedly while writing {what} ({how}). No partial files were left. Use --debug to see its messages."""
 
     kind = "WriterDied"
 

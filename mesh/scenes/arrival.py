@@ -67,7 +67,7 @@ class Arrival:
         if lacking:
             return Look(_there(lacking))
         if self._wrong:
-            return Look(f"{self._entry.name} is complete; as it is, {self._wrong}")
+            return Look(f"{self._entry.name} is complete; at the moment, {self._wrong}")
         if now - self._since < self._settle:
             return Look(f"its files have not changed for {self._settle:.0f} s")
         return Look("", tuple(marks.values()))
@@ -89,11 +89,11 @@ def _mark(file: Path) -> Mark | str:
     try:
         status = file.stat()
         if not stat.S_ISREG(status.st_mode):
-            return " (no file)"
+            return " (not a file)"
         with file.open("rb"):
             pass
     except PermissionError:
-        return " (may not be read)"
+        return " (permission denied)"
     except (OSError, ValueError):
         return ""
     return status.st_ino, status.st_size, status.st_mtime_ns

@@ -10,11 +10,11 @@ class BadScene(MeshError):
 
 
 class UnsupportedExtension(MeshError):
-    """{file} requires {names}, which this version does not support. Export it again without, or use another engine."""
+    """{file} requires {names}, which this version does not support. Export it again without that, or use another engine."""
 
 
 class MissingFiles(MeshError):
-    """{file} needs {count} that cannot be read: {names}. Put what is missing where the scene expects it, save the scene as one .glb or, where files are still to come, submit it with --wait-for-files."""
+    """{file} needs {count} that cannot be read: {names}. Put missing files where the scene expects them, or save the scene as a single .glb. If the files are still being written, submit it with --wait-for-files."""
 
 
 class UnsafeReference(MeshError):
@@ -22,12 +22,12 @@ class UnsafeReference(MeshError):
 
 
 class NoSuchChoice(MeshError):
-    """{file} has no {kind} called {name!r}. {choices}"""
+    """{file} has no {kind} named {name!r}. {choices}"""
 
     exit_code = ExitCode.USAGE
 
 
 class UnknownFormat(MeshError):
-    """{file} is not a scene file that can be read here: {reason}. Give a .gltf or .glb file."""
+    """{file} is not a supported scene file: {reason}. Specify a .gltf or .glb file."""
 
     exit_code = ExitCode.USAGE

@@ -13,7 +13,7 @@ from mesh.errors import MeshError
 
 
 class NotOfScene(MeshError):
-    """{name!r} is none of the files that came with the scene, and no others are opened. Submit the scene again with that file in its folder."""
+    """{name!r} was not submitted with the scene, so it cannot be opened. Put that file in the scene's folder and submit the scene again."""
 
 
 def scene_file(folder: Path, name: str) -> Path:

@@ -33,7 +33,7 @@ _MARKS: tuple[bytes, ...] = (
 
 
 class NoPanorama(MeshError):
-    """{file} cannot be used as an environment: {reason}. Give an equirectangular .hdr or .exr file, or `sky` for a computed one."""
+    """{file} cannot be used as an environment: {reason}. Specify an equirectangular .hdr or .exr file, or `sky` for a procedural sky."""
 
     exit_code = ExitCode.USAGE
 
@@ -48,9 +48,9 @@ def check_panorama(file: Path) -> None:
     if not head:
         raise NoPanorama(file=file, reason="it is empty")
     if POINTER.startswith(head):
-        raise NoPanorama(file=file, reason="it only points to the image, which `git lfs pull` would fetch")
+        raise NoPanorama(file=file, reason="it is only a Git LFS pointer; `git lfs pull` fetches the image")
     if not head.startswith(_MARKS):
-        raise NoPanorama(file=file, reason="it is no image of a kind that is read here")
+        raise NoPanorama(file=file, reason="it is not in a supported image format")
 
 
 def read_panorama(file: Path, name: str) -> NDArray[np.float32]:
@@ -73,7 +73,7 @@ def read_panorama(file: Path, name: str) -> NDArray[np.float32]:
         raise refuse(OpenImageIO.geterror())
     spec = image.spec()
     if spec.width * spec.height > MAX_PIXELS:
-        raise refuse(f"it has {spec.width} x {spec.height} pixels, and the most is {MAX_PIXELS}")
+        raise refuse(f"it has {spec.width} x {spec.height} pixels, and the maximum is {MAX_PIXELS}")
     kind = spec.format.basetype
     if kind not in (OpenImageIO.UINT8, OpenImageIO.UINT16):
         kind = OpenImageIO.FLOAT

@@ -108,7 +108,7 @@ def test_a_scene_has_no_file_opened_for_it(ada: NodeProcess) -> None:
         job = offer(eve, replace(client.plan(client.jobs()[0].job).manifest, entry=str(key)), paused=False)
     keepers = Edit(EditName.KEEPERS, b"", 1, eve.node_id, nodes=(keys_of(ada).node_id,))
     says(eve, ada, replace(job, edits=(rights_of(eve).sign_edit(job.job, keepers),)))
-    assert "none of the files that came with the scene" in job_once(ada, job.job.hex(), is_over).failures[0]
+    assert "was not submitted with the scene" in job_once(ada, job.job.hex(), is_over).failures[0]
 
 
 def test_a_scene_reads_libraries_and_writes_none(ada: NodeProcess) -> None:

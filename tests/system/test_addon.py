@@ -120,7 +120,7 @@ def test_a_file_allows_itself_neither_scripts_nor_files_from_outside(
 
     assert "“Run Scripts”" in troubles["opened"]
     # Each is allowed once the artist has ticked it.
-    assert "“Files from Anywhere”" in troubles["allow_scripts"]
+    assert "“Allow Outside Files”" in troubles["allow_scripts"]
     assert troubles["allow_outside"] == ""
 
 
@@ -173,7 +173,7 @@ def test_the_render_window_says_why_it_is_empty_and_esc_cancels_an_image(
     assert said["waiting"].endswith("Esc cancels")
     with ada.connect() as client:
         assert client.job(said["escaped"]).status.state is JobState.CANCELLED
-    assert "“Without Missing Files”" in said["refused"]
+    assert "“Allow Missing Files”" in said["refused"]
     assert said["cancelled"] == said["rendered here"] == ""
     # Where renders are shown in an editor, it is always the same one.
     assert said["editors"] == [["Mesh Render"], ["Render Result"], ["Mesh Render"]]

@@ -63,7 +63,7 @@ def test_the_newest_animation_is_written_whatever_was_before_it(tmp_path: Path, 
     assert farm.started is not None
     farm.started.kill()
     farm.started.wait()
-    until(lambda: green.is_over or ("runs here again" in green.stage and farm.status is None))
+    until(lambda: green.is_over or ("runs on this machine again" in green.stage and farm.status is None))
     assert (green.trouble, farm.has_run) == ("", True)
     farm.start_node()
     assert mesh_command(tmp_path / "home", "edit", green.job, "--tags", "").returncode == 0
@@ -71,5 +71,5 @@ def test_the_newest_animation_is_written_whatever_was_before_it(tmp_path: Path, 
     assert (ended(blue).trouble, ended(green).trouble) == ("", "")
     states = {job["name"]: job["state"] for job in farm.node.get("/v1/jobs")["jobs"]}
     assert states == {"red": "cancelled", "blue": "cancelled", "green": "done"}
-    assert green.notes == ["an earlier job was still writing to the same files, and is cancelled"]
+    assert green.notes == ["an earlier job was still writing to the same files and has been cancelled"]
     assert [file.read_text()[:5] for file in (tmp_path / "out").iterdir()] == ["green"] * 2

@@ -236,11 +236,11 @@ def test_scripts_add_ons_and_second_scenes_are_told_and_sounds_go_along(
     plan = planned(blender, troubles, Options(scene="Mixed"), frames=(1,))
 
     foreign, scripts = map(str, plan.problems)
-    assert re.search("'Glass' .* FOREIGN, an add-on", foreign)
+    assert re.search("'Glass', .* FOREIGN, an add-on", foreign)
     assert re.search(r"red\.py, thickness\(frame\).* --allow-scripts", scripts)
     nodes, second, whole = plan.notes
     assert re.search("add-on .* Material", nodes)
-    assert re.search("'Titles' .*WORKBENCH", second)
+    assert re.search("'Titles', .*WORKBENCH", second)
     assert "several view layers, a second scene" in whole
     assert "eevee" in plan.needs
     assert [file.name for file in plan.files] == ["troubles.blend", "bell.wav"]

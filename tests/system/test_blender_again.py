@@ -19,7 +19,7 @@ from mesh.render.alike import alike
 from tests.system.test_blender import pixels, same
 from tests.system.test_blender_pieces import COUNT, FRAME, finish, render, whole
 
-STAYS = "still open"
+STAYS = "Reusing the open scene"
 EDITS = (
     ("", STAYS),
     ("scene.camera = above", "Scene.camera"),
@@ -40,7 +40,7 @@ EDITS = (
     ("cube.driver_add('location', 0)", "added or removed"),
     ("cycles.samples = 4", "drivers"),
     ("sky.links.new(sky.nodes.new('ShaderNodeTexCoord').outputs['Camera'], light)", "added or removed"),
-    ("camera.rotation_euler.y = 0.2", "nodes that look at the camera"),
+    ("camera.rotation_euler.y = 0.2", "nodes that depend on the camera"),
 )
 """One after the other, and what the log says of each."""
 DECLARED = Tolerance(apart=1e-4, pixels=0.01, mean=1e-5)

@@ -55,7 +55,7 @@ def test_a_blender_that_hangs_is_found_out(opens: Opens, monkeypatch: pytest.Mon
 def test_a_frame_without_its_file_is_no_success_and_the_next_one_comes(opens: Opens) -> None:
     session = opens("troubles")
 
-    with pytest.raises(NotAllWritten, match=r"frame 3 .* has not written \*\.png"):
+    with pytest.raises(NotAllWritten, match=r"frame 3 .* did not write \*\.png"):
         render(session, 3)
 
     assert render(session, 1)["*.png"].stat().st_size
@@ -67,11 +67,11 @@ def test_a_blender_that_has_grown_is_ended_after_its_frame(
     session = opens("troubles")
     render(session, 1)
     render(session, 5)
-    assert "has grown" not in capsys.readouterr().err
+    assert "memory use grew" not in capsys.readouterr().err
 
     assert render(session, 4)["*.png"].stat().st_size
 
-    assert "the next frame gets a new one" in capsys.readouterr().err
+    assert "it is restarted for the next frame" in capsys.readouterr().err
 
 
 def test_progress_is_read_from_what_blender_says(opens: Opens, scenes: Path) -> None:

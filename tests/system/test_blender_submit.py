@@ -64,7 +64,7 @@ def test_every_pass_that_is_proposed_is_added_to_the_view_layer_asked_for(
     node: Path, scenes: Path, tmp_path: Path
 ) -> None:
     scene = scenes / "layers.blend"
-    proposed = re.findall(r"[a-z-]+", refusal(node, scene, "--pass", "beauty").partition("Choose among")[2])
+    proposed = re.findall(r"[a-z-]+", refusal(node, scene, "--pass", "beauty").partition("Choose one of")[2])
     flags = [f"--pass={name}" for name in proposed if name != "mist"]  # which the file has
 
     notes = submit(node, scene, tmp_path, "--view-layer", "Second", "--exposure", "1", *flags)
@@ -73,7 +73,7 @@ def test_every_pass_that_is_proposed_is_added_to_the_view_layer_asked_for(
     assert {name.partition(".")[0] for name in found} == {"Second"}
     assert found > {"Second.Combined", "Second.Mist", "Second.Depth", "Second.CryptoObject00"}
     assert len(found) == 1 + len(proposed) + 4 * 2, "each cryptomatte is three passes, as denoising data are"
-    assert "--exposure do not change them" in notes
+    assert "--exposure do not affect them" in notes
 
 
 def test_eevee_renders_without_a_display(node: Path, scenes: Path, tmp_path: Path) -> None:
@@ -90,11 +90,11 @@ def test_eevee_renders_without_a_display(node: Path, scenes: Path, tmp_path: Pat
         (
             "plain",
             "--view nice --pass depth --file-format png",
-            "hold no passes.*'nice' is no view.*AgX, Filmic",
+            "cannot store passes.*'nice' is not a valid view.*AgX, Filmic",
         ),
-        ("absolute", "", "'/etc/mask', which may lie outside"),
-        ("above", "", "'a/../../mask', which may lie outside"),
-        ("drive", "", "'C:.*mask', which may lie outside"),
+        ("absolute", "", "'/etc/mask', which may point outside"),
+        ("above", "", "'a/../../mask', which may point outside"),
+        ("drive", "", "'C:.*mask', which may point outside"),
     ],
 )
 def test_what_cannot_be_had_is_refused(node: Path, scenes: Path, name: str, flags: str, words: str) -> None:
@@ -106,7 +106,7 @@ def test_a_file_that_is_too_new_is_refused_for_this_machine_and_for_the_mesh(
 ) -> None:
     told = refusal(node, as_saved_by(b"909", scenes / "plain.blend", tmp_path / "new.blend"))
 
-    assert "saved by Blender 9.9, and the newest on this machine" in told
+    assert "saved by Blender 9.9. The newest Blender on this machine" in told
     assert "No node has the renderer blender 9.9" in told
 
 
@@ -119,7 +119,7 @@ def test_an_older_file_is_cut_by_the_newer_blender_that_has_looked_through_it(
 
     attempts = json.loads(mesh_command(node, "logs", "older", "1", "--json").stdout)
     assert {attempt["of_buckets"] for attempt in attempts} == {3}
-    assert "one node renders" not in notes
+    assert "rendered by a single node" not in notes
 
 
 @pytest.mark.needs("blender")
@@ -130,10 +130,13 @@ def test_an_older_blender_renders_it_whole_and_the_flag_that_is_proposed_helps(
     quickly = ("--frames", "1", "--samples", "1", "--resolution", "320x16")
 
     (proposed,) = re.findall(
-        r"Blender 3.4 where .*\((.*) takes that", submit(node, scene, tmp_path, *quickly)
+        r"Blender 3.4, since .*\(use (.*) to render with that version",
+        submit(node, scene, tmp_path, *quickly),
     )
 
-    assert "one node renders" not in submit(node, scene, tmp_path / "cut", *quickly, *proposed.split())
+    assert "rendered by a single node" not in submit(
+        node, scene, tmp_path / "cut", *quickly, *proposed.split()
+    )
 
 
 def test_strips_that_ask_for_another_picture_of_the_scene_keep_it_whole(
@@ -178,7 +181,7 @@ def test_files_of_nodes_that_name_folders_elsewhere_land_where_submit_says(
 ) -> None:
     notes = submit(node, scenes / "folders.blend", tmp_path)
 
-    told = dict(re.findall(r"write to (\S+) lands (?:in the folder '(.*)' )?beside the frames", notes))
+    told = dict(re.findall(r"write to (\S+) are saved (?:in the folder '(.*)' )?beside the frames", notes))
     assert told == {"//../up/masks": "masks", "/studio/masks": "masks/files2", "/": ""}
     assert all((tmp_path / place / "Image0001.png").is_file() for place in (*told.values(), "passes/near"))
 

@@ -8,7 +8,7 @@ nothing of Blender; a timer takes in what they have found (`session.py`), and th
 
 bl_info = {
     "name": "Render mesh",
-    "description": "Have all machines of a render mesh render the frame or the animation",
+    "description": "Render the current frame or the animation on all machines of your render farm",
     "author": "The render mesh authors",
     "version": (0, 2, 0),
     "blender": (3, 4, 0),

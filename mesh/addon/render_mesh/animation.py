@@ -26,7 +26,7 @@ class Animation(Sending):
             self._claim.release()
 
     def _submit(self):
-        self.stage = "stopping the job that writes these frames"
+        self.stage = "stopping the earlier job that writes these frames"
         self._claim.end_older(self._cancel_older)
         try:
             trouble = "" if self._claim.is_lost else super()._submit()
@@ -36,7 +36,7 @@ class Animation(Sending):
             trouble = self._fetch_rest()
         if self._claim.is_lost:
             self.stage = "cancelled"
-            self.notes.append("a newer job writes these frames, so this one is stopped")
+            self.notes.append("this job was stopped because a newer job writes the same frames")
         elif self.stage == "cancelled" and self._written:
             self.notes.append(cut_short_words(self._written, "--overwrite" in self._writing))
         return trouble
@@ -48,7 +48,7 @@ class Animation(Sending):
     def _fetch_rest(self):
         """Once the node is back, however often it goes."""
         while True:
-            self.stage = "the other frames come once the mesh runs here again"
+            self.stage = "the remaining frames will arrive when the farm runs on this machine again"
             time.sleep(AGAIN)
             if self._claim.is_lost or self._unwanted:
                 return ""
@@ -60,9 +60,9 @@ class Animation(Sending):
         return self._farm.installation.run(words, self._hear, self._note, self._is_wanted, self._claim.file)
 
     def _cancel_older(self, job):
-        end = "is cancelled"
+        end = "has been cancelled"
         try:
             self._farm.node.post(f"/v1/jobs/{job}/cancel")
         except (NoNode, Refused):  # it is rendered already, say
-            end = "writes no more"
-        self.notes.append(f"an earlier job was still writing to the same files, and {end}")
+            end = "has stopped writing"
+        self.notes.append(f"an earlier job was still writing to the same files and {end}")

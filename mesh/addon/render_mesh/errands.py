@@ -57,12 +57,13 @@ class Errand:
             self.trouble = for_blender(self.do() or "")
         except NoNode:
             self.trouble = (
-                "The mesh on this computer has stopped. Its jobs go on elsewhere, or once it runs again."
+                "The farm has stopped on this machine. "
+                "Its jobs continue on the other machines, or when you start it here again."
             )
         except (Refused, NotStarted, NodeMissed) as error:
             self.trouble = for_blender(str(error))
         except OSError as error:
-            self.trouble = f"{error.filename or 'The mesh'}: {error.strerror}"
+            self.trouble = f"{error.filename or 'Render farm'}: {error.strerror}"
         except Exception as error:  # noqa: BLE001 - else it would look as if all had gone well
             traceback.print_exc()
             self.trouble = unforeseen(error)
@@ -109,7 +110,7 @@ class Sending(Errand):
 
     def do(self):
         if self._start:
-            self.stage = "starting the mesh on this computer"
+            self.stage = "starting the farm on this machine"
             self._farm.start_node(self._code)
         trouble = self._submit()
         if self._unwanted:
@@ -123,7 +124,7 @@ class Sending(Errand):
         return self._follow()
 
     def _submit(self):
-        self.stage = "looking through the scene"
+        self.stage = "inspecting the scene"
         return self._command(["submit", *self._words, *(["--detach"] if self._picture else []), "--json"])
 
     def _command(self, words):
@@ -141,14 +142,14 @@ class Sending(Errand):
             if other.content == self.content and os.path.isfile(other.picture):
                 with suppress(Refused):  # it has ended already
                     self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
-                self.notes.append("nothing has changed, so this is the frame that was rendered before")
+                self.notes.append("nothing has changed, so the previous render of this frame is shown")
                 self._bring(self._frame, other.picture)
                 return True
         return False
 
     def _hear(self, event):
         if event["event"] == "submitted":
-            self.job, self.stage = event["job"], "waiting for a node"
+            self.job, self.stage = event["job"], "waiting for a machine"
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
             if self._history:
@@ -168,7 +169,7 @@ class Sending(Errand):
             self.stage = "cancelled"
         elif event["event"] == "closed" and not self.job:
             self.folder = os.path.dirname(event["output"])
-            self.notes.append("all frames are there already. Tick Output > Overwrite to render them again")
+            self.notes.append("all frames already exist. Enable Output > Overwrite to render them again")
 
     def _bring(self, frame, picture):
         self.arrived.add(frame, picture)
@@ -194,7 +195,7 @@ class Sending(Errand):
             if job["state"] == "cancelled":
                 return ""
             if job["state"] == "failed":
-                return " ".join(job["failures"]) or "It has failed."
+                return " ".join(job["failures"]) or "The job failed."
             if self.watched and job["buckets_total"] > 1:
                 before, planes = planes, planes_of(self.shown_pass, self.content["picture"]["planes"])
                 if planes != before:
@@ -263,7 +264,7 @@ class Finding(Errand):
             else:
                 self.picture = self._picture
                 return ""
-        return reason or f"No job from here has rendered frame {self._frame} of {self.name}."
+        return reason or f"No job sent from this machine has rendered frame {self._frame} of {self.name}."
 
 
 class Having(Errand):

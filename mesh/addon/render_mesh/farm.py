@@ -99,4 +99,4 @@ class Farm:
                 if self._answers():
                     return
                 time.sleep(PAUSE)
-        raise NotStarted(f"It has not answered for {START:.0f} s.")
+        raise NotStarted(f"The farm did not start on this machine within {START:.0f} s.")

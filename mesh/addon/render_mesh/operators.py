@@ -11,10 +11,10 @@ from .frames import frame_set, output_pattern
 from .window import LOOK, hand_back
 from .words import unsaved_words
 
-_FROM_THE_MESH = "This frame is from the mesh. Render > Render Image renders it here"
+_FROM_THE_MESH = "This frame was rendered on the farm. Use Render > Render Image to render it locally"
 _REPLACED = (
     "The file on disk has changed since it was opened or saved here. "
-    "File > Revert opens that version, File > Save writes yours over it"
+    "Use File > Revert to load that version, or File > Save to overwrite it with yours"
 )
 
 
@@ -46,7 +46,10 @@ class Sender:
     start: bpy.props.BoolProperty(options={"SKIP_SAVE", "HIDDEN"})
     code: bpy.props.StringProperty(
         name="Invite Code",
-        description="What somebody of a mesh has given you; empty for one of your own, or the one that you were in before",
+        description=(
+            "The invite code of the farm that you want to join. "
+            "Leave it empty to create your own farm or to rejoin your previous one"
+        ),
         options={"SKIP_SAVE"},
     )
 
@@ -59,15 +62,20 @@ class Sender:
 
     def draw(self, _context):
         text = self.layout.column(align=True)
-        text.label(text="No mesh runs on this computer. OK starts it.", icon="NETWORK_DRIVE")
-        text.label(text="It goes on when Blender is closed, and other computers can join it.", icon="BLANK1")
+        text.label(
+            text="The farm is not running on this machine. Click OK to start it.", icon="NETWORK_DRIVE"
+        )
+        text.label(
+            text="It keeps running after you close Blender. Other machines can join it.", icon="BLANK1"
+        )
         self.layout.prop(self, "code")
-        self.layout.label(text="Leave the code empty, unless somebody has invited you.", icon="INFO")
+        self.layout.label(text="Leave the code empty unless you were invited to a farm.", icon="INFO")
 
     def execute(self, context):
         if session.session.farm.installation.program is None:
             self.report(
-                {"ERROR"}, "There is no `mesh` program. Install it, or name it in this add-on's preferences"
+                {"ERROR"},
+                "The `mesh` program was not found. Install it, or set its path in this add-on's preferences",
             )
             return {"CANCELLED"}
         scene = context.scene
@@ -81,10 +89,10 @@ class Sender:
 
 
 class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
-    """Save the file, and have the mesh render this frame"""
+    """Save the file and render the current frame on the farm"""
 
     bl_idname = "render_mesh.frame"
-    bl_label = "Render Frame on the Mesh"
+    bl_label = "Render Frame on the Farm"
 
     def send(self, scene, words, start):
         words += ["--frames", str(scene.frame_current), "--file-format", "exr-layers"]
@@ -92,10 +100,10 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
-    """Save the file, and have the mesh render all frames to the scene's output folder. You can go on working, or close Blender"""
+    """Save the file and render all frames on the farm, into the scene's output folder. You can keep working or close Blender"""
 
     bl_idname = "render_mesh.animation"
-    bl_label = "Render Animation on the Mesh"
+    bl_label = "Render Animation on the Farm"
 
     def send(self, scene, words, start):
         words += ["--frames", frame_set(scene.frame_start, scene.frame_end, scene.frame_step)]
@@ -129,10 +137,10 @@ class Finder:
 
 
 class RENDER_MESH_OT_show(Finder, bpy.types.Operator):
-    """Show the current frame, if the mesh has rendered it"""
+    """Show the current frame if the farm has rendered it"""
 
     bl_idname = "render_mesh.show"
-    bl_label = "Show the Mesh's Frame"
+    bl_label = "Show Frame from the Farm"
 
     @classmethod
     def poll(cls, _context):
@@ -146,10 +154,10 @@ class RENDER_MESH_OT_show(Finder, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_f12(Finder, bpy.types.Operator):
-    """Show the mesh's frame if it is of the scene as it is now. Otherwise the key goes on to Blender"""
+    """Show the farm's render of this frame if the scene has not changed since. Otherwise Blender handles the key as usual"""
 
     bl_idname = "render_mesh.f12"
-    bl_label = "Show the Mesh's Frame Instead of Rendering"
+    bl_label = "Show Frame from the Farm Instead of Rendering"
     bl_options = {"INTERNAL"}
 
     def execute(self, context):
@@ -175,30 +183,30 @@ class RENDER_MESH_OT_f12(Finder, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_escape(bpy.types.Operator):
-    """Cancel the frame that the render window waits for. Where it waits for none, the key goes on to Blender"""
+    """Cancel the frame that the render window is waiting for. If there is none, Blender handles the key as usual"""
 
     bl_idname = "render_mesh.escape"
-    bl_label = "Cancel the Mesh's Frame"
+    bl_label = "Cancel Frame on the Farm"
     bl_options = {"INTERNAL"}
 
     def execute(self, _context):
         if not session.session.escape():
             return {"PASS_THROUGH"}
-        self.report({"INFO"}, "The frame is cancelled")
+        self.report({"INFO"}, "The frame was cancelled")
         return {"FINISHED"}
 
 
 class RENDER_MESH_OT_act(bpy.types.Operator):
     bl_idname = "render_mesh.act"
-    bl_label = "Steer a Job"
+    bl_label = "Manage Job"
 
     job: bpy.props.StringProperty()
     action: bpy.props.EnumProperty(
         items=(
-            ("cancel", "Cancel", "Stop this job. Frames that are written stay"),
-            ("pause", "Pause", "Begin nothing more of this job for now"),
-            ("resume", "Resume", "Go on with this job"),
-            ("retry", "Try Again", "Try frames again that have failed"),
+            ("cancel", "Cancel", "Stop this job. Frames that are already written are kept"),
+            ("pause", "Pause", "Start no more work on this job until you resume it"),
+            ("resume", "Resume", "Resume this job"),
+            ("retry", "Try Again", "Render the failed frames again"),
         )
     )
 
@@ -212,16 +220,16 @@ class RENDER_MESH_OT_act(bpy.types.Operator):
 
 
 class RENDER_MESH_OT_invite(bpy.types.Operator):
-    """Copy an invite code that lets one more computer into this mesh, within a day"""
+    """Copy an invite code that adds one machine to this farm. The code is valid for one day"""
 
     bl_idname = "render_mesh.invite"
-    bl_label = "Invite a Computer"
+    bl_label = "Invite a Machine"
 
     def execute(self, context):
         def copy(answer):
             context.window_manager.clipboard = answer["code"]
             session.session.word = (
-                "The invite code is copied. Paste it on the other computer, where its Blender asks for it."
+                "The invite code was copied. Paste it when Blender asks for it on the other machine."
             )
 
         session.session.ask("invite", "/v1/invites", {}, copy)
@@ -230,7 +238,7 @@ class RENDER_MESH_OT_invite(bpy.types.Operator):
 
 class RENDER_MESH_OT_copy(bpy.types.Operator):
     bl_idname = "render_mesh.copy"
-    bl_label = "Copy the Command"
+    bl_label = "Copy Command"
     bl_options = {"INTERNAL"}
 
     command: bpy.props.StringProperty()
@@ -241,15 +249,15 @@ class RENDER_MESH_OT_copy(bpy.types.Operator):
 
     def execute(self, context):
         context.window_manager.clipboard = self.command
-        self.report({"INFO"}, "The command is copied. Paste it into a terminal")
+        self.report({"INFO"}, "The command was copied. Paste it into a terminal")
         return {"FINISHED"}
 
 
 class RENDER_MESH_OT_start(bpy.types.Operator):
-    """Start the mesh on this computer again. Its jobs go on"""
+    """Start the farm on this machine again and continue its jobs"""
 
     bl_idname = "render_mesh.start"
-    bl_label = "Start It Again"
+    bl_label = "Start Again"
 
     def execute(self, _context):
         session.session.start_node()
@@ -257,10 +265,10 @@ class RENDER_MESH_OT_start(bpy.types.Operator):
 
 
 class RENDER_MESH_OT_leave(bpy.types.Operator):
-    """Stop the mesh on this computer. Its jobs go on on the others, or once it runs here again"""
+    """Stop the farm on this machine. Its jobs continue on the other machines, or when you start it here again"""
 
     bl_idname = "render_mesh.leave"
-    bl_label = "Stop This Computer's Node"
+    bl_label = "Stop the Farm on This Machine"
 
     def invoke(self, context, event):
         return context.window_manager.invoke_confirm(self, event)

@@ -56,7 +56,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
         if bpy.data.filepath:
-            _write(context, layout, "Both save the .blend", icon="FILE_TICK")
+            _write(context, layout, "Both buttons save the .blend file", icon="FILE_TICK")
         if images := edits.unsaved_images():
             _write(context, layout, unsaved_words(images), icon="ERROR")
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
@@ -162,19 +162,19 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
 def _draw_folders(context, layout, sending):
     """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
     is_whole = sending.is_over and not sending.trouble and sending.stage != "cancelled"
-    words = f"{'The frames are' if is_whole else 'What has come is'} in {sending.folder}"
+    words = f"{'The frames are' if is_whole else 'The frames received so far are'} in {sending.folder}"
     if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
-        words += f", and the files of File Output nodes below that, in {', '.join(others)}"
+        words += f", and the files of File Output nodes are in its subfolders: {', '.join(others)}"
     _write(context, layout, words, icon="FILE_FOLDER")
-    layout.operator("wm.path_open", text="Open the Folder").filepath = sending.folder
+    layout.operator("wm.path_open", text="Open Folder").filepath = sending.folder
 
 
 def _why_none(mesh):
     if mesh.farm.installation.program is None:
-        return "There is no `mesh` program on this computer"
+        return "The `mesh` program was not found on this machine"
     if mesh.farm.has_run:
-        return "The mesh on this computer has stopped"
-    return "No mesh runs on this computer yet" if mesh.farm.looked else "Looking for the mesh"
+        return "The farm has stopped on this machine"
+    return "The farm is not running on this machine yet" if mesh.farm.looked else "Looking for the farm"
 
 
 def _tell(context, layout, text, icon, folder=""):
@@ -184,7 +184,7 @@ def _tell(context, layout, text, icon, folder=""):
     for option in options_in(text):
         layout.prop(*checkbox(context.scene, option))
     for command in commands:
-        label = f"Copy “{command}”" if command in words else "Copy the Command"
+        label = f"Copy “{command}”" if command in words else "Copy Command"
         layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
 
 

@@ -80,7 +80,7 @@ class Installation:
                     process.terminate()
                 time.sleep(LOOK)
         if process.returncode and not complaints:
-            complaints.append(f"`mesh {words[0]}` ended with code {process.returncode}.")
+            complaints.append(f"`mesh {words[0]}` exited with code {process.returncode}.")
         if process.returncode == _NO_MESH:
             raise NodeMissed(" ".join(complaints))
         return " ".join(complaints)

@@ -107,12 +107,12 @@ class Session:
     def _caption(self):
         """What the render window says, and whether that is trouble."""
         if self.in_window and self.in_window.trouble:
-            return f"{self.in_window.trouble} See the panel Render Mesh, among the render properties.", True
+            return f"{self.in_window.trouble} See the Render Mesh panel in the render properties.", True
         if sending := self._coming():
             if not sending.is_animation:
-                return f"Render mesh: {sending.stage} · Esc cancels", False
-            shown = "" if sending.newest is None else f" · this is frame {sending.newest}"
-            return f"Render mesh: {sending.stage}{shown}", False
+                return f"Render farm: {sending.stage} · Esc cancels", False
+            shown = "" if sending.newest is None else f" · showing frame {sending.newest}"
+            return f"Render farm: {sending.stage}{shown}", False
         return "", False
 
     def _remember(self, sending, scene):
@@ -162,7 +162,7 @@ class Session:
         self._then(asking, lambda: then(asking.answer))
 
     def start_node(self):
-        self.word = "The mesh starts."
+        self.word = "Starting the farm on this machine."
         self._then(Starting(self.farm, "start").begin(), lambda: None)
 
     def cancel(self, sending):

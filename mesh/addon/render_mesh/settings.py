@@ -8,14 +8,14 @@ from . import session
 from .words import SETTINGS
 
 DEVICES = (
-    ("scene", "As the Scene Says", "The device that is set in the scene"),
-    ("cpu", "Processors", "Render on processors only"),
-    ("gpu", "Graphics Cards", "Render on computers with graphics cards, whatever their make"),
-    ("cuda", "CUDA", "Render on NVIDIA cards, by CUDA"),
-    ("optix", "OptiX", "Render on NVIDIA cards, by OptiX"),
+    ("scene", "Scene Setting", "Use the device that is set in the scene"),
+    ("cpu", "Processors", "Render on CPUs only"),
+    ("gpu", "Graphics Cards", "Render on machines with a graphics card of any make"),
+    ("cuda", "CUDA", "Render on NVIDIA cards with CUDA"),
+    ("optix", "OptiX", "Render on NVIDIA cards with OptiX"),
     ("hip", "HIP", "Render on AMD cards"),
     ("oneapi", "oneAPI", "Render on Intel cards"),
-    ("metal", "Metal", "Render on the graphics of Apple computers"),
+    ("metal", "Metal", "Render on Apple GPUs"),
 )
 
 
@@ -24,7 +24,7 @@ class RenderMeshPreferences(bpy.types.AddonPreferences):
 
     program: bpy.props.StringProperty(
         name="Program",
-        description="The `mesh` program; empty for the one that wrote this add-on",
+        description="Path of the `mesh` program. Leave it empty to use the one that created this add-on",
         subtype="FILE_PATH",
         update=lambda _self, _context: session.begin(),
     )
@@ -40,29 +40,34 @@ def _node_names(_self, context, _text):
 
 class RenderMeshSettings(bpy.types.PropertyGroup):
     wait: bpy.props.BoolProperty(
-        name="Show It as It Comes",
-        description="Follow the frame in the render window, as with F12. Otherwise it waits until you want to see it",
+        name="Show While Rendering",
+        description=(
+            "Show the frame in the render window while it renders, as F12 does. "
+            "If this is off, the frame is shown when you ask for it"
+        ),
         default=True,
     )
     priority: bpy.props.IntProperty(
         name="Priority",
-        description="Beside a job of 1, a job of 2 gets twice as many nodes",
+        description="A job with priority 2 gets twice as many machines as a job with priority 1",
         default=1,
         min=1,
         max=1000,
     )
     nodes: bpy.props.StringProperty(
-        name="Only on These Nodes",
-        description="Names of nodes, with commas between; empty for all",
+        name="Only on These Machines",
+        description="Machine names, separated by commas. Leave it empty to use all machines",
         search=_node_names,
     )
     tags: bpy.props.StringProperty(
-        name="Only on Nodes with These Tags",
-        description="What nodes must be tagged with, such as fast; commas between",
+        name="Only on Machines with These Tags",
+        description="Tags that a machine must have, separated by commas, such as fast",
     )
-    device: bpy.props.EnumProperty(name="Device", description="What Cycles renders on", items=DEVICES)
+    device: bpy.props.EnumProperty(
+        name="Device", description="The device that Cycles renders on", items=DEVICES
+    )
     allow_missing: bpy.props.BoolProperty(
-        name="Without Missing Files", description="Render also where textures or other files are missing"
+        name="Allow Missing Files", description="Render even if textures or other files are missing"
     )
 
     def words(self):
@@ -81,7 +86,7 @@ _trusted = set()
 def _trust(name, description):
     return bpy.props.BoolProperty(
         name=name,
-        description=f"{description}. Holds until a file is opened",
+        description=f"{description}. This is reset when you open a file",
         options=set(),  # not to be animated
         get=lambda _self: name in _trusted,
         set=lambda _self, ticked: _trusted.add(name) if ticked else _trusted.discard(name),
@@ -89,9 +94,12 @@ def _trust(name, description):
 
 
 class RenderMeshTrust(bpy.types.PropertyGroup):
-    allow_scripts: _trust("Run Scripts", "Let the nodes run the Python scripts and drivers of this file")
+    allow_scripts: _trust(
+        "Run Scripts", "Allow the farm's machines to run the Python scripts and drivers in this file"
+    )
     allow_outside: _trust(
-        "Files from Anywhere", "Send along whatever this file uses, also from outside of its project's folder"
+        "Allow Outside Files",
+        "Upload every file that this .blend uses, including files outside its project folder",
     )
 
 

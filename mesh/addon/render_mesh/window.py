@@ -129,7 +129,7 @@ def has_layers(path):
 def check_free():
     """Raises RuntimeError where the render window is in use."""
     if bpy.app.is_job_running("RENDER"):
-        raise RuntimeError("Blender renders already. Esc in the render window ends that")
+        raise RuntimeError("Blender is already rendering. Press Esc in the render window to stop it")
 
 
 def render(errand):
@@ -158,7 +158,7 @@ def _fill(engine, layer, errand):
             if errand not in _given_up:
                 _given_up.append(errand)
             return
-        engine.update_stats("Render mesh", errand.stage)
+        engine.update_stats("Render farm", errand.stage)
         engine.update_progress(errand.fraction)
         time.sleep(LOOK)
     if errand.trouble:

@@ -9,8 +9,8 @@ from itertools import groupby
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
-    "--allow-missing": "Without Missing Files",
-    "--allow-outside": "Files from Anywhere",
+    "--allow-missing": "Allow Missing Files",
+    "--allow-outside": "Allow Outside Files",
 }
 """What options of `mesh submit` are called in the panel."""
 
@@ -54,8 +54,8 @@ def lines_of(text, width):
 def unforeseen(error):
     """For an error that nobody has a sentence for."""
     return (
-        f"The add-on has failed ({type(error).__name__}: {str(error).strip()}). "
-        "If the mesh was updated, install the add-on anew from `mesh addon`."
+        f"The add-on failed ({type(error).__name__}: {str(error).strip()}). "
+        "If you have updated the `mesh` program, reinstall the add-on from `mesh addon`."
     )
 
 
@@ -63,8 +63,8 @@ def unsaved_words(images):
     """For images with changes that only this Blender has."""
     names = ", ".join(f"“{name}”" for name in images)
     return (
-        f"Changes to {names} are not saved, so the mesh cannot see them. "
-        "Save them, or drop them with Image > Reload."
+        f"Changes to {names} are not saved, so the farm cannot use them. "
+        "Save them, or discard them with Image > Reload."
     )
 
 
@@ -76,7 +76,7 @@ def farm_words(status):
     for node in here:
         sites[node["site"]] = sites.get(node["site"], 0) + 1
     names = {site: site or "elsewhere" for site in sites} | {mine: "Local farm"}
-    parts = [f"{names[site]}, {counted(count, 'node')}" for site, count in sites.items()]
+    parts = [f"{names[site]}, {counted(count, 'machine')}" for site, count in sites.items()]
     pace = status["frames_a_minute"]
     if pace >= 0.05:
         parts.append(f"{pace:.0f} frames a minute" if pace >= 9.95 else f"{pace:.1f} frames a minute")
@@ -123,5 +123,8 @@ def cut_short_words(frames, overwrites):
     named = ", ".join(f"{run[0]}-{run[-1]}" if len(run) > 1 else str(run[0]) for run in runs)
     written = f"cancelled after writing frame{'s' * (len(frames) > 1)} {named}"
     if not overwrites:
-        return f"{written}. Render Animation goes on with those that are missing"
-    return f"{written}. To go on, delete any older frames in its folder, untick Output > Overwrite and press Render Animation"
+        return f"{written}. Press Render Animation to render the missing frames"
+    return (
+        f"{written}. To continue, delete any older frames in the output folder, turn off Output > "
+        "Overwrite and press Render Animation"
+    )

@@ -12,14 +12,14 @@ from mesh.model.traits import Traits
 
 
 class NoRoomForPasses(MeshError):
-    """Files of --file-format {format} hold no passes. Leave out either that or --pass."""
+    """--file-format {format} cannot store passes. Remove either --file-format or --pass."""
 
     exit_code = ExitCode.USAGE
 
 
 class Blender(Engine[Options]):
     name = "blender"
-    about = "Blender's own files, by Cycles, Eevee or Workbench"
+    about = ".blend files, with Cycles, Eevee or Workbench"
     scenes = "Blender"
     endings = (".blend",)
     options = Options
@@ -84,13 +84,18 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.versions import how_to_get
 
         if FLOWS in needs:
-            return "`mesh engines` lists what each has. Smoke and liquids take a Blender from blender.org, in PATH or /opt."
+            return (
+                "`mesh engines` lists what each node supports. "
+                "Smoke and liquids need a Blender from blender.org, in PATH or /opt."
+            )
         if any(device.value in needs for device in Device):
-            return "`mesh engines` lists what each has. To render it on processors, add --device cpu."
+            return "`mesh engines` lists what each node supports. To render on CPUs, add --device cpu."
         plain = (
-            " Or switch denoising off in the file, and mute its Denoise nodes." if DENOISES in needs else ""
+            " Alternatively, turn denoising off in the file and mute its Denoise nodes."
+            if DENOISES in needs
+            else ""
         )
-        return f"`mesh engines` lists what each has. {how_to_get(options)}{plain}"
+        return f"`mesh engines` lists what each node supports. {how_to_get(options)}{plain}"
 
     def traits(self, options: Options) -> Traits:
         # What a script has done to its Blender, nobody can know or undo.

@@ -74,7 +74,7 @@ def changes(before: Path, now: Path, entry: str) -> list[Change]:
             ):
                 raise MoreHasChanged(f"{name} has changed")
     except (OSError, ValueError, LookupError, struct.error) as error:
-        raise MoreHasChanged(f"it cannot be compared with the one before: {error}") from error
+        raise MoreHasChanged(f"it cannot be compared with the previous version: {error}") from error
     return found
 
 
@@ -103,7 +103,7 @@ def _between(old: Saved, new: Saved) -> Iterator[Change]:
 def _in_block(file: Saved, part: DataBlock, block: FileBlock, before: bytes, now: bytes) -> Iterator[Change]:
     kind, fields = file.dna.structs[block.struct], file.dna.fields(block.struct)
     if not block.struct or block.length != kind.size:
-        raise MoreHasChanged(f"data of {part.name} have changed")
+        raise MoreHasChanged(f"the data of {part.name} has changed")
     for name, field in fields.items():
         value = now[field.span]
         if before[field.span] == value or name in COUNTS or (part.head.code, kind.name, name) in _COMPUTED:

@@ -18,17 +18,17 @@ _NUMPY = "numpy<2"
 
 
 class NoSuchVersion(MeshError):
-    """Blender {version!r} cannot be set up: name a version from {oldest} to {newest}, such as 4.5 for the newest of its kind or 4.5.4 for exactly that one."""
+    """Blender {version!r} cannot be installed. Specify a version from {oldest} to {newest}, such as 4.5 for the latest 4.5 release or 4.5.4 for exactly that release."""
 
     exit_code = ExitCode.USAGE
 
 
 class NoPython(MeshError):
-    """Blender {version} needs Python 3.11, and there is none on this machine. Install it, or put a Blender of your own into PATH: it is found there."""
+    """Blender {version} needs Python 3.11, which was not found on this machine. Install Python 3.11, or add your own Blender to PATH."""
 
 
 class NotInstalled(MeshError):
-    """Blender {version} could not be set up: {reason}. All is as it was; run the command again once that is mended."""
+    """Blender {version} could not be installed: {reason}. Nothing was changed. Fix the problem and run the command again."""
 
 
 def install(version: str, tell: Callable[[str], None]) -> None:
@@ -39,12 +39,12 @@ def install(version: str, tell: Callable[[str], None]) -> None:
         )
     target = environments() / version
     if target.exists():
-        tell(f"Blender {version} is there already; its newest release takes its place.")
+        tell(f"Blender {version} is already installed and will be replaced by its latest release.")
     unfinished = target.with_name(f"{version}.unfinished")
     shutil.rmtree(unfinished, ignore_errors=True)
     unfinished.mkdir(parents=True)
     try:
-        tell(f"Blender {version} is fetched from PyPI, some 400 MB, and set up in {target}.")
+        tell(f"Downloading Blender {version} from PyPI (about 400 MB) and installing it in {target}.")
         _run((_python(version), "-P", "-m", "venv", str(unfinished)), version)
         wanted = f"bpy=={version}" if numbers(version)[2:] else f"bpy=={version}.*"
         pip = (
@@ -79,5 +79,7 @@ def _run(command: tuple[str, ...], version: str) -> None:
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
         lines = [line for line in (done.stdout + done.stderr).splitlines() if line.strip()]
-        errors = [line for line in lines if line.startswith("ERROR")] or lines or ["it said nothing"]
+        errors = (
+            [line for line in lines if line.startswith("ERROR")] or lines or ["no error message was printed"]
+        )
         raise NotInstalled(version=version, reason=errors[-1].removeprefix("ERROR: ").rstrip("."))

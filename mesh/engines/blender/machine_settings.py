@@ -19,7 +19,7 @@ _SETTINGS = {
     "devices": values.tuple_of(
         values.text(
             rf"({'|'.join(device.value for device in Device if device is not Device.GPU)})(:\d{{1,2}})?",
-            "kinds such as optix, or single cards of one such as optix:0",
+            "device types such as optix, or single cards such as optix:0",
         )
     ),
     "together": values.flag,
@@ -33,7 +33,7 @@ def read_settings(settings: Mapping[str, object]) -> dict[str, Any]:
         where = {"field": f"engines.blender.{name}", "where": "mesh.toml"}
         if name not in _SETTINGS:
             raise BadConfig(
-                **where, reason="there is no such setting", hint=f"There are: {', '.join(_SETTINGS)}."
+                **where, reason="there is no such setting", hint=f"Valid settings: {', '.join(_SETTINGS)}."
             )
         try:
             read[name] = _SETTINGS[name](value)

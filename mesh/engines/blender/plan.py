@@ -42,15 +42,15 @@ _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-o
 
 
 class NoBlenderHere(MeshError):
-    """Only a Blender can look through {file}, and none is found on this machine. {hint}"""
+    """Blender is needed to inspect {file}, but it was not found on this machine. {hint}"""
 
 
 class OlderBlenderHere(MeshError):
-    """{file} was saved by Blender {version}, and the newest on this machine, {newest}, cannot look through it. {hint}"""
+    """{file} was saved by Blender {version}. The newest Blender on this machine, {newest}, is too old to inspect it. {hint}"""
 
 
 class NotAsItIs(MeshError):
-    """{file} cannot be rendered as it is. {reason}"""
+    """{file} cannot be rendered. {reason}"""
 
 
 def plan(wish: Wish[Options]) -> Plan[Options]:
@@ -77,10 +77,10 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes.append(older)
     is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
     if is_linear and (options.view or options.look or options.exposure is not None):
-        notes.append("these frames hold the light as it is: --view, --look and --exposure do not change them")
+        notes.append("these frames store linear light, so --view, --look and --exposure do not affect them")
     is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
     if whole and len(frames) == 1 and not is_small:
-        notes.append(f"one node renders all of this frame, because of {listed(whole)}")
+        notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
     problems = [*_problems(facts, options), *(() if wish.allow_missing else _lacking(missing))]
     return Plan(
         files=tuple(
@@ -123,7 +123,7 @@ def _kept_whole_by(facts: Any, options: Options) -> Iterator[str]:
     """Frames are cut where their pieces add up to the same picture, as they do on processors and not on all cards."""
     yield from facts["whole"]
     if _device(facts, options) is not Device.CPU:
-        yield "graphics cards (--device cpu takes processors)"
+        yield "GPU rendering (use --device cpu to render on CPUs)"
 
 
 def _picture(facts: Any, *, whole: bool) -> Picture:
@@ -149,13 +149,14 @@ def movie_note(scene: str, rate: float, *, has_sound: bool) -> str:
     # Most players want even sides and this way of storing colours.
     even = "-vf 'pad=ceil(iw/2)*2:ceil(ih/2)*2' -pix_fmt yuv420p"
     silent = (
-        " They have none of its sound: write that by Render > Render Audio in Blender, and give it to ffmpeg by a second -i."
+        " The images have no sound. "
+        "Export it with Render > Render Audio in Blender and pass it to ffmpeg with a second -i."
         if has_sound
         else ""
     )
     return (
-        f"the file asks for a movie, and images are rendered.{silent} "
-        "If they have their usual names, make them one in their folder with: "
+        f"the file's output is a movie, but the frames are rendered as images.{silent} If they have "
+        "their default names, you can encode them in their folder with: "
         f"ffmpeg -framerate {rate:g} -pattern_type glob -i {frames} {even} {name}"
     )
 
@@ -176,15 +177,18 @@ def _problems(facts: Any, options: Options) -> Iterator[str]:
         yield sentence
     foreign, (own, *others) = facts["foreign"], facts["renderers"]
     if own in foreign and not options.renderer:
-        yield f"It asks for the renderer {foreign[own]}, an add-on that nodes have not. Choose another with --renderer."
+        yield (
+            f"It uses the renderer {foreign[own]}, an add-on that is not available on the farm. "
+            "Choose another with --renderer."
+        )
     for other in filter(foreign.get, others):
         yield (
-            f"The scene {other!r} goes into its picture and asks for the renderer {foreign[other]}, an add-on that nodes "
-            "have not. Choose another for that scene in Blender."
+            f"It includes the scene {other!r}, which uses the renderer {foreign[other]}, an add-on that "
+            "is not available on the farm. Choose another renderer for that scene in Blender."
         )
     if facts["scripts"] and not options.allow_scripts:
         yield (
-            f"It uses Python, which runs only where it is allowed: {listed(facts['scripts'])}. "
+            f"It contains Python code, which runs only with your permission: {listed(facts['scripts'])}. "
             "Allow it for this job with --allow-scripts."
         )
 
@@ -194,42 +198,45 @@ def _lacking(missing: list[str]) -> Iterator[str]:
         verb, them = ("is", "it") if len(missing) == 1 else ("are", "them")
         yield (
             f"{counted(missing, 'file').capitalize()} {verb} missing: {listed(missing)}. "
-            f"Put {them} there, or go on without {them} with --allow-missing."
+            f"Restore {them}, or use --allow-missing to render without {them}."
         )
 
 
 def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
     if missing:  # and allowed to be, or nobody reads this
-        yield f"rendered without what is missing: {listed(missing)}"
+        yield f"rendering without these missing files: {listed(missing)}"
     if facts["missing_bakes"]:
         yield (
-            f"the bake of geometry nodes is missing for {listed(facts['missing_bakes'])}: they are computed anew, "
-            "and may look different. Put it there, or bake again"
+            f"the geometry nodes bake is missing for {listed(facts['missing_bakes'])}, so the nodes are "
+            "evaluated again and the result may look different. Restore the bake, or bake again"
         )
     if facts["simulated"]:
         yield (
-            f"the simulation of {listed(facts['simulated'])} is not baked: one node renders all frames, one after the other. "
-            "Baked in Blender, it is rendered by all"
+            f"the simulation of {listed(facts['simulated'])} is not baked, so one machine renders all "
+            "frames in order. Bake it in Blender to render on all machines"
         )
     if facts["undefined"]:
-        yield f"nodes of an add-on that the mesh has not do nothing, in {listed(facts['undefined'])}"
+        yield (
+            "nodes from an add-on that is not available on the farm have no effect in "
+            f"{listed(facts['undefined'])}"
+        )
     if facts["empty_layers"]:
         yield (
-            f"the compositor reads the view layer {listed(facts['empty_layers'])}, which is not rendered: "
-            "what it makes of that is empty"
+            f"the compositor reads the view layer {listed(facts['empty_layers'])}, which is not rendered, "
+            "so that input is empty"
         )
     if facts["stamps_path"]:
         yield (
-            "the stamp in the picture shows the path of the file on the node that renders it, and not yours. "
-            "Under Output > Metadata, switch off Filename, and write the name into Note"
+            "the stamp in the image shows the file's path on the machine that renders it, not your path. "
+            "Under Output > Metadata, turn off Filename and enter the name under Note"
         )
     own = next(iter(facts["renderers"].values()))
     for name, renderer in facts["renderers"].items():
         if renderer != own and name not in facts["foreign"]:
-            yield f"the scene {name!r} goes into the picture, and is rendered by another renderer, {renderer}"
+            yield f"the image includes the scene {name!r}, which uses a different renderer, {renderer}"
     for said, place in facts["moved"].items():
         where = f"in the folder {place!r} beside the frames" if place else "beside the frames"
-        yield f"what File Output nodes write to {said} lands {where}"
+        yield f"files that File Output nodes write to {said} are saved {where}"
     if facts["movie"]:
         yield movie_note(scene.name, facts["movie"], has_sound=facts["sound"])
 

@@ -39,15 +39,15 @@ _STATUS = ("Fra:", "Time:")
 
 
 class NoDevice(FailedHere):
-    """This job is to be rendered on {device}, and {version} finds none here. `mesh engines` says what it finds."""
+    """This job needs the device {device}, but {version} finds none on this machine. Run `mesh engines` to list the available devices."""
 
 
 class Hanging(FailedHere):
-    """Blender hangs: nothing new from it for {minutes:.0f} minutes{words}"""
+    """Blender is not responding: it has made no progress for {minutes:.0f} minutes{words}"""
 
 
 class NotAllWritten(FailedHere):
-    """Blender ended frame {frame} as if all were well, and has not written {missing}{words}"""
+    """Blender finished frame {frame} without an error but did not write {missing}{words}"""
 
 
 class FrameFailed(FailedHere):
@@ -55,7 +55,7 @@ class FrameFailed(FailedHere):
 
 
 class NotInPieces(FailedHere):
-    """Blender {version} has not the {planes} planes that this job's frames are put together from, or cannot cut them."""
+    """Blender {version} does not produce the {planes} planes that this job's frames are assembled from, or cannot render them in pieces."""
 
 
 class BlenderSession(Session):
@@ -86,9 +86,9 @@ class BlenderSession(Session):
             try:
                 self._adjust(self._blender, before)
             except (MoreHasChanged, BlenderFailed) as reason:
-                _log(f"The scene is opened anew: {reason}")
+                _log(f"Reloading the scene: {reason}")
             else:
-                _log("The scene is still open from the job before")
+                _log("Reusing the open scene from the previous job")
                 return
         self._open()
 
@@ -97,7 +97,7 @@ class BlenderSession(Session):
         scene, options = self._scene, self._scene.options
         adjusted = replace(before.options, camera=options.camera, samples=options.samples)
         if (adjusted, before.entry) != (options, scene.entry):
-            raise MoreHasChanged("it has other options")
+            raise MoreHasChanged("the options have changed")
         changed = changes(self._loaded, scene.folder, scene.entry)
         wishes = options.wishes((scene.picture.width, scene.picture.height))
         self._note(blender.ask("adjust", look=_Watch(blender).look, changes=changed, wishes=wishes))
@@ -231,7 +231,8 @@ class BlenderSession(Session):
         self._first = self._first or held
         if outgrown(self._first, held, physical_memory()):
             _log(
-                f"Blender has grown from {self._first / 1e9:.1f} to {held / 1e9:.1f} GB: the next frame gets a new one"
+                f"Blender's memory use grew from {self._first / 1e9:.1f} to {held / 1e9:.1f} GB, so it is "
+                "restarted for the next frame"
             )
             self.close()
 

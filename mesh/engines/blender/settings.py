@@ -46,34 +46,42 @@ class FileFormat(Enum):
 class Options:
     blender: str = option(
         "",
-        "Version that renders, such as 4.5. Default: the one that saved the file, or the next newer one.",
+        "Blender version to render with, such as 4.5. "
+        "Default: the one that saved the file, or the next newer one.",
         metavar="VERSION",
     )
-    scene: str = option("", "Scene of the file. Default: the one that was open.", metavar="NAME")
-    camera: str = option("", "Camera. Default: the scene's, and those of its markers.", metavar="NAME")
-    view_layers: tuple[str, ...] = option(
-        (), "Render this view layer and no other; may be given again.", flag="view-layer", metavar="NAME"
+    scene: str = option("", "Scene to render. Default: the active scene.", metavar="NAME")
+    camera: str = option(
+        "", "Camera to render from. Default: the scene's camera and its camera markers.", metavar="NAME"
     )
-    renderer: Renderer | None = option(None, "Cycles, Eevee or Workbench. Default: as the scene says.")
-    device: Device | None = option(None, "What Cycles renders on. Default: as the scene says.")
-    samples: Annotated[int, Range(0, 1 << 20)] | None = option(None, "Per pixel. Default: as the scene says.")
-    file_format: FileFormat | None = option(None, "Of the files. Default: as the scene says.")
+    view_layers: tuple[str, ...] = option(
+        (), "Render only this view layer. Can be repeated.", flag="view-layer", metavar="NAME"
+    )
+    renderer: Renderer | None = option(None, "Cycles, Eevee or Workbench. Default: the scene's setting.")
+    device: Device | None = option(None, "Device that Cycles renders on. Default: the scene's setting.")
+    samples: Annotated[int, Range(0, 1 << 20)] | None = option(
+        None, "Samples per pixel. Default: the scene's setting."
+    )
+    file_format: FileFormat | None = option(None, "Format of the output files. Default: the scene's setting.")
     passes: tuple[str, ...] = option(
         (),
-        "One more pass, such as depth, normal or cryptomatte-object; may be given again. Frames are EXRs with layers then.",
+        "Add a pass, such as depth, normal or cryptomatte-object. Can be repeated. "
+        "Frames are then written as multilayer EXR.",
         flag="pass",
         metavar="NAME",
     )
     view: str = option(
-        "", "View transform, such as agx, filmic or standard. Default: as the scene says.", metavar="NAME"
+        "", "View transform, such as agx, filmic or standard. Default: the scene's setting.", metavar="NAME"
     )
     look: str = option(
-        "", "Of that view, such as high-contrast or none. Default: as the scene says.", metavar="NAME"
+        "",
+        "Look of the view transform, such as high-contrast or none. Default: the scene's setting.",
+        metavar="NAME",
     )
     exposure: Annotated[float, Range(-MOST_STOPS, MOST_STOPS)] | None = option(
-        None, "Of the colour management. Default: as the scene says.", metavar="STOPS"
+        None, "Colour management exposure. Default: the scene's setting.", metavar="STOPS"
     )
-    allow_scripts: bool = option(False, "Run the scripts and drivers in the file, for this job.")
+    allow_scripts: bool = option(False, "Allow this job to run the scripts and drivers in the file.")
     simulates: bool = False
     """Something moves by a simulation that is not baked."""
     saved_by: tuple[int, ...] = ()

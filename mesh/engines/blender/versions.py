@@ -56,7 +56,10 @@ def other_than_looked(options: Options, build: str) -> str:
     renders, looked = dotted(numbers(build)[:2]), dotted(options.looked_by)
     if renders == looked:
         return ""
-    return f"Blender {renders} where {looked} has looked through the file (--blender {looked} takes that)"
+    return (
+        f"Blender {renders}, since the file was inspected with {looked} (use --blender {looked} to "
+        "render with that version)"
+    )
 
 
 def other_than_saved(options: Options, build: str) -> str:
@@ -64,7 +67,7 @@ def other_than_saved(options: Options, build: str) -> str:
     saved = options.saved_by[:2]
     if options.blender or saved in ((), numbers(build)[:2]):
         return ""
-    return f"Blender {build} renders this file, which {dotted(saved)} has saved"
+    return f"Blender {build} renders this file, which was saved by {dotted(saved)}"
 
 
 def too_old(options: Options) -> str:
@@ -73,8 +76,8 @@ def too_old(options: Options) -> str:
     if len(asked) < 2 or asked[:1] >= saved[:1]:
         return ""
     return (
-        f"Blender {dotted(saved)} has saved it, and {dotted(asked)} is too old for such files. "
-        f"Leave out --blender, or save it with {dotted(asked)}."
+        f"It was saved by Blender {dotted(saved)}, and {dotted(asked)} is too old to open it. "
+        f"Remove --blender, or save the file with {dotted(asked)}."
     )
 
 
@@ -84,8 +87,8 @@ def older_than_file(options: Options) -> str:
     if len(asked) < 2 or asked >= saved:
         return ""
     return (
-        f"Blender {dotted(asked)} is older than {dotted(saved)}, which saved the file: "
-        "it leaves out what it does not know, or cannot open the file at all"
+        f"Blender {dotted(asked)} is older than {dotted(saved)}, which saved the file. "
+        "It ignores features that it does not support, and may not open the file at all"
     )
 
 
@@ -97,11 +100,11 @@ def _which(options: Options) -> str:
     )
 
 
-def how_to_get(options: Options, where: str = "on each machine that is to render") -> str:
+def how_to_get(options: Options, where: str = "on each machine that should render") -> str:
     """A Blender that `choose` takes: the very one that is asked for, else one that opens the file; the newest where nothing is known."""
     if options.blender and not _is_plain(options.blender):
-        return "Give --blender a version such as 4.5, or a build as `mesh engines` lists it."
+        return "Set --blender to a version such as 4.5, or to a build that `mesh engines` lists."
     version = options.blender or dotted(max(options.saved_by[:2] or NEWEST_TO_INSTALL, OLDEST_TO_INSTALL))
     if can_install(version):
-        return f"Set it up with `mesh engines install blender {version}`, {where}."
-    return f"Install Blender {version} from blender.org {where}: it is found in PATH and in /opt."
+        return f"Install it with `mesh engines install blender {version}` {where}."
+    return f"Install Blender {version} from blender.org {where}, in PATH or under /opt."

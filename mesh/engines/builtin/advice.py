@@ -28,13 +28,13 @@ def advice(info: SceneInfo, frames: Sequence[int], settings: RenderSettings) -> 
         found += _blenders_frames(playing, frames, settings)
         if info.lux >= _LUX or info.candela >= _CANDELA:
             found.append(
-                "its lamps have 683 times the numbers that they have in Blender, and what shines and --environment "
-                "are that much too dark beside them: export with the lighting mode Unitless"
+                "its lights are 683 times as strong as in Blender, so emissive materials and --environment "
+                "look that much too dark. Export it with the lighting mode Unitless"
             )
     if len(info.cameras) > 1 and not settings.camera:
         others = _listed([camera.name for camera in info.cameras[1:]])
         found.append(
-            f"its first camera, {info.cameras[0].name}, is taken: --camera NAME chooses another of {others}"
+            f"its first camera, {info.cameras[0].name}, is used. Use --camera NAME to choose another: {others}"
         )
     found += _framing(info.cameras, settings)
     return tuple(found)
@@ -43,8 +43,8 @@ def advice(info: SceneInfo, frames: Sequence[int], settings: RenderSettings) -> 
 def _emptiness(info: SceneInfo) -> list[str]:
     if info.least_memory:
         return []
-    others = f": --scene NAME chooses one of {_listed(info.scenes)}" if len(info.scenes) > 1 else ""
-    return [f"no mesh stands in its scene, so that frames show the light around and nothing else{others}"]
+    others = f". Use --scene NAME to choose one of {_listed(info.scenes)}" if len(info.scenes) > 1 else ""
+    return [f"its scene contains no meshes, so the frames show only the environment{others}"]
 
 
 def _clips(clips: Sequence[ClipInfo], settings: RenderSettings) -> list[str]:
@@ -53,7 +53,7 @@ def _clips(clips: Sequence[ClipInfo], settings: RenderSettings) -> list[str]:
         return []
     names = [clip.name for clip in clips if clip.plays]
     verb = "plays" if len(names) == 1 else "play"
-    return [f"of its clips {_listed(names)} {verb}, and not {_listed(left)}: --clip NAME chooses one"]
+    return [f"of its clips, {_listed(names)} {verb}, but not {_listed(left)}. Use --clip NAME to choose one"]
 
 
 def _listed(names: Sequence[str]) -> str:
@@ -71,17 +71,18 @@ def _blenders_frames(clips: Sequence[ClipInfo], frames: Sequence[int], settings:
     fps = _rate(step, settings.fps)
     if abs(fps / settings.fps - 1.0) > 5e-4:
         found.append(
-            f"Blender exported it at {fps:g} frames a second: with --fps {fps:g}, which is {settings.fps:g} now, each "
-            "frame shows one of Blender's"
+            f"Blender exported it at {fps:g} frames a second, but this job uses {settings.fps:g}. "
+            f"Use --fps {fps:g} to match Blender's frames"
         )
     first, last = round(min(firsts) * fps), round(max(lasts) * fps)
     if first > 0:
         found.append(
-            f"Blender's frames {first}-{last} are frames {first + 1}-{last + 1} here, where time begins at frame 1 and "
-            "not 0; what is exported with 'Set all glTF Animation Starting at 0' begins at frame 1"
+            f"Blender's frames {first}-{last} are frames {first + 1}-{last + 1} here, because time starts "
+            "at frame 1, not 0. "
+            "Export with 'Set all glTF Animation Starting at 0' to start the animation at frame 1"
         )
     if frames[0] > last + 1 > 1:
-        found.append(f"all these frames are after the end of its animation, frame {last + 1}: it plays again")
+        found.append(f"its animation ends at frame {last + 1}, before all of these frames, so it repeats")
     return found
 
 
@@ -104,8 +105,8 @@ def _framing(cameras: Sequence[CameraInfo], settings: RenderSettings) -> list[st
         return []
     width, height = _sides(camera.aspect, max(settings.width, settings.height))
     much = "more" if framed < settings.width else "less"
-    seen = f"at {settings.width}x{settings.height} {much} is seen at the sides than its camera frames"
-    return [f"{seen}: --resolution {width}x{height} shows just that"]
+    seen = f"at {settings.width}x{settings.height} the image shows {much} at the sides than its camera frames"
+    return [f"{seen}. Use --resolution {width}x{height} to match the camera"]
 
 
 def framed_size(cameras: Sequence[CameraInfo], name: str, usual: tuple[int, int]) -> tuple[int, int]:

@@ -15,8 +15,7 @@ class SceneRefused(MeshError):
 
 
 class CheckerDied(MeshError):
-    """The process that reads {entry} ended by itself (status {status}), and renderers would. Export the scene again; if it
-    still does, run the command with --debug to see its messages, and report them."""
+    """The process that reads {entry} exited unexpectedly (status {status}), so rendering would fail too. Export the scene again. If that does not help, run the command with --debug and report the messages that it prints."""
 
 
 def look_through(request: CheckScene) -> Findings | None:

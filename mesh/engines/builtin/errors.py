@@ -6,11 +6,11 @@ from mesh.errors import ExitCode, MeshError
 
 
 class CameraUnknown(MeshError):
-    """The scene has no camera named {camera!r}; its cameras: {known}. Leave --camera out for the first one."""
+    """The scene has no camera named {camera!r}. Its cameras: {known}. Omit --camera to use the first one."""
 
 
 class NoEnvironmentFile(MeshError):
-    """There is no environment image {file}. Give an equirectangular .hdr or .exr file, or `sky` for a computed one."""
+    """The environment image {file} does not exist. Specify an equirectangular .hdr or .exr file, or `sky` for a procedural sky."""
 
     exit_code = ExitCode.USAGE
 

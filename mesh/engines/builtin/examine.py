@@ -24,7 +24,7 @@ _POSED = 8
 
 
 class UnreadableImages(MeshError):
-    """{file} uses {count} that cannot be read: {names}. Save what is damaged again as PNG, put what is missing where the scene expects it, or go on without: --allow-missing."""
+    """{file} uses {count} that cannot be read: {names}. Save damaged images again as PNG and put missing ones where the scene expects them, or use --allow-missing to render without them."""
 
 
 def examine(wish: Wish[Options], plan: Plan[Options], files: Mapping[str, Path]) -> Plan[Options]:
@@ -47,7 +47,7 @@ def examine(wish: Wish[Options], plan: Plan[Options], files: Mapping[str, Path])
         return plan
     lacking = [one for one in findings.unreadable if one.needed]
     spare = [f"{one.name} {one.reason}" for one in findings.unreadable if not one.needed]
-    told = [f"images that nothing shows cannot be read: {listed(spare)}"] if spare else []
+    told = [f"some unused images cannot be read: {listed(spare)}"] if spare else []
     if lacking:
         count, names = counted(lacking, "image"), listed([f"{one.name} {one.reason}" for one in lacking])
         if not wish.allow_missing:

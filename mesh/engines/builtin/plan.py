@@ -64,12 +64,16 @@ def slips(wish: Wish[Options]) -> tuple[MeshError, ...]:
     options = wish.options
     found: list[MeshError] = []
     if options.shutter > 0.0 and options.noise > 0.0:
-        reason = "--noise and --shutter exclude each other: blur wants the samples of every moment"
+        reason = "--noise cannot be combined with --shutter, because motion blur needs the samples of every time step"
         found.append(BadCombination(reason=reason))
     if options.focus > 0.0 and options.f_stop == 0.0:
-        found.append(BadCombination(reason="--focus belongs to --f-stop: without a lens all is sharp"))
+        found.append(
+            BadCombination(
+                reason="--focus needs --f-stop, because everything is sharp without depth of field"
+            )
+        )
     if options.motion_steps != Options().motion_steps and options.shutter == 0.0:
-        reason = "--motion-steps belongs to --shutter: a picture of one moment has no blur"
+        reason = "--motion-steps needs --shutter, because there is no motion blur without it"
         found.append(BadCombination(reason=reason))
     if options.environment not in ("", COMPUTED_SKY):
         image = wish.folder / options.environment

@@ -23,37 +23,43 @@ def read_layers(text: str) -> tuple[Layer, ...]:
         return in_order(layer for name in names for layer in _SETS.get(name) or (Layer(name),))
     except ValueError:
         known = ", ".join((*Layer, *_SETS, *sorted(_ALWAYS)))
-        raise ValueError(f"{text!r} holds a name of no layer; there are {known}") from None
+        raise ValueError(f"{text!r} contains an unknown layer name. The layers are {known}") from None
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    samples: Annotated[int, Range(1, 1 << 20)] = option(64, "Per pixel.")
-    camera: str = option("", "Camera of the scene. Default: its first, or a framed one.", metavar="NAME")
+    samples: Annotated[int, Range(1, 1 << 20)] = option(64, "Samples per pixel.")
+    camera: str = option(
+        "",
+        "Camera to render from. Default: the scene's first camera, or one that frames the scene.",
+        metavar="NAME",
+    )
     environment: str = option(
-        "", "Light from an equirectangular image, or a computed sky.", metavar="FILE|sky"
+        "", "Light the scene with an equirectangular image or a procedural sky.", metavar="FILE|sky"
     )
     """In a job a path inside the scene's folder; empty for the scene's own light, and the sky where it has none."""
     environment_rotation: Annotated[float, Range(-360, 360)] = option(
-        0.0, "Turn the environment.", metavar="DEGREES"
+        0.0, "Rotate the environment.", metavar="DEGREES"
     )
     environment_strength: Annotated[float, Range(0, 1e6)] = option(
         1.0, "Brighten the environment.", metavar="FACTOR"
     )
-    turntable: bool = option(False, "Turn the camera once around the scene over the frames.")
-    scene: str = option("", "Scene of the file. Default: its own choice.", metavar="NAME")
+    turntable: bool = option(False, "Orbit the camera once around the scene over the frame range.")
+    scene: str = option("", "Scene to render. Default: the file's default scene.", metavar="NAME")
     clip: str = option(
-        "", "Animation clip. Default: the first, and all that move other things.", metavar="NAME"
+        "",
+        "Animation clip. Default: the first clip, and all clips that animate other objects.",
+        metavar="NAME",
     )
     variant: str = option("", "Material variant.", metavar="NAME")
-    fps: Annotated[float, Range(0.001, 1000)] = option(24.0, "Frames a second.")
+    fps: Annotated[float, Range(0.001, 1000)] = option(24.0, "Frames per second.")
     """Frame n shows time (n - 1) / fps, in seconds."""
-    seed: Annotated[int, Range(0, 2**31 - 1)] = option(0, "Of the noise.")
-    max_depth: Annotated[int, Range(1, 1024)] = option(8, "Longest path in bounces.")
+    seed: Annotated[int, Range(0, 2**31 - 1)] = option(0, "Seed for the sampling noise.")
+    max_depth: Annotated[int, Range(1, 1024)] = option(8, "Maximum number of bounces.")
     layers: tuple[Layer, ...] = option(
         (),
-        f"More layers in the EXRs: {', '.join(Layer)}; light for emission, background and the six parts by lobe, whose sum "
-        "is the picture; or all.",
+        f"Add layers to the EXR files: {', '.join(Layer)}. Use light for emission, background and the "
+        "six lobe layers, which add up to the image, or all for every layer.",
         flag="aov",
         metavar="LAYER,...",
         section="Layers, noise, lens and motion",
@@ -62,32 +68,34 @@ class Options:
     """In the order of `Layer`."""
     noise: Annotated[float, Range(0, 1)] = option(
         0.0,
-        "Stop at a pixel once its standard error, relative to its light, is below this, such as 0.02.",
+        "Stop sampling a pixel when its standard error, relative to its brightness, is below this "
+        "value, such as 0.02.",
         metavar="ERROR",
     )
     clamp: Annotated[float, Range(0, 1e6)] = option(
         20.0,
-        "Cut brighter samples (fireflies), in bright scenes relative to white; 0 cuts none.",
+        "Clamp brighter samples to remove fireflies. "
+        "In bright scenes the limit is relative to white. 0 turns clamping off.",
         metavar="RADIANCE",
     )
     """In a scene lit so brightly that white things shine more than 1, so many times that."""
     f_stop: Annotated[float, Range(0, 256)] = option(
-        0.0, "Depth of field of a lens so wide, such as 2.8. Default: as the scene has it."
+        0.0, "Aperture for depth of field, such as 2.8. Default: the scene's setting."
     )
     """On film 24 mm high."""
     focus: Annotated[float, Range(0, 1e6)] = option(
         0.0,
-        "How far away things are sharp, with --f-stop. Default: the middle of the scene.",
+        "Focus distance, used with --f-stop. Default: the middle of the scene.",
         metavar="METRES",
     )
     shutter: Annotated[float, Range(0, 4)] = option(
         0.0,
-        "Blur what moves, as a shutter does that is open for so long. 0.5 is a film camera's.",
+        "How long the shutter stays open, for motion blur. A film camera uses 0.5.",
         metavar="FRAMES",
     )
     """Around the frame's moment."""
     motion_steps: Annotated[int, Range(2, 256)] = option(
-        16, "Moments that stand for the time the shutter is open."
+        16, "Number of time steps sampled while the shutter is open."
     )
     """Samples are shared out among them."""
     without: tuple[str, ...] = ()

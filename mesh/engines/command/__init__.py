@@ -25,32 +25,32 @@ _SIZE = (1920, 1080)
 
 
 class NoTemplate(MeshError):
-    """This machine's mesh.toml has no command {name!r}, but {known}. Name one with --template; a command is a table such as [engines.command.povray], the same on every node that has the program."""
+    """This machine's mesh.toml has no command {name!r}. Available: {known}. Choose one with --template. A command is a table such as [engines.command.povray], which must be the same on every node that has the program."""
 
     exit_code = ExitCode.USAGE
 
 
 class BadArguments(MeshError):
-    """The command {name} cannot be run so: {reason}. Give arguments as --set NAME=VALUE."""
+    """The command {name} cannot be run: {reason}. Pass arguments as --set NAME=VALUE."""
 
     exit_code = ExitCode.USAGE
 
 
 class NothingLikeIt(MeshError):
-    """No file beside {scene} is like {pattern!r}. Give --with a name or a pattern below the scene's folder, such as textures or 'maps/*.png'."""
+    """No file next to {scene} matches {pattern!r}. Set --with to a name or a pattern inside the scene's folder, such as textures or 'maps/*.png'."""
 
     exit_code = ExitCode.USAGE
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    template: str = option("", "Command of mesh.toml that renders.", metavar="NAME")
+    template: str = option("", "Command template from mesh.toml to render with.", metavar="NAME")
     arguments: tuple[str, ...] = option(
-        (), "Fill in an argument of the command; may be given often.", flag="set", metavar="NAME=VALUE"
+        (), "Set an argument of the command. Can be repeated.", flag="set", metavar="NAME=VALUE"
     )
     extra: tuple[str, ...] = option(
         (),
-        "Files, folders or patterns beside SCENE that go along; may be given often.",
+        "Files, folders or patterns next to SCENE to upload with it. Can be repeated.",
         flag="with",
         metavar="PATTERN",
     )
@@ -58,7 +58,7 @@ class Options:
 
 class Command(Engine[Options]):
     name = "command"
-    about = "anything, by a program that the owner of a node lets jobs run"
+    about = "any file, with a program that the node's owner has allowed"
     options = Options
     examples = (
         "room.pov --engine command --template povray --set quality=11 --with textures --frames 1-240",
@@ -70,7 +70,11 @@ class Command(Engine[Options]):
         for name, template in read_templates(settings).items():
             program = shutil.which(template.run[0])
             if program is None:
-                logger.warning("the command %s is not offered: there is no %s here", name, template.run[0])
+                logger.warning(
+                    "the command %s is not offered because %s was not found on this machine",
+                    name,
+                    template.run[0],
+                )
             else:
                 here = replace(template, run=(program, *template.run[1:]))
                 build = f"{name} {template.version}".rstrip()
@@ -82,7 +86,7 @@ class Command(Engine[Options]):
         templates = read_templates(wish.settings)
         template = templates.get(options.template)
         if template is None:
-            known = ", ".join(templates) or "none at all"
+            known = ", ".join(templates) or "none"
             raise NoTemplate(name=options.template, known=known)
         width, height = wish.size or _SIZE
         problems: list[MeshError] = []
@@ -109,7 +113,10 @@ class Command(Engine[Options]):
         for build in builds:
             if build.partition(" ")[0] == options.template:
                 return build
-        hint = "It needs the program, and the same table in its mesh.toml; `mesh nodes NODE` lists what a node has."
+        hint = (
+            "A node needs the program and the same table in its mesh.toml. "
+            "`mesh nodes NODE` lists what a node supports."
+        )
         raise NoBuild(engine=self.name, which=f" {options.template}", hint=hint)
 
     def traits(self, options: Options) -> Traits:  # noqa: ARG002 - nothing is known of any
@@ -134,7 +141,7 @@ def chosen(options: Options) -> dict[str, str]:
     for one in options.arguments:
         name, equals, value = one.partition("=")
         if not equals:
-            raise BadArgument(f"{one!r} is not like NAME=VALUE")
+            raise BadArgument(f"{one!r} is not of the form NAME=VALUE")
         found[name] = value
     return found
 

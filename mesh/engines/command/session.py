@@ -19,7 +19,7 @@ _STEM = "frame"
 
 
 class NothingWritten(FailedHere):
-    """{program} ended as if all were well, and has written no {ending} file. Its command must write to {{output}}."""
+    """{program} exited without an error but wrote no {ending} file. Its command must write to {{output}}."""
 
 
 class Running(Session):

@@ -63,7 +63,7 @@ class Argument:
                 raise BadArgument(f"{kind} from {self.low:g} to {self.high:g}")
             return str(number)
         elif re.fullmatch(self.pattern, value) is None:
-            raise BadArgument(f"a text like {self.pattern}")
+            raise BadArgument(f"text that matches {self.pattern}")
         return value
 
 
@@ -83,15 +83,17 @@ class Template:
         for name, argument in self.arguments.items():
             value = chosen.get(name, argument.default)
             if value is None:
-                raise BadArgument(f"given: {name} has no default")
+                raise BadArgument(f"{name} has no default and must be set")
             try:
                 values[name] = argument.read(value)
             except BadArgument as error:
-                raise BadArgument(f"{name}={value} cannot be used; give {error}") from None
+                raise BadArgument(f"{name}={value} is not valid; expected {error}") from None
         unknown = set(chosen) - set(self.arguments)
         if unknown:
             there = ", ".join(self.arguments) or "none"
-            raise BadArgument(f"{', '.join(sorted(unknown))} is no argument of it; there are {there}")
+            raise BadArgument(
+                f"it has no argument named {', '.join(sorted(unknown))} (its arguments: {there})"
+            )
         return (self.run[0], *(word.format_map(values) for word in self.run[1:]))
 
 
@@ -151,21 +153,23 @@ def _read_template(name: str, table: object) -> Template:
         raise _Reader(name, {}).wrong("", f"it is {table!r}", f"a table, [engines.command.{name}]")
     reader = _Reader(name, table)
     if _NAME.fullmatch(name) is None:
-        raise reader.wrong("", "its name cannot be used", "small letters, digits and dashes, at most 24")
+        raise reader.wrong("", "its name cannot be used", "up to 24 lowercase letters, digits and dashes")
     reader.known(table, "", ("run", "output", "version", "arguments"))
     arguments = table.get("arguments", {})
     if not isinstance(arguments, dict):
-        raise reader.wrong("arguments", f"it is {arguments!r}", "a table with a line for each")
+        raise reader.wrong("arguments", f"it is {arguments!r}", "a table with one entry for each argument")
     read = {key: _read_argument(reader, key, value) for key, value in arguments.items()}
     run = table.get("run")
     if not isinstance(run, list) or not run or not all(isinstance(word, str) for word in run):
-        raise reader.wrong("run", f"it is {run!r}", 'the words of a command, such as ["povray", "+I{scene}"]')
+        raise reader.wrong(
+            "run", f"it is {run!r}", 'a command as a list of strings, such as ["povray", "+I{scene}"]'
+        )
     if "{" in run[0]:
-        raise reader.wrong("run", f"its program is {run[0]!r}", "a program by its name or its whole path")
+        raise reader.wrong("run", f"its program is {run[0]!r}", "a program name or a full path")
     for word in run[1:]:
         _check_word(reader, word, (*GIVEN, *read))
-    output = reader.text("output", _ENDING, "the ending of what it writes, such as .png")
-    version = reader.text("version", _VERSION, "letters, digits, dots and dashes, at most 20", "")
+    output = reader.text("output", _ENDING, "the file extension of the output, such as .png")
+    version = reader.text("version", _VERSION, "up to 20 letters, digits, dots and dashes", "")
     return Template(tuple(run), output, version, read)
 
 
@@ -175,13 +179,13 @@ def _check_word(reader: _Reader, word: str, names: tuple[str, ...]) -> None:
     try:
         parts = list(string.Formatter().parse(word))
     except ValueError as error:
-        raise reader.wrong("run", f"{word!r} is not understood ({error})", allowed) from None
+        raise reader.wrong("run", f"{word!r} cannot be parsed ({error})", allowed) from None
     for _, name, form, conversion in parts:
         if name is None:
             continue
         formed = form and (name != "frame" or _FORMAT.fullmatch(form) is None)
         if name not in names or formed or conversion:
-            raise reader.wrong("run", f"{word!r} wants what there is not", allowed)
+            raise reader.wrong("run", f"{word!r} contains an unknown placeholder or format", allowed)
 
 
 def _read_argument(reader: _Reader, name: str, table: object) -> Argument:
@@ -189,7 +193,9 @@ def _read_argument(reader: _Reader, name: str, table: object) -> Argument:
     kinds = "{ from = 0, to = 11 }, { choices = [...] } or { text = 'a regular expression' }, and a default"
     if _ARGUMENT.fullmatch(name) is None or name in GIVEN:
         raise reader.wrong(
-            path, "its name cannot be used", "small letters, digits and _, and none that is given"
+            path,
+            "its name cannot be used",
+            "lowercase letters, digits and _, other than the name of a built-in placeholder",
         )
     if not isinstance(table, dict):
         raise reader.wrong(path, f"it is {table!r}", kinds)
@@ -204,7 +210,9 @@ def _read_argument(reader: _Reader, name: str, table: object) -> Argument:
             try:
                 re.compile(pattern)
             except re.error as error:
-                raise reader.wrong(f"{path}.text", f"it is no regular expression ({error})", kinds) from None
+                raise reader.wrong(
+                    f"{path}.text", f"it is not a valid regular expression ({error})", kinds
+                ) from None
             found = Argument(default, pattern=pattern)
         case _ if not {"from", "to", "choices", "text"} & set(table):
             found = Argument(default)

@@ -24,8 +24,8 @@ TOLERANCE = Tolerance(apart=2e-6, pixels=0.015, mean=1e-7)
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    samples: Annotated[int, Range(1, 1 << 20)] = option(64, "Per pixel.")
-    seed: Annotated[int, Range(0, 1 << 31)] = option(0, "Of the noise.")
+    samples: Annotated[int, Range(1, 1 << 20)] = option(64, "Samples per pixel.")
+    seed: Annotated[int, Range(0, 1 << 31)] = option(0, "Seed for the noise.")
 
 
 class Rounding(Engine[Options]):

@@ -47,15 +47,15 @@ _NAP_SECONDS = 0.1
 @dataclass(frozen=True, slots=True)
 class Options:
     milliseconds: Annotated[int, Range(0, 1 << 31)] = option(64, "How long a frame takes.")
-    seed: int = option(0, "Makes other results.")
+    seed: int = option(0, "Seed that changes the results.")
     last_step: Annotated[int, Range(0, 1 << 31)] = option(
-        0, "How long a last step over the whole frame takes. Without it there is none."
+        0, "How long post-processing of a whole frame takes. Default: no post-processing."
     )
 
 
 class Sleep(Engine[Options]):
     name = "sleep"
-    about = "nothing, for a while"
+    about = "nothing; it only waits, for testing"
     options = Options
     runs_programs = False
 

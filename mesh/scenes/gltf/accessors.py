@@ -66,10 +66,10 @@ class Accessors:
         value = self._values[index]
         component = value.integer("componentType")
         if component not in _COMPONENTS:
-            value.fail(f"is {component}, which is no component type", key="componentType")
+            value.fail(f"is {component}, which is not a valid component type", key="componentType")
         kind = value.text("type")
         if kind not in _WIDTHS:
-            value.fail(f"is {kind[:20]!r}, which is no accessor type", key="type")
+            value.fail(f"is {kind[:20]!r}, which is not a valid accessor type", key="type")
         count = value.integer("count", high=MAX_ELEMENTS)
         return Layout(value, _COMPONENTS[component], kind, count, value.boolean("normalized"))
 
@@ -126,7 +126,7 @@ class Accessors:
         stride = self._buffers.stride(view) or size
         end = offset + (count - 1) * stride + size
         if end > len(data):
-            owner.fail(f"reaches to byte {end}, but bufferViews[{view}] has {len(data)}")
+            owner.fail(f"ends at byte {end}, but bufferViews[{view}] has {len(data)}")
         strides = (stride, dtype.itemsize)
         return np.ndarray((count, width), dtype, buffer=data, offset=offset, strides=strides)
 

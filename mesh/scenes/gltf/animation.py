@@ -185,7 +185,7 @@ def read_clip(
                 value.fail(f"refers to nodes[{node}], but the file has only {len(morphs)}", key="target.node")
             width = morphs[node] if path == WEIGHTS else _PATHS[path]
             if width == 0:
-                value.note("clips that bend meshes without morph targets leave them as they are")
+                value.note("morph animation is ignored for meshes without morph targets")
                 continue
             kind = "SCALAR" if path == WEIGHTS else f"VEC{width}"
             sampler = _read_sampler(samplers[index], accessors, kind, width, path == "rotation")
@@ -195,7 +195,9 @@ def read_clip(
     if strange:
         more = f" and {len(strange) - 1} more" if len(strange) > 1 else ""
         name = animation.text("name") or animation.where
-        animation.notes.add(f"the clip {name} also moves {strange[0]}{more}, which stand still here")
+        animation.notes.add(
+            f"the clip {name} also animates {strange[0]}{more}, which is not supported and is ignored"
+        )
     # What has no keyframes moves nothing.
     moving = tuple(one for one in channels if one.sampler.times)
     dimming = tuple(one for one in dimmers if one.sampler.times)
@@ -221,7 +223,7 @@ def _read_sampler(
         value.fail("has numbers that are not finite or absurdly large", key="output")
     rows = tuple(tuple(flat[at : at + per_key]) for at in range(0, len(times) * per_key, per_key))
     if any(later < earlier for earlier, later in pairwise(times)):
-        value.note("keyframes are taken in the order of their times", key="input")
+        value.note("keyframes that are out of order are sorted by time", key="input")
         order = sorted(range(len(times)), key=times.__getitem__)
         times, rows = [times[at] for at in order], tuple(rows[at] for at in order)
     return Sampler(interpolation, tuple(times), rows, width, is_rotation)
@@ -232,5 +234,5 @@ def _interpolation(value: Value) -> Interpolation:
     for one in Interpolation:
         if name == one.value:
             return one
-    value.note("keyframes are joined by lines where their interpolation is unknown", key="interpolation")
+    value.note("keyframes with an unknown interpolation are interpolated linearly", key="interpolation")
     return Interpolation.LINEAR

@@ -41,10 +41,10 @@ class Attributes:
             return None
         found = self._floats(self._values, name, widths)[: len(self)]
         if len(found) < len(self):
-            self._values.note("attributes that have fewer elements than POSITION are left out", key=name)
+            self._values.note("attributes that have fewer elements than POSITION are ignored", key=name)
             return None
         if not bool(np.isfinite(found).all()):
-            self._values.note("attributes whose numbers are not all finite are left out", key=name)
+            self._values.note("attributes with non-finite values are ignored", key=name)
             return None
         return found
 

@@ -66,7 +66,7 @@ class Buffers:
         length = view.integer("byteLength")
         data = self._buffer(buffer)
         if offset + length > len(data) + PADDING:
-            view.fail(f"reaches to byte {offset + length}, but buffers[{buffer}] has {len(data)}")
+            view.fail(f"ends at byte {offset + length}, but buffers[{buffer}] has {len(data)}")
         return data[offset : offset + length]
 
     def _buffer(self, index: int) -> memoryview:
@@ -80,7 +80,7 @@ class Buffers:
         if buffer.has("uri"):
             data = self.file_bytes(buffer, buffer.text("uri"))
             if data.startswith(POINTER):
-                buffer.fail("only points to its bytes", "Fetch them with `git lfs pull`.", key="uri")
+                buffer.fail("is only a Git LFS pointer", "Fetch the data with `git lfs pull`.", key="uri")
         elif index == 0 and self._document.binary_length:
             with self._document.path.open("rb") as file:
                 file.seek(self._document.binary_offset)

@@ -176,7 +176,7 @@ class Value:
         near = min(max(number, low), high)
         if abs(number - near) > _HAIR:
             limits = f"{low:g} to {high:g}" if high < MAX_MAGNITUDE else f"{low:g} and above"
-            self.note(f"numbers outside their range, {limits}, are taken to its end", key=key)
+            self.note(f"numbers outside their range, {limits}, are clamped", key=key)
         return near
 
     def choice(self, key: str, default: str, allowed: Sequence[str]) -> str:

@@ -26,7 +26,7 @@ TRIANGLES = 4
 _SINGULAR = {"meshes": "mesh"}
 _JSON_CHUNK = 0x4E4F534A
 _BIN_CHUNK = 0x004E4942
-_INCOMPLETE = "The file seems cut off or damaged; copy or export it again."
+_INCOMPLETE = "The file seems to be truncated or damaged. Copy or export it again."
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +89,7 @@ def read_document(path: Path) -> Document:
                 file.seek(0)
                 text, offset, size = _read_glb(file, path.name, length)
             elif path.suffix.lower() == ".glb" and head != POINTER[:4]:
-                _fail(path.name, "does not begin with the glTF mark", _INCOMPLETE)
+                _fail(path.name, "does not begin with the glTF signature", _INCOMPLETE)
             else:
                 if length > MAX_JSON_BYTES:
                     raise UnknownFormat(file=path.name, reason="it is too large to be JSON")
@@ -97,11 +97,11 @@ def read_document(path: Path) -> Document:
     except OSError as error:
         raise MissingFiles(file=path.name, count="a file", names=f"{path} ({error.strerror})") from error
     if text.startswith(POINTER):
-        _fail(path.name, "only points to the scene", "Fetch it with `git lfs pull`.")
+        _fail(path.name, "is only a Git LFS pointer", "Fetch it with `git lfs pull`.")
     content, is_unicode = _as_text(text)
     root = Value(path.name, "", _parse_json(path, content))
     if not is_unicode:
-        root.notes.add("its text is not in UTF-8, and taken to be in Windows-1252")
+        root.notes.add("its text is not valid UTF-8 and is read as Windows-1252")
     _check_asset(root)
     check_extensions(root)
     return Document(path, root, offset, size)
@@ -114,9 +114,9 @@ def _read_glb(file: BinaryIO, name: str, length: int) -> tuple[bytes, int, int]:
         _fail(name, "ends within its 12-byte header", _INCOMPLETE)
     _, version, total = struct.unpack("<III", header)
     if version != 2:
-        _fail(name, f"has container version {version}, only 2 is known", "Export it as glTF 2.0.")
+        _fail(name, f"has container version {version}, but only 2 is supported", "Export it as glTF 2.0.")
     if total > length:
-        _fail(name, f"says it has {total} bytes but holds {length}", _INCOMPLETE)
+        _fail(name, f"declares {total} bytes but contains {length}", _INCOMPLETE)
     text: bytes | None = None
     at = 12
     while at + 8 <= total:
@@ -169,7 +169,9 @@ def _check_asset(root: Value) -> None:
     for key in ("minVersion", "version"):
         version = asset.text(key, "" if key == "version" else "2.0")
         if version.split(".")[0] != "2":
-            asset.fail(f"is {version[:20]!r}; only glTF 2.0 is known", "Export it as glTF 2.0.", key=key)
+            asset.fail(
+                f"is {version[:20]!r}, but only glTF 2.0 is supported", "Export it as glTF 2.0.", key=key
+            )
 
 
 def _fail(name: str, reason: str, hint: str) -> NoReturn:

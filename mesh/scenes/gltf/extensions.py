@@ -45,4 +45,4 @@ def check_extensions(root: Value) -> None:
             file=root.file, names=", ".join(name[:60] for name in dict.fromkeys(lacking))
         )
     for name in sorted(set(root.texts("extensionsUsed")) - SUPPORTED - SILENT):
-        root.notes.add("extensions that are not supported are left out", name)
+        root.notes.add("unsupported extensions are ignored", name)

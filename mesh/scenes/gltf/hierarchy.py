@@ -145,5 +145,5 @@ def light_nodes(document: Document, nodes: Sequence[Node]) -> tuple[tuple[int, V
             if index >= 0 and lights[index].text("type") in LAMPS:
                 found.append((place, lights[index]))
             elif index >= 0:
-                lights[index].note("lamps of unknown kinds are left out", key="type")
+                lights[index].note("lights of unknown types are ignored", key="type")
     return tuple(found)

@@ -109,7 +109,7 @@ class Images:
         pixels = sum(picture.width * picture.height for picture in pictures)
         if pixels > MAX_PIXELS:
             self._values[0].fail(
-                f"and the other images have {pixels} pixels; the most is {MAX_PIXELS}",
+                f"and the other images have {pixels} pixels; the maximum is {MAX_PIXELS}",
                 "Use smaller textures.",
             )
 
@@ -121,16 +121,16 @@ class Images:
         try:
             data = self._bytes(value)
             if data.startswith(POINTER):
-                raise BadImage("only points to the image, which `git lfs pull` fetches")
+                raise BadImage("is only a Git LFS pointer; `git lfs pull` fetches the image")
             picture = Pillow.open(io.BytesIO(data), formats=formats)
         except MissingFiles as error:
-            raise BadImage("is not there") from error
+            raise BadImage("is missing") from error
         except UnsafeReference as error:
             raise BadImage(f"refers to {error.details['reference']!r}, {error.details['reason']}") from error
         except _DAMAGE as error:
-            raise BadImage("is no PNG, JPEG or WebP image, or a damaged one") from error
+            raise BadImage("is damaged or is not a PNG, JPEG or WebP image") from error
         if not (0 < picture.width <= MAX_SIDE and 0 < picture.height <= MAX_SIDE):
-            raise BadImage(f"is {picture.width} x {picture.height}; the most is {MAX_SIDE}")
+            raise BadImage(f"is {picture.width} x {picture.height}; the maximum is {MAX_SIDE}")
         return picture
 
     def _bytes(self, value: Value) -> bytes:

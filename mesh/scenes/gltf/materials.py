@@ -149,7 +149,7 @@ def _thin_layers(value: Value, textures: Textures) -> dict[str, Any]:
 def _alpha_mode(value: Value) -> AlphaMode:
     mode = value.text("alphaMode", "OPAQUE")
     if mode not in _ALPHA:
-        value.note("materials are opaque whose alpha mode is unknown", key="alphaMode")
+        value.note("materials with an unknown alpha mode are rendered opaque", key="alphaMode")
     return _ALPHA.get(mode, AlphaMode.OPAQUE)
 
 

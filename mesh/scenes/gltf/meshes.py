@@ -81,13 +81,13 @@ class MeshReader:
             value.notes.add("points and lines are not rendered", name)
             return None
         if not value.required("attributes").has("POSITION"):
-            value.notes.add("meshes without positions are left out", name)
+            value.notes.add("meshes without positions are skipped", name)
             return None
         attributes = Attributes(value, self._buffers, self._accessors)
         named = self._triangles(attributes, mode)
         triangles = _within(named, len(attributes))
         if len(triangles) < len(named):
-            value.notes.add("triangles whose vertices are not in the file are left out", name)
+            value.notes.add("triangles whose vertices are not in the file are skipped", name)
         if not len(triangles):
             value.notes.add("there are no triangles in", name)
             return None

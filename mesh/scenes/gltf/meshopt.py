@@ -50,7 +50,7 @@ def decode_view(extension: Value, data: memoryview, length: int) -> bytes:
 def decode_attributes(data: memoryview, count: int, stride: int) -> bytes:
     """Appendix A, mode 0: each byte of the elements on its own, as differences from the element before."""
     if not data or data[0] != _ATTRIBUTES_HEADER:
-        raise StreamEnds("its header is not that of attributes")
+        raise StreamEnds("it does not have an attribute stream header")
     tail = max(stride, _TAIL)
     per_block = min((8192 // stride) & ~15, 256)
     # Every group of 16 bytes takes two header bits at least.

@@ -76,7 +76,7 @@ class _Fifos:
 def decode_triangles(data: memoryview, count: int) -> list[int]:
     """`count` indices, three a triangle, each triangle one code byte and now and then more."""
     if not data or data[0] != _TRIANGLES_HEADER:
-        raise StreamEnds("its header is not that of triangles")
+        raise StreamEnds("it does not have a triangle stream header")
     triangles = count // 3
     table_at = len(data) - _CODE_TABLE
     if count % 3 or 1 + triangles > table_at:
@@ -128,7 +128,7 @@ def decode_triangles(data: memoryview, count: int) -> list[int]:
 def decode_sequence(data: memoryview, count: int) -> list[int]:
     """`count` indices, each a difference from one of two running values."""
     if not data or data[0] != _SEQUENCE_HEADER:
-        raise StreamEnds("its header is not that of an index sequence")
+        raise StreamEnds("it does not have an index sequence header")
     if 1 + count + _SEQUENCE_TAIL > len(data):
         raise StreamEnds("it is too short")
     reader = _Reader(data, 1, len(data) - _SEQUENCE_TAIL)

@@ -278,5 +278,5 @@ class _Evaluator:
                 flat=primitive.flat,
             )
         if not bool(np.isfinite(found.positions).all()):
-            self._nodes[placement.place].value.fail("bends its mesh beyond all measure")
+            self._nodes[placement.place].value.fail("deforms its mesh beyond the supported range")
         return found

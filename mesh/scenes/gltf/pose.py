@@ -52,7 +52,7 @@ class Poses:
         own = self._rest[place] if local is None else local
         world = own if parent is None else multiply(parent, own)
         if not all(-MAX_TRANSFORM <= x <= MAX_TRANSFORM for x in world):
-            self._nodes[place].value.fail("is moved or scaled beyond all measure")
+            self._nodes[place].value.fail("is moved or scaled beyond the supported range")
         return world
 
 

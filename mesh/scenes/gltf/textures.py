@@ -34,7 +34,7 @@ class Textures:
         texture = self._textures[index]
         image = self._image(texture)
         if image < 0:
-            texture.note("textures without a PNG, JPEG or WebP image are left out")
+            texture.note("textures without a PNG, JPEG or WebP image are ignored")
             return None
         if self._images.place(image) in self._without:
             return None
@@ -49,7 +49,7 @@ class Textures:
         transform = info.extension_or_empty("KHR_texture_transform")
         texcoord = transform.integer("texCoord", texcoord, high=2**31)
         if texcoord > 1:
-            info.note("uv set 0 is taken where another than 0 and 1 is asked for")
+            info.note("UV set 0 is used in place of UV sets other than 0 and 1")
             texcoord = 0
         offset = transform.numbers("offset", (0.0, 0.0))
         scale = transform.numbers("scale", (1.0, 1.0))
@@ -74,5 +74,5 @@ class Textures:
 def _wrap(sampler: Value, key: str) -> Wrap:
     mode = sampler.integer(key, 10497)
     if mode not in _WRAPS:
-        sampler.note("textures repeat where their wrapping mode is unknown", key=key)
+        sampler.note("textures with an unknown wrapping mode repeat", key=key)
     return _WRAPS.get(mode, Wrap.REPEAT)

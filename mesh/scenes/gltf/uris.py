@@ -57,7 +57,7 @@ def tree_path(owner: Value, uri: str) -> str:
     if path.startswith("/"):
         raise refuse("which is an absolute path")
     if any(character < " " or character in _RESERVED or character == "\x7f" for character in path):
-        raise refuse("which has characters that a file name may not have everywhere")
+        raise refuse("which contains characters that some systems do not allow in file names")
     parts: list[str] = []
     for part in PurePosixPath(path).parts:
         if part == "..":

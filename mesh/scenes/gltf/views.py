@@ -22,7 +22,7 @@ def read_camera(name: str, camera: Value, transform: Matrix) -> Camera:
         return Camera(name, to_array(transform), yfov=yfov, aspect=aspect)
     height = 2.0 * abs(camera.required("orthographic").number("ymag"))
     if height == 0.0:
-        camera.fail("is 0 high", key="orthographic.ymag")
+        camera.fail("has a height of 0", key="orthographic.ymag")
     return Camera(name, to_array(transform), aspect=aspect, orthographic_height=height)
 
 

@@ -85,9 +85,9 @@ def check_unconcerned(scene: Any) -> None:
     """Raises RuntimeError where what is kept of a scene may depend on its camera or its settings."""
     cycles = scene.cycles
     has = {
-        "another renderer than Cycles": scene.render.engine != "CYCLES",
+        "a renderer other than Cycles": scene.render.engine != "CYCLES",
         "a second scene": scenes_of(scene) != [scene] or scene.background_set or strips(scene),
-        "only the view layer of its window rendered": scene.render.use_single_layer,
+        "rendering limited to the active view layer": scene.render.use_single_layer,
         "settings that vary": scene.animation_data or any(layer.samples for layer in scene.view_layers),
         "drivers": any(drivers()),
         "Freestyle": scene.render.use_freestyle,
@@ -101,7 +101,7 @@ def check_unconcerned(scene: Any) -> None:
             for thing in bpy.data.objects
             for one in (thing.cycles, *thing.modifiers)
         ),
-        "nodes that look at the camera or the scene": any(
+        "shader nodes that depend on the camera or the scene": any(
             _depends_on_view(node) for _, tree in node_trees() for node in tree.nodes
         ),
     }

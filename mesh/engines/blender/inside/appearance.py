@@ -72,7 +72,7 @@ def _meant(said: str, names: Sequence[str], what: str) -> str:
     for name in names:
         if _plain(said) in (_plain(name), _plain(name.rpartition(" - ")[2])):
             return name
-    raise RuntimeError(f"{said!r} is no {what}. Choose among {', '.join(names)}.")
+    raise RuntimeError(f"{said!r} is not a valid {what}. Choose one of {', '.join(names)}.")
 
 
 def _plain(name: str) -> str:

@@ -173,6 +173,6 @@ def _check_names(node: Any) -> None:
     for name in names:
         if name.startswith(("/", "\\")) or ".." in name.replace("\\", "/").split("/") or ":" in name:
             raise RuntimeError(
-                f"The File Output node {node.name!r} names a file {name!r}, which may lie outside of its folder. "
-                "Give it a name without that in Blender."
+                f"The File Output node {node.name!r} uses the file name {name!r}, which may point outside its "
+                "folder. Change it to a plain file name in Blender."
             )

@@ -37,12 +37,10 @@ def kept_whole_by(scene: Any) -> list[str]:
 def _against_shot(scene: Any) -> list[str]:
     render, cycles = scene.render, scene.cycles
     if render.engine != "CYCLES":
-        return ["another renderer than Cycles"]
+        return ["a renderer other than Cycles"]
     if not CUTS_SINCE <= bpy.app.version < CUTS_BEFORE:
         since, before = ("{}.{}".format(*version) for version in (CUTS_SINCE, CUTS_BEFORE))
-        return [
-            f"Blender {bpy.app.version_string} (from {since} on, and before {before}, nodes share a frame)"
-        ]
+        return [f"Blender {bpy.app.version_string} (splitting needs at least {since}, and below {before})"]
     layers = [layer for layer in scene.view_layers if layer.use]
     has = {
         "no view layer": not layers,
@@ -83,9 +81,9 @@ def _against_denoising(scene: Any, layer: Any) -> dict[str, bool]:
     exact = cycles.use_adaptive_sampling or tile_of(scene) > 0 or samples & (samples - 1) == 0
     catches = any(thing.is_shadow_catcher and thing.type != "LIGHT" for thing in bpy.data.objects)
     return {
-        "another denoiser than OpenImageDenoise": cycles.denoiser != "OPENIMAGEDENOISE",
+        "a denoiser other than OpenImageDenoise": cycles.denoiser != "OPENIMAGEDENOISE",
         "denoising at a film exposure other than 1": cycles.film_exposure != 1,
-        "denoising of a fixed number of samples that is no power of two": not exact,
+        "denoising with a fixed sample count that is not a power of two": not exact,
         "denoising of a shadow catcher": catches or layer.cycles.use_pass_shadow_catcher,
     }
 
@@ -140,7 +138,7 @@ def render_pieces(
     if opened.error:
         raise opened.error
     if not opened.is_closed:
-        raise RuntimeError("Blender has ended this frame without Cycles.")
+        raise RuntimeError("Blender finished this frame without running Cycles.")
 
 
 class _Frame:
@@ -194,7 +192,7 @@ class _Frame:
         CYCLES["render"](engine, depsgraph)
         samples = [int(number) for number in _SAMPLES.findall(" ".join(self._said))]
         if not samples or "Finished" not in self._said[-1]:
-            raise RuntimeError(f"Cycles has not rendered a piece of the frame: {self._said[-1:]}")
+            raise RuntimeError(f"Cycles did not render a piece of the frame: {self._said[-1:]}")
         self._write(engine.get_result())
         answer({"samples": max(samples)})
 

@@ -32,9 +32,9 @@ def against_sequence(scene: Any) -> dict[str, bool]:
         return {"strips that do not show exactly one other scene": is_sequence(scene)}
     return {
         "a speed strip": any(strip.type == "SPEED" for strip in all_strips(scene)),  # it blends two frames
-        "a strip without the camera of its scene": not shot.camera
+        "a strip that does not use its scene's camera": not shot.camera
         or any(getattr(strip, "scene_camera", None) for strip in strips(scene)),
-        "a strip of a scene of another size": size_of(shot) != size_of(scene),
-        "strips within the scene of a strip": is_sequence(shot),
+        "a strip whose scene has a different resolution": size_of(shot) != size_of(scene),
+        "strips inside a strip's scene": is_sequence(shot),
         "strips in stereo or in a render region": scene.render.use_multiview or scene.render.use_border,
     }

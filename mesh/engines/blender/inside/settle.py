@@ -85,7 +85,7 @@ def check_camera(scene: Any) -> None:
     strips = (editor and getattr(editor, "strips", None)) or (editor and getattr(editor, "sequences", None))
     is_sequence = scene.render.use_sequencer and strips
     if not (scene.camera or is_sequence or any(marker.camera for marker in scene.timeline_markers)):
-        raise RuntimeError(f"The scene {scene.name!r} has no camera. Add one, and save the file.")
+        raise RuntimeError(f"The scene {scene.name!r} has no camera. Add one and save the file.")
 
 
 def write_images(scene: Any) -> float:
@@ -138,4 +138,4 @@ def _named(things: Any, name: str, what: str) -> Any:
         if thing.name == name:
             return thing
     known = ", ".join(sorted(thing.name for thing in things)) or "none"
-    raise RuntimeError(f"There is no {what} {name!r} in this file, but {known}.")
+    raise RuntimeError(f"This file has no {what} named {name!r}. Available: {known}.")

@@ -19,8 +19,8 @@ def against_size(scene: Any, size: tuple[int, int] | None) -> str:
         return ""
     whole, *near = ("{}x{}".format(*size_at(scene, one)) for one in (100, percent - 1, percent) if one)
     return (
-        f"Its strips would not fit {size[0]}x{size[1]}: Blender scales them only by whole percents of {whole}. "
-        f"Ask for --resolution {' or '.join(near)}."
+        f"Its strips would not fit {size[0]}x{size[1]}, because Blender scales them only by whole "
+        f"percentages of {whole}. Use --resolution {' or '.join(near)}."
     )
 
 
@@ -31,8 +31,8 @@ def against_layers(scene: Any) -> str:
         return ""
     flags = " ".join(f"--view-layer {shlex.quote(name)}" for name in read)
     return (
-        "Its compositor reads none of the view layers that are asked for, so that frames would be empty. "
-        f"Add {flags}, or have the layers themselves by --file-format exr-layers."
+        "Its compositor reads none of the requested view layers, so the frames would be empty. "
+        f"Add {flags}, or use --file-format exr-layers to get the layers themselves."
     )
 
 
