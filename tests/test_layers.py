@@ -21,7 +21,7 @@ MODULES = sorted((ROOT / "mesh").rglob("*.py"))
 
 # A library, and the only places that may import it.
 CONFINED = {
-    "cbor2": ("mesh.wire.codec",),
+    "cbor2": ("mesh.wire.cbor",),
     "trio_websocket": ("mesh.net",),
     "numba": ("mesh.render",),
     "llvmlite": ("mesh.render",),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import types
 import typing
 from collections.abc import Sequence
@@ -12,6 +11,7 @@ from typing import Annotated, Any, get_args, get_origin
 from hypothesis import strategies as st
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import known_fields
 from mesh.model.frames import MAX_FRAME, FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
 
@@ -19,7 +19,7 @@ from mesh.model.ids import Digest, JobId, NodeId
 def instances(cls: type[Any]) -> st.SearchStrategy[Any]:
     """Any instance of a dataclass that can travel, small ones first."""
     hints = typing.get_type_hints(cls, include_extras=True)
-    return st.builds(cls, *[values(hints[field.name]) for field in dataclasses.fields(cls)])
+    return st.builds(cls, *[values(hints[field.name]) for field in known_fields(cls)])
 
 
 def values(hint: Any, bound: AtMost | Range | None = None) -> st.SearchStrategy[Any]:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Sequence
+
 import click
 
 from mesh.cli.common import connect, json_option, print_facts, print_json, print_table
@@ -51,6 +54,7 @@ def nodes(node: str | None, as_json: bool) -> None:
             "id",
             "role",
             "state",
+            "release",
             "site",
             "address",
             "threads",
@@ -65,6 +69,7 @@ def nodes(node: str | None, as_json: bool) -> None:
                 member.short,
                 member.role,
                 "out of reach" if member.out_of_reach else member.state.value,
+                member.release,
                 member.site,
                 f"through {member.through}" if member.through else member.address,
                 str(member.slots),
@@ -76,13 +81,22 @@ def nodes(node: str | None, as_json: bool) -> None:
             for member in everyone
         ],
         right=("threads", "load", "frames"),
-        spare=("frames", "role", "id", "load", "offers", "threads"),
+        spare=("frames", "role", "id", "load", "offers", "threads", "release"),
     )
+    _print_releases(everyone)
     for member in everyone:
         for verdict in member.distrusted:
             click.secho(f"{verdict}.", fg="red")
         if member.key_trouble:
             click.secho(f"{member.key_trouble}.", fg="yellow")
+
+
+def _print_releases(everyone: Sequence[NodeStatus]) -> None:
+    """Lists the features of each release that the nodes run."""
+    for (release, features), nodes in sorted(
+        Counter((one.release, one.features) for one in everyone).items()
+    ):
+        click.echo(f"Release {release} ({plural(nodes, 'node')}), features: {', '.join(features) or 'none'}")
 
 
 def _doing(node: NodeStatus) -> str:
@@ -104,6 +118,8 @@ def _print_node(node: NodeStatus) -> None:
     facts = {
         "state": f"{node.state.value}, last sign of life {duration(node.seen_seconds)} ago",
         "id": node.node,
+        "release": node.release,
+        "features": ", ".join(node.features) or "none",
         "address": node.address,
         "reached": f"through the relay {node.through}" if node.through else "directly",
         "site": node.site or "none",

@@ -8,10 +8,12 @@ from __future__ import annotations
 import math
 import types
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from dataclasses import MISSING, dataclass, fields, is_dataclass
+from dataclasses import MISSING, dataclass, is_dataclass
 from enum import Enum
 from functools import cache
 from typing import Any, TypeVar, Union, cast, get_args, get_origin, get_type_hints
+
+from mesh.model.extensible import known_fields
 
 Json = Any
 """What `json.loads` returns: None, bool, int, float, str, list, dict."""
@@ -36,8 +38,13 @@ def to_json(value: object) -> Json:
     if isinstance(value, dict):
         return {str(name): to_json(item) for name, item in value.items()}
     if is_dataclass(value):
-        return {name: to_json(getattr(value, name)) for name in value.__dataclass_fields__}
+        return {name: to_json(getattr(value, name)) for name in _names(type(value))}
     raise TypeError(f"{type(value).__name__} has no JSON form")
+
+
+@cache
+def _names(kind: Hashable) -> tuple[str, ...]:
+    return tuple(one.name for one in known_fields(kind))
 
 
 def from_json(kind: type[T], value: Json, where: str = "body") -> T:
@@ -117,7 +124,7 @@ def _record_of(kind: Any) -> _Read:
     hints = get_type_hints(kind)
     plan = [
         _Field(one.name, _plan(hints[one.name]), one.default is MISSING and one.default_factory is MISSING)
-        for one in fields(kind)
+        for one in known_fields(kind)
     ]
 
     def record(value: Json, where: str) -> Any:
@@ -213,9 +220,11 @@ def _record_schema(kind: Any, components: dict[str, Json]) -> Json:
         hints = get_type_hints(kind)
         components[name] = {
             "type": "object",
-            "properties": {one.name: schema(hints[one.name], components) for one in fields(kind)},
+            "properties": {one.name: schema(hints[one.name], components) for one in known_fields(kind)},
             "required": [
-                one.name for one in fields(kind) if one.default is MISSING and one.default_factory is MISSING
+                one.name
+                for one in known_fields(kind)
+                if one.default is MISSING and one.default_factory is MISSING
             ],
         }
     return {"$ref": f"#/components/schemas/{name}"}

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import trio
 
+from mesh import __version__
 from mesh.control.administration import Administration
 from mesh.control.bodies import (
     AttemptList,
@@ -35,13 +36,15 @@ from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
 from mesh.engines.registry import engine
 from mesh.identity.roles import Right
+from mesh.model.features import SUPPORTED, feature_names
 from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import ENDED, EventStatus, JobState, MeshStatus
+from mesh.model.words import listed
 from mesh.node.disk import at_most
-from mesh.node.errors import JobHasEnded, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
+from mesh.node.errors import JobHasEnded, JobTooNew, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
 from mesh.node.report import failures, frame_statuses, job_status, mesh_status
 from mesh.node.runtime import Node
 from mesh.node.site_check import check_sites
@@ -138,13 +141,13 @@ class NodeService:
 
     async def plan(self, job: JobId) -> JobPlan:
         """What the job renders, once its scene is on this node. Raises BlobUnavailable."""
-        return await self._payloads.plan(self._view(job))
+        return await self._payloads.plan(self._understood(job))
 
     def results(self, job: JobId, after: int) -> ResultPage:
         if self.pending.name(job) is not None:
             return self.pending.page(job)
         self._node.feed(sched.Watch(job))
-        return result_page(self._node, self._view(job), after)
+        return result_page(self._node, self._understood(job), after)
 
     def attempts(self, job: JobId, frame: int | None) -> AttemptList:
         """All tries at one frame, failed ones first, or every failed try; and those under way. Raises UnknownFrame."""
@@ -189,7 +192,7 @@ class NodeService:
         self, root: Digest, job: JobId, planes: tuple[str, ...], seconds: float
     ) -> AsyncIterator[bytes]:
         """Some planes of a result, as `plain_pixels` writes them. Raises UnknownPlane, BadPixels, and what `get_blob` does."""
-        view = self._view(job)
+        view = self._understood(job)
         picture = view.manifest.picture
         parts = plain(
             await at_most(picture.payload_bytes, self._payloads.read(root, view, seconds)), picture, planes
@@ -200,7 +203,7 @@ class NodeService:
     async def frame_file(self, job: JobId, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:
         """A file of a frame as its renderer wrote it; the first where `name` is empty. Raises UnknownFrame, and what
         `Payloads.file` does."""
-        view = self._view(job)
+        view = self._understood(job)
         self._check_has(view.manifest, frame)
         self._node.feed(sched.Watch(job))
         async for chunk in self._payloads.file(view, frame, name, seconds):
@@ -275,6 +278,18 @@ class NodeService:
         if not self._node.rights.steers(view.submitter):
             owner = self._node.directory.node_name(view.submitter)
             raise NotYourJob(name=view.manifest.name, owner=owner, action=action)
+
+    def _understood(self, job: JobId) -> JobView:
+        """The job, for reading its scene or results. Raises JobTooNew if this release might misread them."""
+        view = self._view(job)
+        if missing := view.manifest.features & ~SUPPORTED:
+            raise JobTooNew(
+                name=view.manifest.name,
+                features=listed(feature_names(missing)),
+                release=__version__,
+                submitter=self._node.directory.node_name(view.submitter),
+            )
+        return view
 
     def _view(self, job: JobId) -> JobView:
         self.pending.check_begun(job)

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from mesh.blocks.tree import TreeEntry
 from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.steering import BadTerms, Steering
+from mesh.engines.options import unpack
+from mesh.engines.registry import engines
+from mesh.model.extensible import features_of
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -26,7 +31,7 @@ class Opening:
 
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
         """Returns once the job is on the disk, so that it outlives this node's process. The same request of the same
-        time is the same job. Raises as `check` does, and NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
+        time is the same job. Raises as `check` does, and BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         node = self._node
         policy = self.check(request)
         if request.entry not in (file.path for file in request.files):
@@ -54,6 +59,7 @@ class Opening:
             traits=request.traits,
             needs=request.needs,
         )
+        manifest = replace(manifest, features=features_of((manifest, policy, _options(request))))
         try:
             job = job_id(manifest)
         except Unencodable as error:
@@ -63,3 +69,9 @@ class Opening:
         node.feed(sched.SubmitJob(job, manifest, node.me, node.rights.sign_job(job, policy), policy))
         await node.disk.records_written()
         return job
+
+
+def _options(request: SubmitRequest) -> object:
+    """The job's options, or None if this node does not have its engine. Raises BadOptions."""
+    renderer = next((one for one in engines() if one.name == request.engine), None)
+    return None if renderer is None else unpack(renderer.options, request.options, renderer.name)

@@ -17,6 +17,8 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from mesh.errors import MeshError
+from mesh.model.extensible import feature_metadata
+from mesh.model.features import Feature
 from mesh.model.traits import MAX_OPTIONS
 from mesh.wire.codec import BadMessage, decode_record, encode_record
 
@@ -51,10 +53,17 @@ def option(
     flag: str = "",
     section: str = "",
     read: Callable[[str], Any] | None = None,
+    feature: Feature | None = None,
 ) -> Any:
-    """A field of an engine's options. Its default is what it has where nobody says anything."""
+    """A field of an engine's options, with its default.
+
+    An option that is added to one of our own engines goes last and names a new `feature`. A job that sets it then runs
+    only on nodes that know it, and all other jobs keep their bytes. An engine from another package changes the names of
+    its builds instead.
+    """
     how = How(help, metavar, flag, section, read)
-    return dataclasses.field(default=default, metadata={_HOW: how})
+    added = {} if feature is None else feature_metadata(feature)
+    return dataclasses.field(default=default, metadata={_HOW: how, **added})
 
 
 def how_of(field: dataclasses.Field[Any]) -> How:
@@ -75,8 +84,8 @@ def pack(options: object) -> bytes:
 
 
 def unpack(kind: type[Options], data: bytes, engine: str) -> Options:
-    """The options again. Raises BadOptions, whoever wrote the bytes."""
+    """Decodes the options. Raises BadOptions, also for an unknown option: ignoring it would render something else."""
     try:
-        return decode_record(kind, data, MAX_OPTIONS)
+        return decode_record(kind, data, MAX_OPTIONS, strict=True)
     except BadMessage as error:
         raise BadOptions(engine=engine, reason=error) from None

@@ -75,6 +75,8 @@ def sign_claim(claim: Claim, keys: Keys) -> Record:
     data = encode_record(claim)
     if len(data) > MAX_CLAIM:
         data = encode_record(replace(claim, meta=replace(claim.meta, doing=())))
+    if len(data) > MAX_CLAIM:
+        data = encode_record(replace(claim, meta=replace(claim.meta, doing=(), release="")))
     return Record(data, keys.public_key, keys.warrant, keys.sign(b"claim" + data))
 
 

@@ -292,6 +292,11 @@ class Membership:
         known = self._table.get(handle_of(node))
         return None if known is None or known.node != node else self._registrar.member(known, self._now)
 
+    def features(self, node: NodeId) -> int:
+        """The features that a node has announced; none if it is not known."""
+        known = self._table.get(handle_of(node))
+        return 0 if known is None else known.claim.meta.features
+
     def node_of(self, handle: Handle) -> NodeId | None:
         """Whose handle this is, where it is known."""
         known = self._table.get(handle)

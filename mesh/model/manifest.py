@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, ClassVar
 
 from mesh.model.bounds import AtMost, Time
+from mesh.model.extensible import Extensible, added
+from mesh.model.features import Features
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest
 from mesh.model.traits import MAX_OPTIONS, Picture, Traits
@@ -18,12 +20,14 @@ from mesh.model.units import Grid
 
 
 @dataclass(frozen=True, slots=True)
-class Manifest:
+class Manifest(Extensible):
     """One job. `entry` is the scene file's path inside the tree named by `scene_root`.
 
     What all renderers share stands here in fields of its own. The rest are `options`, bytes that only the engine reads,
     so that nodes without it treat the job like any other.
     """
+
+    MAX_UNKNOWN: ClassVar[int] = 8 << 10
 
     name: str
     submitter: str
@@ -42,6 +46,8 @@ class Manifest:
     traits: Traits = Traits()  # noqa: RUF009 - frozen
     needs: tuple[str, ...] = ()
     """What the build must have to offer on a node that takes part, such as `cuda`."""
+    features: Features = added(0)
+    """The features that the job uses in its manifest, options or policy. Only nodes that have them all take part."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "frames", FrameSet.of(self.frames))

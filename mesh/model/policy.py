@@ -7,10 +7,10 @@ the jobs it comes after, paused) starts from these values; order, chunk and memo
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import StrEnum
 from typing import Annotated
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import Extensible, OpenEnum
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.ids import JobId, NodeId
 
@@ -22,7 +22,7 @@ MOST_JOBS = 64
 """That one may come after."""
 
 
-class FrameOrder(StrEnum):
+class FrameOrder(OpenEnum):
     FORWARD = "forward"
     FIRST_LAST_MIDDLE = "first-last-middle"
     """First, last, then the middle of every gap: shows early what an animation will look like."""
@@ -31,7 +31,7 @@ class FrameOrder(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class JobPolicy:
+class JobPolicy(Extensible):
     priority: Annotated[int, Range(1, MOST_PRIORITY)] = 1
     """Divides the job's usage: beside a job of 1, a job of 2 gets twice as many nodes."""
     category: Annotated[str, AtMost(256)] = ""

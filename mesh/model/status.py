@@ -111,6 +111,10 @@ class NodeStatus:
     """The relay through which this node reaches it, by name; empty where it needs none."""
     out_of_reach: bool = False
     """Its whole site is: it goes on by itself, as far as anybody knows."""
+    release: str = ""
+    """The version of the program that it runs, such as `0.2.0`."""
+    features: tuple[str, ...] = ()
+    """The features of that release. A job that needs a feature runs only on nodes that have it."""
 
     @property
     def builds(self) -> tuple[tuple[str, str, frozenset[str]], ...]:

@@ -9,9 +9,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from mesh.model.extensible import Extensible
+
 
 @dataclass(frozen=True, slots=True)
-class Tolerance:
+class Tolerance(Extensible):
     """All 0: not by one bit."""
 
     apart: float = 0.0

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from mesh.model.bounds import Range
+from mesh.model.extensible import Extensible
 from mesh.model.tolerance import Tolerance
 from mesh.model.units import Grid
 
@@ -27,7 +28,7 @@ are 15 GB."""
 
 
 @dataclass(frozen=True, slots=True)
-class Picture:
+class Picture(Extensible):
     """What becomes of each frame. Its results are planes of pixels, or files as the renderer wrote them."""
 
     width: Side
@@ -63,7 +64,7 @@ class Picture:
 
 
 @dataclass(frozen=True, slots=True)
-class Traits:
+class Traits(Extensible):
     """How a renderer treats a job. Whoever renders refuses a job that says otherwise than its own engine does: honest
     nodes would else be found false by a tolerance that somebody made up."""
 

@@ -298,6 +298,7 @@ class NodeCore:
             meta.exclusive,
             member.quarantined,
             meta.stage == Stage.FULL,
+            meta.features,
         )
         dialled = meta.outside != sites.NOWHERE
         self._inbox.append((Room.BLOCKS, blocks.PeerAt(node, meta.site, dialled)))

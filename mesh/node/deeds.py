@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
@@ -13,9 +14,10 @@ from mesh.identity.errors import IdentityExposed, RootKeyAway, RootKeyBroken
 from mesh.identity.identity import Identity
 from mesh.identity.keys import load_root_key
 from mesh.identity.roles import Role
+from mesh.model.extensible import without_additions
 from mesh.model.ids import NodeId
 from mesh.roster.standing import name_of, unsigned
-from mesh.wire.roster import MOST_STANDING, Deed, Statement
+from mesh.wire.roster import DECISIVE, MOST_STANDING, Deed, Statement
 
 
 def founding(identity: Identity) -> tuple[Statement, ...]:
@@ -102,9 +104,15 @@ def _statement(deed: Deed, subject: bytes, author: bytes, name: str = "") -> Sta
 
 
 def _by(identity: Identity, plain: Statement) -> Statement:
-    return replace(plain, signature=identity.sign(unsigned(plain)))
+    return _sign(plain, identity.sign)
 
 
 def _signed(plain: Statement, key: Ed25519PrivateKey) -> Statement:
     assert plain.author == raw_public(key.public_key()), "not the key it names"
-    return replace(plain, signature=key.sign(unsigned(plain)))
+    return _sign(plain, key.sign)
+
+
+def _sign(plain: Statement, sign: Callable[[bytes], bytes]) -> Statement:
+    if plain.deed in DECISIVE:
+        plain = without_additions(plain)
+    return replace(plain, signature=sign(unsigned(plain)))

@@ -23,6 +23,11 @@ class HomeFull(HomeUnwritable):
     """The disk of the node's data in {home} is full: {reason}. Make room there, or set MESH_HOME to another folder."""
 
 
+class JobTooNew(MeshError):
+    """The job {name} needs {features}, which release {release} on this machine does not have. Upgrade this machine, or run
+    the command on {submitter}."""
+
+
 class TooMuchSubmitted(MeshError):
     """This machine has submitted as many jobs as all others remember of one. Put more frames into one job, submit on another
     machine, or wait: a job is forgotten {days:g} days after its end (`keep_days` under [jobs] in mesh.toml)."""

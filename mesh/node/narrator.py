@@ -207,6 +207,8 @@ class Narrator:
                 return f"{who} lets {what} start {f'when {names} is done' if names else 'at once'}"
             case EditName.KEEPERS:
                 return f"other nodes keep the ledger of {what}"
+            case _:
+                return f"{who} changed {what} in a way that needs a newer release ({edit.name})"
 
     def done(self, one: Statement) -> str:
         """What an admin did to the mesh."""
@@ -229,6 +231,8 @@ class Narrator:
                 return f"{who} let in {one.name} by {inviter}'s invite {short(NodeId(one.invite))}"
             case Deed.ROTATED:
                 return f"{who} replaced the mesh key; this is number {one.uses}"
+            case _:
+                return f"{who} changed the mesh in a way that needs a newer release ({one.deed})"
 
     def warn(self, job: JobId, sentence: str) -> None:
         """Something about a job's scene that its submitter should know."""

@@ -8,10 +8,12 @@ from dataclasses import replace
 
 import psutil
 
+from mesh import __version__
 from mesh.config.settings import NodeConfig
 from mesh.engines import bubblewrap
 from mesh.engines.confine import confinement
 from mesh.engines.memory import physical_memory
+from mesh.model.features import SUPPORTED
 from mesh.model.status import Stage
 from mesh.node.installed import Installed
 from mesh.node.stamina import Stamina
@@ -125,4 +127,6 @@ class Presence:
             root_key=self._root_key,
             merits=self._stamina.merits,
             gets_out=self._reach.gets_out,
+            features=SUPPORTED,
+            release=__version__,
         )

@@ -11,6 +11,7 @@ from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.renewal import warning
 from mesh.identity.warrants import expiry_of
+from mesh.model.features import UNANNOUNCED_RELEASE, feature_names
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.site_status import site_words
@@ -120,6 +121,8 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
         role=node.trust.role_of(member.node, member.warrant),
         through=_through(node, member) if here else "",
         out_of_reach=here and member.out_of_reach,
+        release=meta.release if meta.features else UNANNOUNCED_RELEASE,
+        features=feature_names(meta.features),
     )
 
 

@@ -18,6 +18,7 @@ from typing import Protocol
 from mesh.identity.identity import verify
 from mesh.identity.roles import Right
 from mesh.identity.warrants import SIZE as WARRANT
+from mesh.model.extensible import without_additions
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.node.trust import Trust
@@ -30,6 +31,8 @@ _KEY = 32
 _PROOF = _KEY + 64
 _OPEN = frozenset({EditName.KEEPERS})
 """Registers that any member may write."""
+_FOR_EVERY_RELEASE = frozenset({EditName.CANCELLED, EditName.KEEPERS})
+"""Registers that must reach every node, so their edits never carry added fields."""
 
 
 class Signer(Protocol):
@@ -66,6 +69,8 @@ class NodeRights:
         return identity.node_id == submitter or identity.may(Right.STEER)
 
     def sign_edit(self, job: JobId, edit: Edit) -> Edit:
+        if edit.name in _FOR_EVERY_RELEASE:
+            edit = without_additions(edit)
         return replace(edit, proof=self._identity().prove(_of_edit(job, edit)))
 
     def sign_log(self, head: LogHead) -> bytes:

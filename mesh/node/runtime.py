@@ -135,6 +135,7 @@ class Node:
             self._others,
             is_signed,
             rng,
+            self._features,
         )
         self.trust = Trust(root_of(identity), lambda: self.roster.standing)
         self.rights = NodeRights(lambda: self.identity, self.trust)
@@ -328,6 +329,9 @@ class Node:
 
     def _talk(self, node: NodeId, path: str) -> AbstractAsyncContextManager[WebSocket]:
         return self._traffic.talk(node, path)
+
+    def _features(self, node: NodeId) -> int:
+        return self.core.membership.features(node)
 
     def _others(self) -> tuple[NodeId, ...]:
         return self.core.membership.others()

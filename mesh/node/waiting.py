@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from mesh.model.features import Feature, feature_names
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.sites import is_in
 from mesh.model.status import JobState
@@ -61,6 +62,11 @@ class Reasons:
             return (
                 f"the renderer has changed since it was submitted, and no node that is here has "
                 f"{view.manifest.build} any more; render it anew with: mesh resubmit {short(view.job)}"
+            )
+        if {one for one, _ in waits.obstacles} == {Obstacle.FEATURES}:
+            return (
+                f"it needs {_features(view)}, which no running node has; upgrade a node to the release "
+                f"that {self.node_name(view.submitter)} runs (`mesh nodes` shows the releases)"
             )
         if {one for one, _ in waits.obstacles} == {Obstacle.FULL}:
             return "no node that may render it has room on its disk; it goes on by itself once one has"
@@ -198,6 +204,8 @@ class Reasons:
         singular = count == 1
         manifest = view.manifest
         match one:
+            case Obstacle.FEATURES:
+                return f"{count} {'runs' if singular else 'run'} a release without {_features(view)}"
             case Obstacle.ENGINE:
                 verb = "does" if singular else "do"
                 return f"{count} {verb} not render with the engine {manifest.engine}"
@@ -233,6 +241,12 @@ class Reasons:
 
 def _name(view: JobView) -> str:
     return f"{view.manifest.name} ({short(view.job)})"
+
+
+def _features(view: JobView) -> str:
+    """The features that the job needs. The basic one is named only if there is no other."""
+    names = feature_names(view.manifest.features & ~Feature.EXTENSIBLE_RECORDS or Feature.EXTENSIBLE_RECORDS)
+    return f"the feature{'s' * (len(names) > 1)} {listed(names)}"
 
 
 def _progress(view: JobView) -> str:

@@ -12,16 +12,27 @@ alone, with what took them back: by then nothing would come of them, whoever sti
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import Enum
 from hashlib import blake2b
 from itertools import islice
 
+from mesh.model.extensible import features_of
+from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import NodeId
 from mesh.roster.standing import Standing, judge, name_of, unsigned
 from mesh.wire.effects import Effect, MessageReceived, Notify, Send, SetTimer, TimerFired
-from mesh.wire.roster import MAX_STATEMENTS, MOST_TOLD, Deed, RosterKnown, RosterNews, RosterWanted, Statement
+from mesh.wire.roster import (
+    DECISIVE,
+    MAX_STATEMENTS,
+    MOST_TOLD,
+    Deed,
+    RosterKnown,
+    RosterNews,
+    RosterWanted,
+    Statement,
+)
 
 _ROOM_FOR_ENDS = 1024
 """Of the statements that a mesh remembers, so many are grants, removals and revocations, however many invites there are."""
@@ -30,7 +41,6 @@ _MOST_VOID = 256
 _EXPIRED_MS = 7 * 24 * 3_600_000
 """For so long after its end an invite is remembered: clocks differ."""
 _NEWEST_REMOVALS = 4
-_WEIGHTY = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,9 +114,11 @@ class Roster:
         alive: Callable[[], tuple[NodeId, ...]],
         is_signed: Callable[[bytes, bytes, bytes], bool],
         rng: random.Random,
+        features: Callable[[NodeId], int] = lambda _node: SUPPORTED,
     ) -> None:
         """`root` is the public root key; `kept` what an earlier life kept; `alive` are the others in reach;
-        `is_signed(key, data, signature)` checks a signature."""
+        `is_signed(key, data, signature)` checks a signature; `features` returns those that a node has announced."""
+        self._features = features
         self._config = config
         self._root = root
         self._alive = alive
@@ -117,6 +129,8 @@ class Roster:
         self._repeat: dict[bytes, None] = {}
         """Statements to be told once more."""
         self._known: dict[bytes, Statement] = {}
+        self._released: dict[bytes, Statement] = {}
+        """The known statements that 0.1.0 can read."""
         self.standing = judge(root, {})
         self._take({name_of(one): one for one in kept})
 
@@ -135,7 +149,7 @@ class Roster:
             case MessageReceived(sender=sender, message=RosterKnown() as theirs):
                 return self._compare(sender, theirs)
             case MessageReceived(sender=sender, message=RosterWanted(names=names)):
-                return [Send(sender, one) for one in self._messages(names)]
+                return self._send(sender, names)
             case Met(node=node):
                 return self._greet(node)
             case TimerFired(Clock.REPEAT):
@@ -143,7 +157,7 @@ class Roster:
                 return self._tell(told, None)
             case TimerFired(Clock.COMPARE):
                 others = self._alive()
-                asked = [Send(self._rng.choice(others), RosterKnown(self._digest()))] if others else []
+                asked = [self._ask(self._rng.choice(others))] if others else []
                 return [*asked, self._compare_later(now)]
             case _:
                 return []
@@ -170,7 +184,7 @@ class Roster:
         these very nodes."""
         removals = {name: one.subject for name, one in self._known.items() if one.deed is Deed.REMOVED}
         newest = list(removals.values())[-_NEWEST_REMOVALS:]
-        return self._messages(name for name, node in removals.items() if node in newest)
+        return _messages(self._released, (name for name, node in removals.items() if node in newest))
 
     def check(self) -> None:
         """Raises AssertionError where an invariant is broken."""
@@ -184,7 +198,7 @@ class Roster:
         fanout = self._config.fanout
         if self._greeted > fanout and self._rng.random() * len(self._alive()) > fanout:
             return []
-        return [Send(node, RosterKnown(self._digest()))]
+        return [self._ask(node)]
 
     def _learn(self, told: Iterable[Statement], sender: NodeId | None, now: float) -> list[Effect]:
         """Takes in what is signed, new, and worth keeping."""
@@ -200,7 +214,7 @@ class Roster:
         # What a new admin signed may come before word that there is one.
         authors = {self._root, *self.standing.issuers, *self.standing.ended}
         if sender is not None and any(one.author not in authors for one in genuine.values()):
-            effects.append(Send(sender, RosterKnown(self._digest())))
+            effects.append(self._ask(sender))
         return effects
 
     def _change(self, statements: Mapping[bytes, Statement]) -> list[Effect]:
@@ -234,6 +248,9 @@ class Roster:
             kept = self._as_many_as_fit(kept)
             standing = judge(self._root, kept)
         self._known, self.standing = kept, standing
+        self._released = {
+            name: one for name, one in kept.items() if name in self._released or not features_of(one)
+        }
 
     def _is_over(self, one: Statement) -> bool:
         """Whether it is about an invite that expired long ago."""
@@ -247,37 +264,50 @@ class Roster:
         fitting = {name: one for name, one in kept.items() if name in self._known}
         news = [name for name in kept if name not in fitting]
         for weighty, room in ((True, MAX_STATEMENTS), (False, MAX_STATEMENTS - _ROOM_FOR_ENDS)):
-            light = [name for name in news if (kept[name].deed in _WEIGHTY) is weighty]
+            light = [name for name in news if (kept[name].deed in DECISIVE) is weighty]
             fitting |= {name: kept[name] for name in light[: max(0, room - len(fitting))]}
         return fitting
 
-    def _tell(self, names: Iterable[bytes], sender: NodeId | None) -> list[Effect]:
+    def _tell(self, names: Collection[bytes], sender: NodeId | None) -> list[Effect]:
         """Tells a few others of these statements, as far as they still count."""
         others = [node for node in self._alive() if node != sender]
         chosen = self._rng.sample(others, min(self._config.fanout, len(others)))
-        messages = list(self._messages(names))
-        return [Send(node, message) for node in chosen for message in messages]
+        return [effect for node in chosen for effect in self._send(node, names)]
 
-    def _messages(self, names: Iterable[bytes]) -> Iterator[RosterNews]:
-        """Grants first: what an issuing key signed counts only where its grant is known."""
-        known = [one for name in names if (one := self._known.get(name)) is not None]
-        known.sort(key=lambda one: one.deed is not Deed.GRANTED)
-        rest = iter(known)
-        while part := tuple(islice(rest, MOST_TOLD)):
-            yield RosterNews(part)
+    def _readable(self, node: NodeId) -> Mapping[bytes, Statement]:
+        """The statements that `node` may be sent. Digests cover only these, or two releases would never agree."""
+        return self._known if self._features(node) & Feature.EXTENSIBLE_RECORDS else self._released
+
+    def _send(self, node: NodeId, names: Iterable[bytes]) -> list[Effect]:
+        return [Send(node, message) for message in _messages(self._readable(node), names)]
+
+    def _ask(self, node: NodeId) -> Send:
+        """Starts a comparison."""
+        return Send(node, RosterKnown(_digest(self._readable(node))))
 
     def _compare(self, sender: NodeId, theirs: RosterKnown) -> list[Effect]:
-        if theirs.digest == self._digest():
+        mine = self._readable(sender)
+        if theirs.digest == _digest(mine):
             return []
         if theirs.names is None:
-            return [Send(sender, RosterKnown(self._digest(), tuple(self._known)))]
+            return [Send(sender, RosterKnown(_digest(mine), tuple(mine)))]
         names = frozenset(theirs.names)
-        effects: list[Effect] = [Send(sender, one) for one in self._messages(self._known.keys() - names)]
+        effects = self._send(sender, mine.keys() - names)
         lacking = tuple(sorted(names - self._known.keys()))
         return [*effects, Send(sender, RosterWanted(lacking))] if lacking else effects
 
-    def _digest(self) -> bytes:
-        return blake2b(b"".join(sorted(self._known)), digest_size=16).digest()
-
     def _compare_later(self, now: float) -> SetTimer:
         return SetTimer(Clock.COMPARE, now + self._config.compare_every * self._rng.uniform(0.5, 1.5))
+
+
+def _messages(statements: Mapping[bytes, Statement], names: Iterable[bytes]) -> Iterator[RosterNews]:
+    """The named statements, grants first: a statement counts only once its author's grant is known."""
+    found = [one for name in names if (one := statements.get(name)) is not None]
+    found.sort(key=lambda one: one.deed is not Deed.GRANTED)
+    rest = iter(found)
+    while part := tuple(islice(rest, MOST_TOLD)):
+        yield RosterNews(part)
+
+
+def _digest(names: Iterable[bytes]) -> bytes:
+    return blake2b(b"".join(sorted(names)), digest_size=16).digest()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.lanes import Lanes
 from mesh.model.manifest import Manifest
@@ -34,6 +35,7 @@ class PeerInfo:
     """It comes and goes: it keeps what it has, and gets nothing new."""
     full: bool = False
     """Its disk takes nothing: it begins nothing, and goes on once there is room."""
+    features: int = SUPPORTED
 
 
 @dataclass(frozen=True, slots=True)

@@ -113,7 +113,9 @@ class Presence:
             self._components.runner.stop_all(job, keep=True)
             job.work.release([(position, position + 1) for position in job.work.last_steps])
             owned = job.work.owned.copy()
-            receivers = core.live_keepers(job) or core.peers.nodes()
+            receivers = core.live_keepers(job) or [
+                node for node in core.peers.nodes() if core.may_keep(job, node)
+            ]
             if owned and receivers:
                 job.work.release(owned)
                 core.send(receivers[0], WorkReturned(job.id, owned.numbers(MAX_SPAN_NUMBERS)))

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from mesh.model.ids import NodeId
 from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
 from mesh.sched.sync.dissemination import Dissemination
 from mesh.sched.trust.convictions import ConvictionBook
 from mesh.wire.jobs import JobBrief, JobEdits, JobsKnown
@@ -23,14 +24,14 @@ class RollCall:
     def compare(self) -> None:
         """With one random peer."""
         for node in self._core.peers.sample(self._core.rng, 1):
-            self._core.send(node, self._known(answer=True))
+            self._core.send(node, self._known(node, answer=True))
 
     def greet(self, node: NodeId) -> None:
         """A node has come: it may know jobs, or need to."""
         core = self._core
         few = len(core.peers) <= core.config.small_mesh
         if few or core.jobs:
-            core.send(node, self._known(answer=few))
+            core.send(node, self._known(node, answer=few))
 
     def on_known(self, sender: NodeId, known: JobsKnown) -> None:
         """Sends what `sender` lacks, and asks for what this node does. Where it knows more than it could tell, it is told what there
@@ -38,18 +39,17 @@ class RollCall:
         core = self._core
         knows_more = len(known.jobs) >= _MAX_BRIEFS
         theirs = {brief.job: brief.edits for brief in known.jobs}
-        for job in core.jobs.values():
-            if job.end.forgotten:
-                continue
+        extensions = core.reads_extensions(sender)
+        for job in self._jobs(extensions=extensions):
             if job.id not in theirs:
                 if not knows_more:
                     self._dissemination.offer(sender, job)
-            elif theirs[job.id] != job.edits.brief():
+            elif theirs[job.id] != job.edits.brief(extensions=extensions):
                 core.send(sender, JobEdits(job.id, job.edits.all()))
         unknown = [job_id for job_id in theirs if job_id not in core.jobs]
         for job_id in unknown:
             self._dissemination.ask_for(sender, job_id)
-        other_convictions = known.convictions != self._convictions.brief()
+        other_convictions = known.convictions != self._convictions.brief(extensions=extensions)
         if other_convictions:
             self._convictions.answer(sender)
         if known.answer and (
@@ -57,13 +57,20 @@ class RollCall:
             or knows_more
             or other_convictions
             or any(
-                brief.job in core.jobs and core.jobs[brief.job].edits.brief() != brief.edits
+                brief.job in core.jobs
+                and core.jobs[brief.job].edits.brief(extensions=extensions) != brief.edits
                 for brief in known.jobs
             )
         ):
-            core.send(sender, self._known(answer=False))
+            core.send(sender, self._known(sender, answer=False))
 
-    def _known(self, answer: bool) -> JobsKnown:
-        jobs = [job for job in self._core.jobs.values() if not job.end.forgotten][-_MAX_BRIEFS:]
-        briefs = tuple(JobBrief(job.id, job.edits.brief()) for job in jobs)
-        return JobsKnown(briefs, answer, self._convictions.brief())
+    def _known(self, to: NodeId, answer: bool) -> JobsKnown:
+        """The list for one node. It leaves out what that node cannot read, or their lists would never agree."""
+        extensions = self._core.reads_extensions(to)
+        jobs = self._jobs(extensions=extensions)[-_MAX_BRIEFS:]
+        briefs = tuple(JobBrief(job.id, job.edits.brief(extensions=extensions)) for job in jobs)
+        return JobsKnown(briefs, answer, self._convictions.brief(extensions=extensions))
+
+    def _jobs(self, *, extensions: bool) -> list[Job]:
+        jobs = self._core.jobs.values()
+        return [job for job in jobs if not job.end.forgotten and (extensions or not job.features)]

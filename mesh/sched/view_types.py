@@ -85,6 +85,8 @@ class QueueView:
 class Obstacle(Enum):
     """The first thing, in this order, that keeps a node from rendering a job."""
 
+    FEATURES = "features"
+    """Its release lacks a feature that the job needs."""
     ENGINE = "engine"
     """It has not the job's engine, or renders nothing at all."""
     BUILD = "build"

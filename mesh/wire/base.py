@@ -2,8 +2,8 @@
 
 A message is a frozen slotted dataclass deriving from `Message`, listed in `wire/messages.py` under a
 number that is never reused. The codec reads the fields' types: int, float, bool, str, bytes, enums, ids,
-`T | None`, tuples, and nested frozen dataclasses. New fields go at the end and have defaults, so that
-older nodes ignore them and newer nodes fill them in.
+`T | None`, tuples, and nested frozen dataclasses. A new field goes at the end and is declared with `added`
+(`mesh/model/extensible.py`): older nodes ignore it, and newer nodes fill in its default.
 """
 
 from __future__ import annotations

@@ -1,29 +1,25 @@
-"""Messages and records to bytes and back: CBOR arrays, deterministic, checked before anybody sees them.
+"""Encodes and decodes messages and records.
 
-A message is `[type number, field, ...]`; a record is `[field, ...]`, its class known to the reader. Equal
-values have equal bytes (RFC 8949, section 4.2: shortest heads, shortest floats), so a record's digest
-names it. Reading trusts nothing: size, then nesting, then CBOR features, then the types and ranges of
-`wire/coders.py`. Tags, maps, indefinite lengths, bignums and shared references are refused. The only
-importer of cbor2; it reads no more than the bytes given, whatever lengths they declare (see
-`tests/test_wire_codec.py`).
+A message is the array `[type number, field, ...]`. A record is `[field, ...]`, and the reader knows its class. Equal
+values have equal bytes, so a record's digest names it. Decoding trusts nothing: it checks the size, then the CBOR
+(`wire/cbor.py`), then the types and ranges (`wire/coders.py`).
 """
 
 from __future__ import annotations
 
-import io
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NoReturn, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 import blake3
-import cbor2
 
+from mesh.model.extensible import known_fields
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.wire.base import Message
+from mesh.wire.cbor import array_head, dumps, loads
 from mesh.wire.coders import coder_of
 from mesh.wire.scalars import Misfit
 
-MAX_DEPTH = 16
 MAX_RECORD = 64 << 20
 LONG = 1 << 16
 """A value of so many bytes or more has a head of one form: its length in four bytes."""
@@ -61,7 +57,7 @@ class Codec:
     def encode(self, message: Message) -> bytes:
         """The bytes of `message`. Raises Unencodable when a field breaks its type or bounds, and KeyError
         for a class that is not registered."""
-        return _dumps(self._pack(message))
+        return dumps(self._pack(message))
 
     def decode(self, data: bytes | memoryview, limit: int) -> Message:
         """The message in `data`. Raises BadMessage, also when `data` is longer than `limit` bytes, and
@@ -73,8 +69,8 @@ class Codec:
         copies none. Else the whole message, and nothing."""
         plain = self._pack(message)
         if type(plain[-1]) is bytes and len(plain[-1]) >= LONG:
-            return _dumps(plain[:-1]), plain[-1]
-        return _dumps(plain), b""
+            return dumps(plain[:-1]), plain[-1]
+        return dumps(plain), b""
 
     def decode_apart(self, data: bytes, block: bytes, limit: int) -> Message:
         """The message that `encode_apart` took apart. Raises BadMessage and UnknownMessage."""
@@ -82,7 +78,7 @@ class Codec:
 
     def encode_all(self, messages: Iterable[Message]) -> bytes:
         """Several messages as one array, for a datagram. Costs one to three bytes beside the messages."""
-        return _dumps([self._pack(message) for message in messages])
+        return dumps([self._pack(message) for message in messages])
 
     def decode_all(self, data: bytes | memoryview, limit: int) -> tuple[Message, ...]:
         """The messages of `encode_all`, leaving out unknown ones. Raises BadMessage as `decode` does."""
@@ -117,21 +113,26 @@ class Codec:
 
 def bundle(encoded: Sequence[bytes]) -> bytes:
     """What `decode_all` reads, from at most 65,535 messages that are encoded already."""
-    return b"".join((_array_head(len(encoded)), *encoded))
+    return b"".join((array_head(len(encoded)), *encoded))
 
 
 def encode_record(record: object) -> bytes:
     """The bytes of any dataclass whose fields can travel. Raises Unencodable."""
     try:
-        return _dumps(coder_of(type(record)).pack(record))
+        return dumps(coder_of(type(record)).pack(record))
     except Misfit as misfit:
         raise Unencodable(str(misfit)) from None
 
 
-def decode_record(cls: type[Record], data: bytes | memoryview, limit: int = MAX_RECORD) -> Record:
-    """The record of class `cls` in `data`. Raises BadMessage."""
+def decode_record(
+    cls: type[Record], data: bytes | memoryview, limit: int = MAX_RECORD, *, strict: bool = False
+) -> Record:
+    """The record of class `cls` in `data`. Raises BadMessage, and with `strict` also for fields that `cls` does not have."""
+    plain = _loads(data, limit)
+    if strict and len(plain) > len(known_fields(cls)):
+        raise BadMessage(f"{len(plain)} fields, of which this release knows {len(known_fields(cls))}")
     try:
-        return cast("Record", coder_of(cls).unpack(_loads(data, limit)))
+        return cast("Record", coder_of(cls).unpack(plain))
     except Misfit as misfit:
         raise BadMessage(str(misfit)) from None
 
@@ -146,52 +147,10 @@ def job_id(manifest: Manifest) -> JobId:
     return JobId(digest_of(manifest))
 
 
-# --- CBOR -------------------------------------------------------------------------------------------
-
-
-def _dumps(plain: list[Any]) -> bytes:
-    return cbor2.dumps(plain, canonical=True)
-
-
-def _array_head(count: int) -> bytes:
-    """The first bytes of an array of at most 65,535 elements."""
-    if count < 24:
-        return bytes([0x80 | count])
-    return b"\x98" + bytes([count]) if count < 256 else b"\x99" + count.to_bytes(2, "big")
-
-
 def _loads(data: bytes | memoryview, limit: int) -> tuple[Any, ...]:
     if len(data) > limit:
         raise BadMessage(f"{len(data)} bytes, where at most {limit} are taken")
-    source = io.BytesIO(data)
-    decoder = cbor2.CBORDecoder(
-        source,
-        max_depth=MAX_DEPTH,
-        allow_indefinite=False,
-        strict_hashable_types=True,
-        semantic_decoders=_NO_TAGS,
-        object_hook=_refuse_map,
-    )
     try:
-        plain = decoder.decode(immutable=True)
-    except cbor2.CBORDecodeError as error:
-        raise BadMessage(f"not the CBOR we speak: {error}") from None
-    if type(plain) is not tuple:
-        raise BadMessage("not an array")
-    if source.tell() != len(data):
-        raise BadMessage("bytes left over after the array")
-    return plain
-
-
-class _NoTags(dict[int, Any]):
-    """Answers the look-up of any tag's decoder, cbor2's own included, with a refusal."""
-
-    def __missing__(self, tag: int) -> NoReturn:
-        raise ValueError(f"tag {tag}")
-
-
-_NO_TAGS = _NoTags()
-
-
-def _refuse_map(_plain: Mapping[Any, Any], _immutable: bool) -> NoReturn:
-    raise ValueError("map")
+        return loads(data)
+    except Misfit as misfit:
+        raise BadMessage(str(misfit)) from None

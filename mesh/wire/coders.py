@@ -17,8 +17,10 @@ from operator import attrgetter, call
 from typing import Annotated, Any, NoReturn, get_args, get_origin
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import known_fields
 from mesh.model.frames import FrameSet, from_numbers
 from mesh.model.ids import DIGEST_SIZE, Digest, JobId, NodeId
+from mesh.wire.extensions import extended
 from mesh.wire.scalars import (
     Check,
     Coder,
@@ -45,19 +47,19 @@ _coders: dict[type[Any], Coder] = {}
 def coder_of(cls: type[Any]) -> Coder:
     """The coder of a dataclass, a tuple of its fields in order; compiled at its first use.
 
-    Unpacking ignores further elements and leaves missing ones to the defaults. Raises TypeError for a
-    class or a field that cannot travel, which is a mistake in our own code.
+    Missing elements get their defaults. Further elements are kept by an `Extensible` record and ignored by any other.
+    Raises TypeError for a class or a field that cannot travel, which is a bug in our own code.
     """
     coder = _coders.get(cls)
     if coder is None:
-        coder = _coders[cls] = _compile(cls)
+        coder = _coders[cls] = extended(cls, _compile(cls))
     return coder
 
 
 def _compile(cls: type[Any]) -> Coder:
     if not dataclasses.is_dataclass(cls):
         raise TypeError(f"{cls.__name__} is not a dataclass")
-    fields = dataclasses.fields(cls)
+    fields = known_fields(cls)
     if any(field.kw_only or not field.init for field in fields):
         raise TypeError(f"{cls.__name__} has fields that are not positional")
     hints = typing.get_type_hints(cls, include_extras=True)

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from typing import Annotated, NewType
 
 from mesh.model.bounds import SITE_FORM, AtMost, Range
+from mesh.model.extensible import added
+from mesh.model.features import Features
 from mesh.model.ids import Boot, JobId
 from mesh.wire.base import Message
 from mesh.wire.fields import HostPort
@@ -107,6 +109,9 @@ class Meta:
     """What its fitness is made of, for people (`mesh/sites/fitness.py`)."""
     gets_out: bool = False
     """It has dialled a node of another site without a relay."""
+    features: Features = added(0)
+    release: Annotated[str, AtMost(24, r"[A-Za-z0-9.+!-]*")] = added("")
+    """As `mesh --version` prints it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import Enum, StrEnum
+from enum import Enum
 from typing import Annotated
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import Extensible, OpenEnum
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -18,7 +19,7 @@ MOST_REPLACED = 32
 """Edits of a job that a node remembers for people though newer ones have taken their place."""
 
 
-class EditName(StrEnum):
+class EditName(OpenEnum):
     """A register of a job; the newest write wins. The comment says which field of Edit holds the value."""
 
     CANCELLED = "cancelled"  # number: 1
@@ -45,7 +46,7 @@ class Participation(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Edit:
+class Edit(Extensible):
     """One write to a register (name, subject); the larger (counter, author) wins. What a register may hold, and which
     counters are believed, `mesh/sched/ledger/edits.py` knows."""
 
@@ -60,7 +61,8 @@ class Edit:
     """That `author` wrote it: `mesh/node/rights.py`."""
 
 
-Edits = Annotated[tuple[Edit, ...], AtMost(MAX_EDITS + len(EditName))]
+Edits = Annotated[tuple[Edit, ...], AtMost(MAX_EDITS + 11)]
+"""The 11 registers of 0.1.0 are accepted even when a job has MAX_EDITS. Nodes of that release refuse more."""
 
 
 @dataclass(frozen=True, slots=True)

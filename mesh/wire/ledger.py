@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, ClassVar
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import Extensible
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.units import Unit
 from mesh.wire.base import Message
@@ -106,8 +107,11 @@ class SceneFact:
 
 
 @dataclass(frozen=True, slots=True)
-class AuditFact:
+class AuditFact(Extensible):
     """The author rendered `unit`, a piece of a result of `renderer`, again and compared the pixels."""
+
+    MAX_UNKNOWN: ClassVar[int] = 128
+    """One message carries up to 1,024 of these."""
 
     renderer: NodeId
     pixels: Digest

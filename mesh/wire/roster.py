@@ -6,10 +6,10 @@ Each deed is a statement signed by an issuing key, or by the root key. Every nod
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import StrEnum
 from typing import Annotated
 
 from mesh.model.bounds import AtMost, Range, Time
+from mesh.model.extensible import Extensible, OpenEnum
 from mesh.wire.base import Message
 
 MAX_STATEMENTS = 8192
@@ -23,7 +23,7 @@ Id = Annotated[bytes, AtMost(32)]
 Name = Annotated[bytes, AtMost(16)]
 
 
-class Deed(StrEnum):
+class Deed(OpenEnum):
     """What was done to the subject. The comment says which other fields count."""
 
     GRANTED = "granted"  # a node may sign for the mesh, with key; certificate, standing. By the root key only
@@ -35,8 +35,12 @@ class Deed(StrEnum):
     ROTATED = "rotated"  # the mesh key was replaced by the one of number uses
 
 
+DECISIVE = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
+"""These decide who is a member and who may sign. They must reach every node, so they never carry added fields."""
+
+
 @dataclass(frozen=True, slots=True)
-class Statement:
+class Statement(Extensible):
     deed: Deed
     subject: Id
     author: Id

@@ -12,6 +12,7 @@ from enum import Enum
 from typing import Any
 
 from mesh.model.bounds import Range
+from mesh.model.extensible import OpenEnum
 
 WIDEST_RANGE = Range(-(2**64), 2**64 - 1)
 """What CBOR's major types 0 and 1 hold; beyond lie bignums, which we neither write nor read."""
@@ -115,8 +116,11 @@ def formed(length: int, form: str) -> Check:
     return check
 
 
+_open_value = formed(32, "[a-z][a-z0-9-]*")
+
+
 def enumerated(cls: type[Enum]) -> Coder:
-    """Enums travel as their values, which must be int or str."""
+    """Enums travel as their values, which must be int or str. An `OpenEnum` also accepts values of later releases."""
     members: dict[Any, Enum] = {member.value: member for member in cls}
     if not all(type(value) in (int, str) for value in members):
         raise TypeError(f"the values of {cls.__name__} are neither int nor str")
@@ -129,6 +133,8 @@ def enumerated(cls: type[Enum]) -> Coder:
     def unpack(plain: Any) -> Any:
         if type(plain) in (int, str) and plain in members:
             return members[plain]
+        if issubclass(cls, OpenEnum):
+            return cls.unknown(_open_value(plain))
         raise misfit(cls.__name__, plain)
 
     return Coder(pack, unpack)

@@ -17,8 +17,11 @@ from enum import Enum
 from typing import Annotated, Any, TypeVar, get_args, get_origin
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import Extensible, OpenEnum, known_fields
+from mesh.model.features import SUPPORTED, Features
 from mesh.model.frames import MAX_FRAME, FrameSet
 from mesh.model.ids import DIGEST_SIZE, Digest, JobId, NodeId
+from mesh.wire.cbor import dumps
 
 Thing = TypeVar("Thing")
 
@@ -26,6 +29,8 @@ _NAMES = (NodeId, Digest, JobId)
 _REMEMBERED = 64
 _MOST_ITEMS = 6
 _TINY = 5e-324
+_OF_LATER_RELEASE = 0.05
+"""How often a value is one that only a later release knows."""
 _ODD_PLACES = ("/x", "a/", "a//b", "a..b", "::1%\0", "::1%\u05d0", "::1%" + "9" * 50, "::1%-", "0.0.0.0")
 _ODD_TEXT = (
     "",
@@ -77,9 +82,14 @@ class Forger:
 
     def make(self, cls: type[Thing]) -> Thing:
         """Any instance of a dataclass that can travel."""
-        return cls(*[self._value(hint) for hint in _hints(cls).values()])
+        values = {name: self._value(hint) for name, hint in _hints(cls).items()}
+        if issubclass(cls, Extensible) and self._rng.random() < _OF_LATER_RELEASE:
+            values["unknown"] = dumps([self._text(AtMost(64)), (self._value(int),)])
+        return cls(**values)
 
     def _value(self, hint: Any) -> Any:
+        if hint == Features and self._rng.random() > _OF_LATER_RELEASE:
+            return self._rng.choice((0, SUPPORTED))
         heard = self._heard.get(hint)
         if heard and self._rng.random() < 0.6:
             return self._rng.choice(heard)
@@ -105,6 +115,8 @@ class Forger:
             return self._rng.randbytes(self._rng.choice((0, min(most, 32), min(most, 1024))))
         if plain is str:
             return self._text(bound or AtMost(1024))
+        if issubclass(plain, OpenEnum) and self._rng.random() < _OF_LATER_RELEASE:
+            return plain.unknown("later")
         if issubclass(plain, Enum):
             return self._rng.choice(list(plain))
         return self.make(plain)
@@ -151,7 +163,8 @@ class Forger:
 
 def _hints(cls: type[Any]) -> dict[str, Any]:
     if cls not in _known:
-        _known[cls] = typing.get_type_hints(cls, include_extras=True)
+        hints = typing.get_type_hints(cls, include_extras=True)
+        _known[cls] = {one.name: hints[one.name] for one in known_fields(cls)}
     return _known[cls]
 
 

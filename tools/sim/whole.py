@@ -19,6 +19,7 @@ from mesh.gossip import events as gossip
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.keyring import Keyring, KeyringConfig
 from mesh.gossip.membership import Membership
+from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.node.core import NodeCore
@@ -195,7 +196,7 @@ def whole(
     hosts: list[Host] = []
 
     def birth(at: Place, boot: Boot, rng: random.Random) -> Birth:
-        meta = Meta(engines=(ENGINE,), slots=1, site=at.site, fitness=1)
+        meta = Meta(engines=(ENGINE,), slots=1, site=at.site, fitness=1, features=SUPPORTED)
         membership = Membership(
             at.node,
             at.name,

@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from hashlib import blake2b
 
+from mesh.model.extensible import features_of
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
+from mesh.wire.codec import encode_record
 from mesh.wire.jobs import MAX_EDITS, MOST_REPLACED, Edit, EditName
 
 AHEAD_MS = 24 * 3600 * 1000
@@ -27,14 +29,18 @@ _NUMBERS = {
 _WORDS = {EditName.CATEGORY: 1, EditName.TAGS: MOST_TAGS, EditName.LIMIT: 1, EditName.AFTER: MOST_JOBS}
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""
+_KNOWN = frozenset(EditName)
+_MAX_EXTENDED_BYTES = 256 << 10
 
 
 class Edits:
-    __slots__ = ("_brief", "_registers", "replaced")
+    __slots__ = ("_brief", "_extended", "_registers", "_released_brief", "replaced")
 
     def __init__(self) -> None:
         self._registers: dict[tuple[EditName, bytes], Edit] = {}
-        self._brief = 0
+        self._extended: dict[tuple[EditName, bytes], int] = {}
+        """The registers whose edits 0.1.0 cannot read, and the bytes of each."""
+        self._brief = self._released_brief = 0
         self.replaced: tuple[Edit, ...] = ()
         """The last of people's writes that counted here and do no more, oldest first."""
 
@@ -72,27 +78,43 @@ class Edits:
         for edit in edits:
             key = (edit.name, edit.subject)
             mine = self._registers.get(key)
-            if mine is None and len(self._registers) >= MAX_EDITS and edit.subject:
+            if mine is None and len(self._registers) >= MAX_EDITS and (edit.subject or edit.name.feature):
                 continue
-            if (mine is None or _age(mine) < _age(edit)) and makes_sense(edit) and may(edit):
+            if mine is not None and _age(mine) >= _age(edit):
+                continue
+            size = len(encode_record(edit)) if features_of(edit) else 0
+            if self._has_room(key, size) and makes_sense(edit) and may(edit):
+                self._extended.pop(key, None)
+                if size:
+                    self._extended[key] = size
                 self._registers[key] = edit
                 news.append(edit)
                 if mine is not None and mine.name is not EditName.KEEPERS:
                     self.replaced = (*self.replaced, mine)[-MOST_REPLACED:]
         if news:
-            self._brief = self._digest()
+            self._brief = self._released_brief = self._digest(self._registers)
+            if self._extended:
+                self._released_brief = self._digest(self._registers.keys() - self._extended.keys())
         return news
+
+    def _has_room(self, key: tuple[EditName, bytes], size: int) -> bool:
+        """Extended edits share a budget, because all edits of a job must fit into one message."""
+        return (
+            not size
+            or sum(self._extended.values()) - self._extended.get(key, 0) + size <= _MAX_EXTENDED_BYTES
+        )
 
     def all(self) -> tuple[Edit, ...]:
         return tuple(self._registers.values())
 
-    def brief(self) -> int:
-        """A number that differs where edits differ, nearly always."""
-        return self._brief
+    def brief(self, *, extensions: bool = True) -> int:
+        """A checksum of the edits. Without `extensions`, it covers those that 0.1.0 can read."""
+        return self._brief if extensions else self._released_brief
 
-    def _digest(self) -> int:
+    def _digest(self, keys: Iterable[tuple[EditName, bytes]]) -> int:
         digest = blake2b(digest_size=7)
-        for (name, subject), edit in sorted(self._registers.items()):
+        for name, subject in sorted(keys):
+            edit = self._registers[name, subject]
             digest.update(
                 b"%b %d:%b %d %b" % (name.encode(), len(subject), subject, edit.counter, edit.author)
             )
@@ -100,9 +122,9 @@ class Edits:
 
 
 def makes_sense(edit: Edit) -> bool:
-    """Whether the register exists, and can hold what is written to it."""
+    """Whether the register can hold what is written to it. A register of a later release can hold anything."""
     name = edit.name
-    return (
+    return name not in _KNOWN or (
         len(edit.subject) == (DIGEST_SIZE if name is EditName.EXCLUDED else 0)
         and edit.number in _NUMBERS.get(name, range(1))
         and len(edit.words) <= _WORDS.get(name, 0)

@@ -49,9 +49,14 @@ def participation(job: Job, node: NodeId) -> Participation:
     return next((one for one in Participation if one.value == number), Participation.JUDGED)
 
 
+def understands(job: Job, peer: PeerInfo) -> bool:
+    """Whether the node has every feature that the job needs."""
+    return not job.features & ~peer.features
+
+
 def may_have(job: Job, peer: PeerInfo) -> bool:
     """Whether the node may have anything of the job's scene and pixels."""
-    return not job.policy.site or is_in(job.policy.site, peer.site)
+    return understands(job, peer) and (not job.policy.site or is_in(job.policy.site, peer.site))
 
 
 def _lacks_memory(job: Job, peer: PeerInfo) -> bool:
@@ -78,6 +83,8 @@ def _renderer(manifest: Manifest, engines: Iterable[EngineBuild]) -> Obstacle | 
 
 def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
     """What keeps `peer` from taking part; None where nothing does."""
+    if not understands(job, peer):
+        return Obstacle.FEATURES
     manifest = job.manifest
     lacking = _renderer(manifest, peer.engines)
     if lacking is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from itertools import count
 
+from mesh.model.features import Feature
 from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.lanes import places_for
 from mesh.sched.config import SchedConfig
@@ -13,11 +14,12 @@ from mesh.sched.ledger.edits import AHEAD_MS
 from mesh.sched.ledger.logs import LogName
 from mesh.sched.state.alarm import AlarmKey
 from mesh.sched.state.allowance import Allowance
-from mesh.sched.state.constraints import may_have, obstacle
+from mesh.sched.state.constraints import may_have, obstacle, understands
 from mesh.sched.state.costs import Costs
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import Peers
+from mesh.sched.state.releases import without_extensions
 from mesh.wire.base import Message
 from mesh.wire.effects import Attempt, Effect, Notify, Persist, Send, SetTimer
 from mesh.wire.jobs import EditName
@@ -112,7 +114,9 @@ class Core:
     # --- the way out --------------------------------------------------------------------------------
 
     def send(self, to: NodeId, message: Message) -> None:
-        self.out.append(Send(to, message))
+        readable = message if self.reads_extensions(to) else without_extensions(message, self.jobs)
+        if readable is not None:
+            self.out.append(Send(to, readable))
 
     def notify(self, event: object) -> None:
         self.out.append(Notify(event))
@@ -159,6 +163,16 @@ class Core:
     def here(self, node: NodeId) -> bool:
         """Whether it is alive, and its process has not ended as far as anybody can tell."""
         return node == self.me or (node in self.peers and node not in self.vanished)
+
+    def reads_extensions(self, node: NodeId) -> bool:
+        """Whether the node is known to keep unknown fields. A node that gossip has not introduced yet may be of 0.1.0."""
+        peer = self.peers.get(node)
+        return peer is not None and bool(peer.features & Feature.EXTENSIBLE_RECORDS)
+
+    def may_keep(self, job: Job, node: NodeId) -> bool:
+        """Whether the node is alive and has the features to keep the job's ledger."""
+        info = self.myself() if node == self.me else self.peers.get(node)
+        return info is not None and understands(job, info)
 
     def site_of(self, node: NodeId) -> str | None:
         """None for a node that is not here."""
@@ -239,7 +253,7 @@ class Core:
 
     def possible_holders(self, job: Job) -> list[NodeId]:
         """The other nodes that may have copies of its scene and pixels."""
-        if not job.policy.site:
+        if not job.policy.site and not job.features:
             return self.peers.nodes()
         return [info.node for info in self.peers.infos() if may_have(job, info)]
 

@@ -48,6 +48,8 @@ class Job:
     facts: Facts
     learned_at: float | None
     """None where that was in an earlier life."""
+    features: int = 0
+    """The features that a node needs to render the job, keep its ledger or hold its data."""
     edits: Edits = field(default_factory=Edits)
     logs: Logs = field(default_factory=Logs)
     limit: tuple[str, IntervalSet] | None = None

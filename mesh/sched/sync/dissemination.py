@@ -56,6 +56,8 @@ class Dissemination:
         """Keepers are told by the submitter, for the job is safe only once they know of it."""
         core = self._core
         rest = [key for key in row if node_of(key) not in job.keepers]
+        if job.features:  # a node of 0.1.0 would not pass the job on to its subtree
+            rest = [key for key in rest if core.reads_extensions(node_of(key))]
         return subtrees_of(rest, core.capacity.site)
 
     def _hand_out(self, job: Job, subtrees: list[Subtree]) -> None:
@@ -218,10 +220,10 @@ class Dissemination:
         """Sees to it that enough live nodes keep the ledger. The first live keeper does that; where none
         is left, everybody who notices, and the newest word wins. A submitter who was left out puts itself back."""
         core = self._core
-        if job.end.forgotten:
+        if job.end.forgotten or not core.may_keep(job, core.me):
             return
         old = job.keepers
-        first = next((node for node in old if core.alive(node)), None)
+        first = next((node for node in old if core.may_keep(job, node)), None)
         left_out = job.submitter == core.me and not core.keeps(job)
         if first not in (None, core.me) and not left_out:
             return
@@ -232,12 +234,12 @@ class Dissemination:
     def _best_keepers(self, job: Job) -> list[NodeId]:
         core = self._core
         count = core.config.keepers
-        chosen = [node for node in job.keepers if core.alive(node)]
-        if core.alive(job.submitter) and job.submitter not in chosen:
+        chosen = [node for node in job.keepers if core.may_keep(job, node)]
+        if core.may_keep(job, job.submitter) and job.submitter not in chosen:
             chosen.insert(0, job.submitter)
         if not chosen:
             chosen.append(core.me)
         if len(chosen) < count:
-            free = [node for node in core.peers.nodes() if node not in chosen]
+            free = [node for node in core.peers.nodes() if node not in chosen and core.may_keep(job, node)]
             chosen += rendezvous(job.id, free, count - len(chosen))
         return chosen[: max(count, 1)]

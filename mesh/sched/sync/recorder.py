@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from enum import Enum
 from typing import Protocol
 
+from mesh.model.extensible import features_of
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.sched.ledger.facts import Change, Facts
 from mesh.sched.ledger.layout import Layout
@@ -73,6 +74,7 @@ class Recorder:
             layout=layout,
             facts=Facts(layout, core.config.attempts),
             learned_at=core.now,
+            features=record.manifest.features | features_of(record),
         )
         job.replica.worked(core.now)
         core.jobs[job.id] = job

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from hashlib import blake2b
 
+from mesh.model.extensible import features_of
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.units import Unit
 from mesh.sched.ledger.edits import makes_sense
@@ -53,15 +54,16 @@ class ConvictionBook:
         known = self._known.get((job, node))
         return known is not None and is_standing(known)
 
-    def brief(self) -> int:
-        """A number that differs where two nodes know something else, nearly always."""
+    def brief(self, *, extensions: bool = True) -> int:
+        """A checksum of all convictions. Without `extensions`, it covers those that 0.1.0 can read."""
         digest = blake2b(digest_size=7)
-        for (job, node), known in sorted(self._known.items()):
+        covered = sorted(item for item in self._known.items() if extensions or not features_of(item[1]))
+        for (job, node), known in covered:
             pardon = 0 if known.pardon is None else known.pardon.counter
             digest.update(b"%b%b%d" % (job, node, pardon))
             for finding in known.findings:
                 digest.update(b"%b%b%d" % (finding.auditor, finding.fact.pixels, finding.fact.equal))
-        return int.from_bytes(digest.digest(), "big") if self._known else 0
+        return int.from_bytes(digest.digest(), "big") if covered else 0
 
     # --- what is new --------------------------------------------------------------------------------
 

@@ -1,0 +1,37 @@
+"""The features that a node announces, so that nodes of different releases can share a farm.
+
+A feature is anything that older nodes would get wrong: a field of a job, an engine option, a kind of edit. Nodes gossip
+the features that they have, and a job lists those that it needs. A set of features travels as a bit mask, because it has
+to fit into a datagram with everything else that a node says about itself.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Annotated
+
+from mesh.model.bounds import Range
+
+Features = Annotated[int, Range(0, 2**63 - 1)]
+"""A set of `Feature` bits. It may include bits that this release does not know."""
+
+UNANNOUNCED_RELEASE = "0.1.0"
+"""The release of nodes that announce none."""
+
+
+class Feature(IntEnum):
+    """Each value is one bit, and is never reused."""
+
+    EXTENSIBLE_RECORDS = 1 << 0
+    """The node keeps unknown fields and enum values of signed records (`mesh/model/extensible.py`)."""
+
+
+SUPPORTED: int = sum(Feature)
+"""The features of this release."""
+
+
+def feature_names(features: int) -> tuple[str, ...]:
+    """The names of the features in a set. A feature of a later release is named by its bit, as in `feature-7`."""
+    known = {one.value: one.name.lower().replace("_", "-") for one in Feature}
+    bits = (bit for bit in range(features.bit_length()) if features >> bit & 1)
+    return tuple(known.get(1 << bit, f"feature-{bit}") for bit in bits)
