@@ -38,7 +38,7 @@ def to_json(value: object) -> Json:
     if isinstance(value, dict):
         return {str(name): to_json(item) for name, item in value.items()}
     if is_dataclass(value):
-        return {name: to_json(getattr(value, name)) for name in _names(type(value))}
+        return {name: to_json(getattr(value, name)) for name in _names(cast(Hashable, type(value)))}
     raise TypeError(f"{type(value).__name__} has no JSON form")
 
 

@@ -17,7 +17,10 @@ from mesh.identity.roles import Role
 from mesh.model.extensible import without_additions
 from mesh.model.ids import NodeId
 from mesh.roster.standing import name_of, unsigned
-from mesh.wire.roster import DECISIVE, MOST_STANDING, Deed, Statement
+from mesh.wire.roster import MOST_STANDING, Deed, Statement
+
+_FOR_EVERY_RELEASE = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED, Deed.ADMITTED, Deed.WITHDRAWN)
+"""These decide who is a member. They must reach every node, so they never carry added fields."""
 
 
 def founding(identity: Identity) -> tuple[Statement, ...]:
@@ -113,6 +116,6 @@ def _signed(plain: Statement, key: Ed25519PrivateKey) -> Statement:
 
 
 def _sign(plain: Statement, sign: Callable[[bytes], bytes]) -> Statement:
-    if plain.deed in DECISIVE:
+    if plain.deed in _FOR_EVERY_RELEASE:
         plain = without_additions(plain)
     return replace(plain, signature=sign(unsigned(plain)))

@@ -65,7 +65,7 @@ class Reasons:
             )
         if {one for one, _ in waits.obstacles} == {Obstacle.FEATURES}:
             return (
-                f"it needs {_features(view)}, which no running node has; upgrade a node to the release "
+                f"it needs {_features(view)}, which no render node has; upgrade one to the release "
                 f"that {self.node_name(view.submitter)} runs (`mesh nodes` shows the releases)"
             )
         if {one for one, _ in waits.obstacles} == {Obstacle.FULL}:

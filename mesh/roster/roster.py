@@ -23,16 +23,7 @@ from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import NodeId
 from mesh.roster.standing import Standing, judge, name_of, unsigned
 from mesh.wire.effects import Effect, MessageReceived, Notify, Send, SetTimer, TimerFired
-from mesh.wire.roster import (
-    DECISIVE,
-    MAX_STATEMENTS,
-    MOST_TOLD,
-    Deed,
-    RosterKnown,
-    RosterNews,
-    RosterWanted,
-    Statement,
-)
+from mesh.wire.roster import MAX_STATEMENTS, MOST_TOLD, Deed, RosterKnown, RosterNews, RosterWanted, Statement
 
 _ROOM_FOR_ENDS = 1024
 """Of the statements that a mesh remembers, so many are grants, removals and revocations, however many invites there are."""
@@ -41,6 +32,7 @@ _MOST_VOID = 256
 _EXPIRED_MS = 7 * 24 * 3_600_000
 """For so long after its end an invite is remembered: clocks differ."""
 _NEWEST_REMOVALS = 4
+_WEIGHTY = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -264,7 +256,7 @@ class Roster:
         fitting = {name: one for name, one in kept.items() if name in self._known}
         news = [name for name in kept if name not in fitting]
         for weighty, room in ((True, MAX_STATEMENTS), (False, MAX_STATEMENTS - _ROOM_FOR_ENDS)):
-            light = [name for name in news if (kept[name].deed in DECISIVE) is weighty]
+            light = [name for name in news if (kept[name].deed in _WEIGHTY) is weighty]
             fitting |= {name: kept[name] for name in light[: max(0, room - len(fitting))]}
         return fitting
 

@@ -35,10 +35,6 @@ class Deed(OpenEnum):
     ROTATED = "rotated"  # the mesh key was replaced by the one of number uses
 
 
-DECISIVE = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
-"""These decide who is a member and who may sign. They must reach every node, so they never carry added fields."""
-
-
 @dataclass(frozen=True, slots=True)
 class Statement(Extensible):
     deed: Deed
