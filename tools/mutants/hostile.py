@@ -25,7 +25,7 @@ MUTANTS = (
     Mutant(
         "no-room-for-the-submitter",
         "sched/ledger/edits",
-        " >= MAX_EDITS and edit.subject",
+        " >= MAX_EDITS and (edit.subject or edit.name.feature)",
         " >= MAX_EDITS",
         _WORDS,
     ),

@@ -276,7 +276,11 @@ MUTANTS = (
         "entries-twice", "sched/ledger/logs", "run.entries[height + 1 - run.first :]", "run.entries", _LOGS
     ),
     Mutant(
-        "older-edit-wins", "sched/ledger/edits", "_age(mine) < _age(edit)", "_age(mine) != _age(edit)", _PARTS
+        "older-edit-wins",
+        "sched/ledger/edits",
+        "_age(mine) >= _age(edit)",
+        "_age(mine) == _age(edit)",
+        _PARTS,
     ),
     Mutant(
         "failed-after-any-three",
