@@ -40,9 +40,9 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
         make_admin(first, today, "today")
 
         # Nodes show each other's releases and features.
-        listing = does(today, "nodes")
-        assert f"Release {__version__} (1 node), features: extensible-records\n" in listing
-        assert "Release 9.0.0 (1 node), features: extensible-records, feature-40\n" in listing
+        _, ours, theirs = (" ".join(row.split()) for row in does(today, "nodes").splitlines())
+        assert f" {__version__} extensible-records idle" in ours
+        assert " 9.0.0 extensible-records feature-40 " in theirs
 
         # A new field that needs no feature keeps no node from rendering.
         noted = submit(first, b"scene", PARTS, frames=2, category="noted")

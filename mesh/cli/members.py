@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Sequence
-
 import click
 
 from mesh.cli.common import connect, json_option, print_facts, print_json, print_table
@@ -54,13 +51,14 @@ def nodes(node: str | None, as_json: bool) -> None:
             "id",
             "role",
             "state",
-            "release",
             "site",
             "address",
             "threads",
             "load",
             "frames",
             "offers",
+            "release",
+            "features",
             "rendering",
         ),
         [
@@ -69,34 +67,26 @@ def nodes(node: str | None, as_json: bool) -> None:
                 member.short,
                 member.role,
                 "out of reach" if member.out_of_reach else member.state.value,
-                member.release,
                 member.site,
                 f"through {member.through}" if member.through else member.address,
                 str(member.slots),
                 percent(member.load).strip(),
                 str(member.frames_done),
                 " ".join(sorted(frozenset().union(*(has for _, _, has in member.builds)))),
+                member.release,
+                " ".join(member.features),
                 _doing(member),
             )
             for member in everyone
         ],
         right=("threads", "load", "frames"),
-        spare=("frames", "role", "id", "load", "offers", "threads", "release"),
+        spare=("features", "frames", "role", "id", "load", "offers", "threads", "release"),
     )
-    _print_releases(everyone)
     for member in everyone:
         for verdict in member.distrusted:
             click.secho(f"{verdict}.", fg="red")
         if member.key_trouble:
             click.secho(f"{member.key_trouble}.", fg="yellow")
-
-
-def _print_releases(everyone: Sequence[NodeStatus]) -> None:
-    """Lists the features of each release that the nodes run."""
-    for (release, features), nodes in sorted(
-        Counter((one.release, one.features) for one in everyone).items()
-    ):
-        click.echo(f"Release {release} ({plural(nodes, 'node')}), features: {', '.join(features) or 'none'}")
 
 
 def _doing(node: NodeStatus) -> str:
