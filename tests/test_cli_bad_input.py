@@ -112,7 +112,7 @@ def test_an_output_disk_that_is_full_is_one_sentence_and_leaves_no_part_of_a_fra
     monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: full)
     outcome = mesh("submit", "triangle.gltf")
     assert outcome.code == ExitCode.REFUSED
-    assert one_sentence(outcome).startswith("The disk of renders is full.")
+    assert one_sentence(outcome).startswith("The disk that holds renders is full.")
     assert files() == []
 
 

@@ -60,10 +60,10 @@ def test_a_frame_that_is_not_done_is_never_shown_as_whole() -> None:
 @pytest.mark.parametrize(
     ("error", "said"),
     [
-        (OSError(errno.ENOSPC, "No space left on device"), "The disk of {} is full. Make room"),
+        (OSError(errno.ENOSPC, "No space left on device"), "The disk that holds {} is full. Free some space"),
         (
             FileNotFoundError(errno.ENOENT, "No such file or directory"),
-            "Frames cannot be written to {} any more: No such file or directory. See to that",
+            "Frames can no longer be written to {}: No such file or directory. Fix that",
         ),
     ],
 )
@@ -92,4 +92,4 @@ def test_frames_that_find_no_place_are_told_with_the_command_that_writes_the_res
         with pytest.raises((NoRoomForFrames, FolderGone)) as told:
             follow(following)
     command = f"`mesh collect 0001-0203 -o {output} --view filmic --skip-existing`."
-    assert str(told.value) == f"{said.format(output)}{first}, then fetch what is missing with {command}"
+    assert str(told.value) == f"{said.format(output)}{first}, then fetch the missing frames with {command}"

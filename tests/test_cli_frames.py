@@ -130,7 +130,7 @@ def test_overwriting_replaces_frames(mesh: Mesh, node: FakeService) -> None:
 def test_detaching_without_a_node_says_that_one_is_needed(mesh: Mesh) -> None:
     outcome = mesh("submit", "triangle.gltf", "--detach")
     assert outcome.code == ExitCode.NO_MESH
-    assert one_sentence(outcome).endswith("start one with `mesh join`.")
+    assert one_sentence(outcome).endswith("Start one with `mesh join`.")
 
 
 def test_the_job_s_events_are_told_as_they_happen(mesh: Mesh, node: FakeService) -> None:

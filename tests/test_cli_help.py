@@ -37,12 +37,12 @@ def test_the_options_of_submit_stand_under_headings() -> None:
     lines = help_of(submit)
     headings = [line for line in lines if line.endswith(":") and not line.startswith(" ")]
     assert headings == [
-        "What is rendered:",
+        "What to render:",
         "Layers, noise, lens and motion:",
-        "The job:",
-        "Who renders it, and when:",
-        "How files are written:",
-        "Files that are there, and scripts:",
+        "Job:",
+        "Scheduling:",
+        "Output:",
+        "Existing files and scripting:",
     ]
 
 

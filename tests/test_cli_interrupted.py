@@ -96,7 +96,7 @@ def test_a_mesh_that_ends_with_its_command_leaves_nothing_to_collect(
 
     assert code is ExitCode.INTERRUPTED
     said = capfd.readouterr().out
-    assert f"its nodes end with this command; the frames that are written are in {pattern}" in said
+    assert f"the nodes stop with this command; the frames written so far are in {pattern}" in said
     assert "mesh collect" not in said
 
 
@@ -162,7 +162,7 @@ def test_an_answer_that_is_none_is_asked_for_again(
     [
         ("mesh.cli.submit.prepare", "Interrupted: nothing was submitted."),
         ("mesh.control.client.Client.put_blob", "Interrupted: nothing was submitted."),
-        ("mesh.control.client.Client.submit", "Interrupted in the moment of submitting: `mesh jobs` tells"),
+        ("mesh.control.client.Client.submit", "Interrupted while submitting. Run `mesh jobs` to see"),
     ],
     ids=["looking through the scene", "storing it", "submitting"],
 )

@@ -94,7 +94,7 @@ def test_a_terminal_is_shown_what_goes_on_before_what_has_ended(
     lines = mesh("jobs").out.splitlines()
     assert len(lines) == 42
     assert sum("running" in line for line in lines) == 12
-    assert lines[-1] == "20 jobs more: --last 60 shows all."
+    assert lines[-1] == "20 more jobs not shown. Use --last 60 to list all."
     assert len(mesh("jobs", "--last", "60").out.splitlines()) == 61
 
 
@@ -105,13 +105,13 @@ def test_jobs_that_wait_for_the_same_are_told_together(mesh: Mesh, node: FakeSer
     told = mesh("jobs").out.splitlines()[22:]
     first = ", ".join(f"{job.name} ({job.short})" for job in waiting[:3])
     assert told == [
-        f"{first} and 17 more wait: no node has 64.0 GB of memory.",
-        f"comp ({alone.short}) waits: it is paused.",
+        f"{first} and 17 more are waiting: no node has 64.0 GB of memory.",
+        f"comp ({alone.short}) is waiting: it is paused.",
     ]
 
 
 def test_none_of_many_is_not_said_to_be_none_at_all(mesh: Mesh, farm: FakeService) -> None:
-    assert mesh("jobs", "--state", "paused").out.startswith("There is no such job; `mesh jobs` lists all")
+    assert mesh("jobs", "--state", "paused").out.startswith("No job matches. `mesh jobs` lists all")
     assert names(mesh, "--state", "paused") == []
 
 
@@ -120,11 +120,11 @@ def test_none_of_many_is_not_said_to_be_none_at_all(mesh: Mesh, farm: FakeServic
     [
         (
             ["--state", "running,gone"],
-            "--state: 'running,gone' is not made of waiting, running, paused, done",
+            "--state: 'running,gone' is not a list of states; choose from waiting, running, paused, done",
         ),
-        (["--state", ""], "--state: '' is not made of waiting"),
-        (["--last", "0"], "--last: 0 cannot be used; give a whole number, 1 or more"),
-        (["--mine", "--user", "ada"], "--mine and --user exclude each other."),
+        (["--state", ""], "--state: '' is not a list of states; choose from waiting"),
+        (["--last", "0"], "--last: 0 is not valid; specify a whole number, 1 or more"),
+        (["--mine", "--user", "ada"], "--mine and --user cannot be used together."),
     ],
 )
 def test_a_choice_that_makes_no_sense_is_refused(mesh: Mesh, options: list[str], sentence: str) -> None:

@@ -54,7 +54,7 @@ def test_one_node_is_shown_in_full(mesh: Mesh, busy: FakeService, node: FakeServ
 def test_an_exclusive_node_says_for_whom_it_renders(mesh: Mesh, busy: FakeService, node: FakeService) -> None:
     first, *others = busy.shown.nodes
     busy.shown = replace(busy.shown, nodes=(replace(first, exclusive=True), *others))
-    assert "works for  jobs that ask for it or its tags, exclusively" in mesh("nodes", "render1").out
+    assert "works for  only jobs that ask for it or its tags" in mesh("nodes", "render1").out
 
 
 def test_a_certificate_that_ends_soon_is_told_wherever_its_node_is_shown(
@@ -159,7 +159,7 @@ def test_nothing_is_done_to_any_job_where_a_name_is_wrong(mesh: Mesh, node: Fake
 
 def test_every_constraint_that_was_set_is_shown_and_no_other(mesh: Mesh, node: FakeService) -> None:
     mesh("submit", "triangle.gltf", "--detach")
-    assert "  treated like any other job\n" in mesh("show", "triangle").out
+    assert "  policy  default settings\n" in mesh("show", "triangle").out
     (detail,) = node.details.values()
     status = replace(
         detail.status,
@@ -176,11 +176,11 @@ def test_every_constraint_that_was_set_is_shown_and_no_other(mesh: Mesh, node: F
         chunk=4,
     )
     node.details[JobId(bytes.fromhex(status.job))] = replace(detail, status=status)
-    (treated,) = (line for line in mesh("show", "triangle").out.splitlines() if line.startswith("  treated"))
-    assert treated == (
-        "  treated priority 3, category film, only nodes tagged gpu and fast, only on render1 or render2, only nodes "
+    (policy,) = (line for line in mesh("show", "triangle").out.splitlines() if line.startswith("  policy"))
+    assert policy == (
+        "  policy  priority 3, category film, only nodes tagged gpu and fast, only on render1 or render2, only nodes "
         "with 16.0 GB of memory, not on render3, blocked after failures: render4, after layout (7f3a-91c2), only "
-        "frames 1-50 for now, frames scattered, at most 4 frames handed out at once"
+        "frames 1-50 for now, frames scattered, at most 4 frames assigned at a time"
     )
 
 
@@ -200,24 +200,24 @@ def test_the_attempts_at_a_job_are_shown_with_the_last_words_of_those_that_faile
     outcome = mesh("logs", "triangle", "2", "--lines", "2")
     assert outcome.out.splitlines() == [
         "frame 2 failed on render2 (before the last retry): the renderer was ended by SIGKILL",
-        "    ... 28 lines before; --lines 0 shows them",
+        "    ... 28 earlier lines omitted; --lines 0 shows all",
         "    line 29",
         "    line 30",
         "",
         "frame 2, buckets 8-15 of 40, failed on render3: no progress for 600 s",
-        "    (the renderer said nothing)",
+        "    (the renderer printed nothing)",
         "frame 2 rendered by render1 in 12 s",
     ]
     whole = mesh("logs", "triangle", "--lines", "0").out
     assert "    line 1\n" in whole
     assert "rendered by" not in whole
-    assert whole.endswith("2 failed attempts; no frame has failed for good.\n")
+    assert whole.endswith("2 failed attempts; no frame has failed permanently.\n")
     detail = node.details[job_id := next(iter(node.details))]
     node.details[job_id] = replace(detail, status=replace(detail.status, frames_failed=1))
     whole = mesh("logs", "triangle", "--lines", "0").out
-    assert whole.endswith(f"2 failed attempts. Try failed frames again: mesh retry {short_id}\n")
+    assert whole.endswith(f"2 failed attempts. Retry the failed frames with: mesh retry {short_id}\n")
     assert json.loads(mesh("logs", "triangle", "--json").out)[0]["text"].endswith("line 30\n")
-    assert mesh("logs", "triangle", "3").out.endswith("has not been tried to the end yet.\n")
+    assert mesh("logs", "triangle", "3").out.endswith("has no finished attempt yet.\n")
 
 
 def test_a_log_that_is_nowhere_is_said_to_be(mesh: Mesh, node: FakeService) -> None:

@@ -38,10 +38,10 @@ def begun(mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch) -> Fak
 def test_who_is_at_a_frame_is_told_with_what_its_renderer_writes(mesh: Mesh, begun: FakeService) -> None:
     begun.looks = [AttemptList((), (HALF, replace(OPENING, start=20, node="render2", words="")))]
     assert mesh("logs", "triangle", "2", "--lines", "1").out.splitlines() == [
-        "frame 2 is with render1, 50 %",
-        "    ... 1 lines before; --lines 0 shows them",
+        "frame 2 is running on render1, 50 %",
+        "    ... 1 earlier line omitted; --lines 0 shows all",
         "    line 2",
-        "frame 2, buckets 20-39 of 40, is with render2, opening the scene",
+        "frame 2, buckets 20-39 of 40, is running on render2, opening the scene",
     ]
 
 
@@ -59,10 +59,10 @@ def test_a_frame_is_followed_until_it_is_whole(mesh: Mesh, begun: FakeService) -
     outcome = mesh("logs", "triangle", "2", "--follow")
     assert outcome.code == 0
     assert [re.sub(r"^\d\d:\d\d:\d\d  ", "", line) for line in outcome.out.splitlines()] == [
-        "frame 2 is with render1, opening the scene",
+        "frame 2 is running on render1, opening the scene",
         "    render1: line 1",
         "frame 2, buckets 0-19 of 40, rendered by render1 in 12 s",
-        "frame 2 is with render1, 50 %",
+        "frame 2 is running on render1, 50 %",
         "    render1: line 2",
         "frame 2, buckets 20-39 of 40, rendered by render1 in 12 s",
         f"triangle ({status.short}) is running",

@@ -37,7 +37,7 @@ def test_submit_tells_of_options_scene_output_look_and_nodes_at_once(mesh: Mesh,
     )
     check(
         outcome,
-        "--samples: 0 cannot be used",
+        "--samples: 0 is not valid",
         "The frame set '9-1' is not understood",
         "--focus needs --f-stop",
         "The environment image sun.hdr does not exist.",
@@ -104,7 +104,7 @@ def test_a_job_left_to_the_mesh_where_no_node_runs_is_told_with_the_rest(mesh: M
     check(
         mesh("submit", "triangle.gltf", "--detach", "--camera", "Side"),
         "triangle.gltf has no camera named 'Side'.",
-        "With --detach a job is left to the mesh, but no node runs on this machine",
+        "--detach leaves the job to the mesh, but no node is running on this machine",
     )
 
 
@@ -112,8 +112,8 @@ def test_collect_tells_of_options_job_and_look_at_once(mesh: Mesh, node: FakeSer
     check(
         mesh("collect", "beach", "--exr-bits", "12", "--display", "sRGB", "--overwrite", "--skip-existing"),
         "--exr-bits: '12' is not one of",
-        "--overwrite and --skip-existing exclude each other.",
-        "--display belongs to --ocio.",
+        "--overwrite and --skip-existing cannot be used together.",
+        "--display requires --ocio.",
         "No job is called 'beach'.",
     )
 
@@ -140,7 +140,7 @@ def test_join_tells_of_its_options_and_of_mesh_toml_at_once(mesh: Mesh, home: Pa
     outcome = mesh("join", "--port", "x", "--name", "a b")
     check(
         outcome,
-        "--port: x cannot be used",
+        "--port: x is not valid",
         f"The setting threads in {home.config_file} is wrong",
         f"The setting listen.prot in {home.config_file} is wrong",
         "--name: it is 'a b'.",
@@ -156,7 +156,7 @@ def test_join_tells_of_its_options_and_of_mesh_toml_at_once(mesh: Mesh, home: Pa
         ("invite --uses 0 --hours nan", ("--uses: 0", "--hours: nan")),
         ("logs still-life a --lines b", ("FRAME: a", "--lines: b")),
         ("jobs --state idle --last 0", ("--state: 'idle'", "--last: 0")),
-        ("show a b", ("This command has no use for b.",)),
+        ("show a b", ("Unexpected argument: b.",)),
         ("submit --xyzzy a.glb --samples 0", ("There is no option --xyzzy.", "--samples: 0")),
         (
             "submit a.glb --samples",

@@ -25,15 +25,15 @@ pytest_plugins = ("tests.cli_fixtures",)
         ("--xyzzy", "There is no option --xyzzy. See `mesh --help`."),
         (
             "submit triangle.gltf --samples 0",
-            "--samples: 0 cannot be used; give a whole number, 1 to 1048576. See `mesh submit --help`.",
+            "--samples: 0 is not valid; specify a whole number, 1 to 1048576. See `mesh submit --help`.",
         ),
         (
             "logs still-life abc",
-            "FRAME: abc cannot be used; give a whole number, 0 or more. See `mesh logs --help`.",
+            "FRAME: abc is not valid; specify a whole number, 0 or more. See `mesh logs --help`.",
         ),
         (
             "submit triangle.gltf --exposure bright",
-            "--exposure: bright cannot be used; give a number, -32 to 32. See `mesh submit --help`.",
+            "--exposure: bright is not valid; specify a number, -32 to 32. See `mesh submit --help`.",
         ),
         (
             "submit triangle.gltf --order backward",
@@ -64,7 +64,7 @@ def test_a_range_is_told_in_words(low: float, high: float | None, above: bool, w
 
 @pytest.mark.parametrize("text", ["nan", "inf", "-inf", "much"])
 def test_a_number_is_finite(text: str) -> None:
-    with pytest.raises(click.BadParameter, match="cannot be used; give a number, 0 or more"):
+    with pytest.raises(click.BadParameter, match="is not valid; specify a number, 0 or more"):
         Finite(0).convert(text, None, None)
 
 

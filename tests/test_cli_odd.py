@@ -40,7 +40,8 @@ def test_a_full_disk_behind_the_output_is_told_in_a_sentence(home: Paths, node: 
     done = shell(home, "mesh jobs --json >/dev/full")
     assert done.returncode == ExitCode.REFUSED
     assert (
-        done.stderr == "mesh: No space is left where this command writes. Make room there and run it again.\n"
+        done.stderr
+        == "mesh: No space is left on the disk that this command writes to. Free some space and run the command again.\n"
     )
 
 

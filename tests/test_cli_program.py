@@ -46,26 +46,26 @@ def test_a_command_s_own_help_begins_with_its_line_in_the_list(name: str) -> Non
     [
         (["stats"], "There is no command 'stats'. Did you mean status?"),
         (["submit", "a.glb", "--turntabel"], "Did you mean --turntable?"),
-        (["submit", "a.glb", "--resolution", "big"], "'big' is not like 960x540"),
+        (["submit", "a.glb", "--resolution", "big"], "'big' is not a resolution such as 960x540"),
         (
             ["submit", "a.glb", "--samples", "0"],
-            "--samples: 0 cannot be used; give a whole number, 1 to 1048576.",
+            "--samples: 0 is not valid; specify a whole number, 1 to 1048576.",
         ),
         (["submit", "a.glb", "--format", "tiff"], "'tiff' is not exr, png or exr,png"),
-        (["submit", "a.glb", "--environment-strength", "nan"], "nan cannot be used; give a number, "),
-        (["submit", "a.glb", "--noise", "nan"], "nan cannot be used; give a number, "),
-        (["submit", "a.glb", "--shutter", "nan"], "nan cannot be used; give a number, "),
-        (["submit", "a.glb", "--exposure", "nan"], "nan cannot be used; give a number, "),
+        (["submit", "a.glb", "--environment-strength", "nan"], "nan is not valid; specify a number, "),
+        (["submit", "a.glb", "--noise", "nan"], "nan is not valid; specify a number, "),
+        (["submit", "a.glb", "--shutter", "nan"], "nan is not valid; specify a number, "),
+        (["submit", "a.glb", "--exposure", "nan"], "nan is not valid; specify a number, "),
         (
             ["submit", "a.glb", "--aov", "beauty"],
             "'beauty' contains an unknown layer name. The layers are position,",
         ),
         (["invite", "--hours", "inf"], "inf"),
         (["submit", "a.glb", "--memory", "lots"], "'lots' is not a size such as 16 GB"),
-        (["submit", "a.glb", "--on", "any,render1"], "'any' leaves no sense in naming others"),
-        (["submit", "a.glb", "--tags", "a,,b"], "'a,,b' has an empty part"),
+        (["submit", "a.glb", "--on", "any,render1"], "'any' cannot be combined with other names"),
+        (["submit", "a.glb", "--tags", "a,,b"], "'a,,b' contains an empty name"),
         (["submit", "a.glb", "--order", "backward"], "'backward' is not one of"),
-        (["edit", "a"], "Nothing is to be changed; give --priority"),
+        (["edit", "a"], "Nothing to change. Specify --priority"),
         (["exclude", "a"], "NODE... is missing."),
         (["join", "--at", "a:b"], "'a:b' is not HOST or HOST:PORT"),
         (["show"], "JOB is missing."),
@@ -100,7 +100,7 @@ def test_without_a_node_every_command_says_how_to_start_one(
     outcome = mesh(*arguments)
     assert outcome.code == ExitCode.NO_MESH
     where = f"on this machine with MESH_HOME={home.home}"
-    assert one_sentence(outcome) == f"No mesh node runs {where}; start one with `mesh join`."
+    assert one_sentence(outcome) == f"No mesh node is running {where}. Start one with `mesh join`."
 
 
 def test_a_traceback_is_shown_only_for_the_asking(mesh: Mesh) -> None:

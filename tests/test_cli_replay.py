@@ -41,7 +41,7 @@ def test_a_sample_is_replayed_from_the_files_of_the_job(
     assert outcome.out.splitlines() == [
         "frame 3, pixel 10 20, sample 5 of 64: radiance 1 2 3",
         "  1. floor (oak), triangle 7, front, at 1, 1 away; normal 1, throughput 1",
-        "  sum: 1 2 3, of it 1 by way of one surface",
+        "  sum: 1 2 3, of which 1 is direct",
     ]
     assert json.loads(as_json.out)["steps"][0]["object"] == "floor"
 

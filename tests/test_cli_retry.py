@@ -12,9 +12,9 @@ from tests.statuses import job_status
 @pytest.mark.parametrize(
     ("failed", "words"),
     [
-        (0, "has no failed frame; it waits no longer for nodes that are away."),
-        (1, "tries 1 failed frame again, and waits no longer for nodes that are away."),
-        (3, "tries 3 failed frames again, and waits no longer for nodes that are away."),
+        (0, "has no failed frames, and no longer waits for offline nodes."),
+        (1, "is retrying 1 failed frame, and no longer waits for offline nodes."),
+        (3, "is retrying 3 failed frames, and no longer waits for offline nodes."),
     ],
 )
 def test_retry_says_what_is_tried_again(failed: int, words: str) -> None:

@@ -80,7 +80,7 @@ def test_a_node_that_is_starting_is_waited_for(
     with occupied(paths.home), any_node(paths) as (_, own):
         assert not own
         service.__exit__(None, None, None)
-    assert "Waiting for the node of this machine (process " in capsys.readouterr().err
+    assert "Waiting for the node on this machine (process " in capsys.readouterr().err
 
 
 def test_a_node_that_does_not_come_up_is_not_waited_for_in_vain(
@@ -94,7 +94,7 @@ def test_a_node_that_does_not_come_up_is_not_waited_for_in_vain(
 def test_nobody_waits_for_a_node_that_waits_for_somebody_to_type(paths: Paths) -> None:
     with occupied(paths.home) as tell:
         tell(Doing.ASKING)
-        with pytest.raises(NodeAsks, match="waits for an invite code"), any_node(paths):
+        with pytest.raises(NodeAsks, match="is waiting for an invite code"), any_node(paths):
             pass
         with pytest.raises(NodeAsks):
             connect()

@@ -61,7 +61,7 @@ def test_a_node_that_dies_under_its_command_is_told_with_its_status(paths: Paths
             os.kill(client.program().pid, signal.SIGKILL)
             client.status()
 
-    with pytest.raises(OwnNodeDied, match=r"has ended \(status -9\)"):
+    with pytest.raises(OwnNodeDied, match=r"has exited \(status -9\)"):
         use_a_node_that_is_killed()
 
 
@@ -92,12 +92,15 @@ def test_what_is_left_to_a_node_for_commands_is_told_with_what_has_it_go_on(
 ) -> None:
     with serving(service, home), occupied(home.home, Doing.ONE_COMMAND):
         left = mesh("submit", "triangle.gltf", "--detach")
-        assert "goes on with `mesh join` once no command renders here" in left.out
+        assert "stops with the last command that uses it; resume the job then with `mesh join`" in left.out
         box = job_status("box", state=JobState.RUNNING, short="1234-5678")
         service.shown = replace(service.shown, jobs=(box,))
         watched = mesh("submit", "triangle.gltf")
         assert watched.code == ExitCode.DONE
-        assert "not finished yet: box (1234-5678); a node that stays goes on: `mesh join`" in watched.out
+        assert (
+            "not finished yet: box (1234-5678); to continue rendering, start a node with `mesh join`"
+            in watched.out
+        )
 
 
 def test_a_node_for_commands_stays_while_frames_are_collected(

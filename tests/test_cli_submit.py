@@ -75,7 +75,7 @@ def test_a_job_may_be_submitted_before_its_scene_is_there(mesh: Mesh, node: Fake
     assert (request.name, request.scene) == ("shot", str(here / "later/shot.gltf"))
     assert (request.folder, options_of(request).environment) == (str(here), "sky.hdr")
     assert (request.frames, request.terms.priority) == ((1, 2), 3)
-    assert "waits: it starts when a file is there: wood.png" in outcome.out
+    assert "waiting: it starts when a file is there: wood.png" in outcome.out
     assert files() == [f"renders/shot.000{n}.{kind}" for n in (1, 2) for kind in ("exr", "png")]
     assert "2 frames written to renders/shot" in outcome.out
 
@@ -142,7 +142,7 @@ def test_a_job_that_will_not_start_says_so_when_it_is_left_to_the_mesh(mesh: Mes
     assert outcome.code == ExitCode.DONE
     assert outcome.err == "Note: no node that is here may render it.\n"
     assert "Fetch its frames with" in outcome.out
-    assert "waits: no node that is here may render it." in mesh("jobs").out
+    assert "is waiting: no node that is here may render it." in mesh("jobs").out
 
 
 def test_a_job_is_edited_while_it_runs(mesh: Mesh, node: FakeService) -> None:
@@ -152,7 +152,7 @@ def test_a_job_is_edited_while_it_runs(mesh: Mesh, node: FakeService) -> None:
     outcome = mesh("exclude", "triangle", "render2")
     assert outcome.out.endswith("): not on render2.\n")
     outcome = mesh("edit", "triangle", "--after", "layout,paint")
-    assert outcome.out.endswith("): like any other job.\n")
+    assert outcome.out.endswith("): default settings.\n")
     mesh("edit", "triangle", "--after", "none")
     mesh("include", "triangle", "render2", "render3")
     assert [change for _, change in node.changes] == [
@@ -195,4 +195,4 @@ def test_a_command_without_enough_memory_says_so_and_what_to_do(
     monkeypatch.setattr("mesh.cli.submit.prepare", too_large)
     outcome = mesh("submit", "triangle.gltf")
     assert outcome.code == ExitCode.REFUSED
-    assert "not enough memory here for this command" in one_sentence(outcome)
+    assert "does not have enough memory for this command" in one_sentence(outcome)

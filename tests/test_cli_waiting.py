@@ -32,7 +32,9 @@ def test_collect_says_what_it_cannot_have_and_ends_with_the_command_that_fetches
     # when it is collected
     outcome = mesh("collect", "triangle", "-o", "out")
     # then that is said, and not that all is done
-    assert "waits: Frame 1 cannot be had now: its holders are gone. The same goes for frame 2." in outcome.out
+    assert (
+        "waiting: Frame 1 cannot be had now: its holders are gone. The same goes for frame 2." in outcome.out
+    )
     assert "This is tried for " in outcome.out
     assert "100 % done" not in outcome.out
     (said,) = outcome.err.splitlines()
@@ -52,7 +54,7 @@ def test_a_reason_is_told_once_while_its_seconds_count_on(capsys: pytest.Capture
     reasons = [f"a frame is on ada alone, away for {n} s" for n in range(8)] + ["it is paused"]
     looks = [Looked(job_status("film", done=1, waiting=reason), mesh_status(), 0) for reason in reasons]
     said = said_by(LineReport("out", 3, now=lambda: next(clock)), looks, capsys)
-    assert said == ["waits: a frame is on ada alone, away for 0 s", "waits: it is paused"]
+    assert said == ["waiting: a frame is on ada alone, away for 0 s", "waiting: it is paused"]
 
 
 def test_a_job_that_is_done_and_not_here_tells_how_much_is_written(
@@ -62,7 +64,7 @@ def test_a_job_that_is_done_and_not_here_tells_how_much_is_written(
     done = job_status("film", done=3, total=3, state=JobState.DONE)
     look = Looked(done, mesh_status(), 1, "Frame 2 is on its way from ada.")
     said = said_by(LineReport("out", 3, now=lambda: next(clock)), [look, look], capsys)
-    assert said[-1] == "1 of 3 frames written, waits: Frame 2 is on its way from ada."
+    assert said[-1] == "1 of 3 frames written, waiting: Frame 2 is on its way from ada."
 
 
 def test_a_node_that_is_at_another_job_is_not_called_idle() -> None:
@@ -75,11 +77,11 @@ def test_a_node_that_is_at_another_job_is_not_called_idle() -> None:
 def test_what_takes_longer_than_a_moment_is_said_and_what_does_not_is_not(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with telling("Looking through beach.glb."):
+    with telling("Scanning beach.glb."):
         pass
     assert capsys.readouterr().err == ""
     monkeypatch.setattr(common, "_MOMENT", 0.0)
-    with telling("Looking through beach.glb."):
+    with telling("Scanning beach.glb."):
         deadline = time.monotonic() + 60
-        while not capsys.readouterr().err.startswith("Looking through beach.glb.\n"):
+        while not capsys.readouterr().err.startswith("Scanning beach.glb.\n"):
             assert time.monotonic() < deadline, "nothing was said"

@@ -60,7 +60,7 @@ def test_a_scene_that_no_light_reaches_is_black_and_says_so(home: Path, tmp_path
     done = submit(home, lamp_over_floor(0.0), tmp_path, "--json")
     assert done.returncode == 0, done.stderr
     assert tones(tmp_path) == (0, 0)
-    assert "frame 1 is black: nothing that shines reaches what the camera sees" in done.stdout
+    assert "frame 1 is black: no light reaches the surfaces that the camera sees" in done.stdout
     # what is open to the outside is lit by the sky, as the sentence says
     done = submit(home, lamp_over_floor(0.0), tmp_path, "--environment", "sky", "--overwrite")
     assert "is black" not in done.stdout

@@ -75,8 +75,8 @@ def test_a_second_submit_says_whose_job_has_the_machine_how_far_that_is_and_by_w
         submitted = re.search(r"submitted as (\S+);", line_with(first, "submitted as"))
         assert submitted is not None
         with command(home, "submit", str(shore), *SHORT, "-o", str(tmp_path / "b")) as (_, second):
-            assert f"together with beach ({submitted[1]})" in line_with(second, "no node runs here")
-            waits = line_with(second, "waits: ")
+            assert f"together with beach ({submitted[1]})" in line_with(second, "no node is running here")
+            waits = line_with(second, "waiting: ")
             assert re.search(rf" is at beach \({submitted[1]}\) of \S+, \d+ % done", waits)
             assert "; jobs of priority 4 have more turns than this one of 1: mesh edit " in waits
             # and what it proposes changes that
@@ -107,7 +107,7 @@ def test_collect_says_on_whom_it_waits_and_has_the_frames_once_they_are_back(tmp
         ):
             # then it says who has the frames, since when they are away, and what can be done
             away = line_with(output, " alone, away for ")
-            assert re.search(r"waits: \d frames of it are on (ada and grace|grace and ada) alone", away)
+            assert re.search(r"waiting: \d frames of it are on (ada and grace|grace and ada) alone", away)
             assert re.search(
                 r"; that is rendered again in [\d:]+( s)?, or at once with: mesh retry \S+$", away
             )

@@ -63,17 +63,17 @@ def test_small_changes_are_not_told() -> None:
         (
             merits(uptime=1e5, rate=1e7, round_trip=0.02, load=0.1),
             True,
-            "can be dialled, up for over a day, fast network, near other sites, has time, holds the office; ",
+            "accepts outside connections, up for over a day, fast network, near other sites, not busy, already a relay; ",
         ),
         (
             merits(uptime=4000, rate=1e6, round_trip=0.2, load=0.9),
             False,
-            "up for over an hour; not dialled from outside, little traffic seen, far from other sites, busy",
+            "up for over an hour; no connection from outside yet, little traffic seen, far from other sites, busy",
         ),
         (
             merits(uptime=5, rate=0, round_trip=None, load=0),
             False,
-            "has time; not dialled from outside, up for less than an hour, little traffic seen",
+            "not busy; no connection from outside yet, up for less than an hour, little traffic seen",
         ),
     ],
 )

@@ -56,21 +56,21 @@ def test_the_tree_begins_where_this_node_stands() -> None:
     assert text(render_sites(status, most=4), 80) == [
         " paris  relays render1 and lab1",
         "   paris/floor1  12 nodes  ·  this site",
-        "   ● render1 here  relay, fitness 96 of 255       dialled at 203.0.113.1:7401",
-        "   ● render2       relay, fitness 96 of 255       dialled at 203.0.113.1:7402",
-        "   ● render3       in reserve, fitness 96 of 255  reached through render1 or re…",
-        "   ● spare0        no relay, fitness 96 of 255    no way in is known yet",
+        "   ● render1 here  relay, fitness 96 of 255        reachable at 203.0.113.1:7401",
+        "   ● render2       relay, fitness 96 of 255        reachable at 203.0.113.1:7402",
+        "   ● render3       standby, fitness 96 of 255      reached through render1 or r…",
+        "   ● spare0        not a relay, fitness 96 of 255  no known route yet",
         "     and 8 more nodes",
         "   paris/lab  1 node  ·  1 ms away  ·  2.1 MB/s",
-        "   ● lab1  relay, fitness 96 of 255  no way in is known yet",
+        "   ● lab1  relay, fitness 96 of 255  no known route yet",
         " berlin  1 node  ·  out of reach",
         " ● berlin1",
         "",
-        " What this node passes on as a relay",
+        " Traffic that this node relays",
         " berlin and home  3 streams, 12.3 MB",
         "",
         " Links in this machine's mesh.toml",
-        " render.berlin.example.com:443  at most 20 Mbit/s, blocks travel 19:00-07:00,",
+        " render.berlin.example.com:443  at most 20 Mbit/s, transfer hours 19:00-07:00,",
         "                                closed for 60 more minutes, through the proxy",
         "                                proxy:3128",
     ]
@@ -88,7 +88,7 @@ def test_why_a_node_is_a_relay_is_never_cut_short() -> None:
 
 def test_a_site_alone_has_no_relays() -> None:
     lines = text(render_sites(SitesStatus((LAB,), (), (), ())), 80)
-    assert lines[1:] == [" ● lab1", " There are no others, so nothing has to be carried between them."]
+    assert lines[1:] == [" ● lab1", " This is the only site, so no relays are needed."]
 
 
 def test_pipes_get_every_node_and_whole_lines(mesh: Mesh, service: FakeService, node: FakeService) -> None:

@@ -61,14 +61,14 @@ def test_jobs_that_go_on_come_before_those_that_have_ended() -> None:
 def test_a_job_that_waits_says_why() -> None:
     film = job_status("film", state=JobState.PAUSED, waiting="it is paused; go on with: mesh resume film")
     lines = text(render_status(mesh_status(jobs=(film,)), 80, 24), 80)
-    assert " film waits: it is paused; go on with: mesh resume film" in lines
+    assert " film is waiting: it is paused; go on with: mesh resume film" in lines
 
 
 def test_many_jobs_that_wait_leave_room_for_the_rest() -> None:
     films = tuple(job_status(f"film{n}", state=JobState.PAUSED, waiting="it is paused") for n in range(30))
     lines = text(render_status(mesh_status(jobs=films, events=(event(1, LONG),)), 80, 24), 80)
     assert len(lines) <= 24
-    assert sum("waits:" in line for line in lines) == 3
+    assert sum("is waiting:" in line for line in lines) == 3
 
 
 def test_the_dead_are_counted_also_where_they_are_not_shown() -> None:

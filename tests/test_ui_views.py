@@ -74,7 +74,7 @@ def test_why_a_job_waits_is_told_to_its_end_where_there_is_room() -> None:
     reason = "no node that is here may render it: 2 lack the tag gpu; start one that may, or: mesh edit 87b8-ca4d --tags ''"
     film = job_status("film", state=JobState.WAITING, waiting=reason)
     shown = " ".join(" ".join(text(render_status(mesh_status(jobs=(film,)), 80, 24), 80)).split())
-    assert f"film waits: {reason}" in shown
+    assert f"film is waiting: {reason}" in shown
 
 
 def test_the_status_on_a_small_terminal() -> None:
@@ -127,8 +127,8 @@ def test_sites_are_told_apart() -> None:
         " ● paris  render2 here ───── idle                                             0",
         " ●        render1      ───── idle                                             0",
         " ●        render3      ───── idle                                             0",
-        " ● berlin berlin1            out of reach, with its site                      0",
-        " ●        berlin2            out of reach, with its site                      0",
+        " ● berlin berlin1            its site is out of reach                         0",
+        " ●        berlin2            its site is out of reach                         0",
         " ✗        berlin3            dead, last seen 2:20 ago                         0",
     ]
 
@@ -250,9 +250,9 @@ def test_the_live_report_draws_and_ends_with_the_closing_table() -> None:
         report.update(FrameWritten(12, (("renders/a.0012.png", "00"),), ("render1",)))
         report.close(Closing(done, 24, "renders", 100.0))
     shown = screen.getvalue()
-    assert "submitted as abab-abab, safe on render2 too" in shown
+    assert "submitted as abab-abab, also stored on render2" in shown
     assert "12/24 frames" in shown
-    assert "frame 12 is rendered; its 1.5 GB of pixels are fetched and written" in shown
+    assert "frame 12 is rendered; fetching and writing its 1.5 GB of pixels" in shown
     assert "is done: 24 frames written to renders, in 1:40." in shown
     assert shown.rstrip().endswith("\x1b[?25h") or "\x1b[?25h" in shown, "the cursor is shown again"
 

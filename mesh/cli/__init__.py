@@ -8,11 +8,11 @@ def main() -> None:
     import atexit
     import gc
 
-    # Looking for garbage while modules are loaded, and once more at the end, takes a sixth of a short command's time.
+    # Garbage collection during imports and at exit would take a sixth of a short command's time.
     gc.set_threshold(10_000)
     try:
         from mesh.cli.app import run
-    except KeyboardInterrupt:  # while it is still being loaded, which takes a moment on a cold disk
+    except KeyboardInterrupt:  # during the imports, which take a moment on a cold disk
         import sys
 
         sys.stderr.write("\nmesh: Interrupted before anything was done.\n")

@@ -1,4 +1,4 @@
-"""`python -m mesh.cli`: the `mesh` command where it is not on the path."""
+"""`python -m mesh.cli` runs the `mesh` command when it is not on the PATH."""
 
 from mesh.cli import main
 

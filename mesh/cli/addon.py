@@ -1,4 +1,4 @@
-"""The addon command: writes the add-on that puts the mesh into Blender."""
+"""The addon command, which writes the Blender add-on as a zip file."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from mesh.errors import MeshError
 
 PACKAGE = "render_mesh"
 _DATE = (2024, 1, 1, 0, 0, 0)
-"""Of all files in the archive, so that the same add-on makes the same file."""
+"""The date of every file in the archive. It is fixed so that the archive is reproducible."""
 
 
 class CannotWriteAddon(MeshError):
-    """The add-on cannot be written to {path}: {reason}. Name another file with `-o`."""
+    """Cannot write the add-on to {path}: {reason}. Choose another file with `-o`."""
 
 
 @click.command(cls=MeshCommand)
@@ -33,13 +33,13 @@ class CannotWriteAddon(MeshError):
     type=click.Path(path_type=Path),
     default=Path(f"{PACKAGE}.zip"),
     show_default=True,
-    help="The file to write.",
+    help="The zip file to write.",
 )
 def addon(output: Path) -> None:
-    """Write the add-on that puts the mesh into Blender.
+    """Write the Blender add-on to a zip file.
 
-    Blender 3.4 and later installs the file under Edit > Preferences > Add-ons. A panel among the render properties then has
-    buttons that send the frame or the animation to the mesh.
+    Install the file in Blender 3.4 or later, under Edit > Preferences > Add-ons. The add-on adds a panel to the Render
+    properties, with buttons that render the current frame or the animation on the mesh.
 
     \b
     Examples:
@@ -53,7 +53,7 @@ def addon(output: Path) -> None:
             archive.writestr(zipfile.ZipInfo(f"{PACKAGE}/installed.json", _DATE), json.dumps(_installed()))
     except OSError as error:
         raise CannotWriteAddon(path=output, reason=error.strerror) from error
-    click.echo(f"{output} is written.")
+    click.echo(f"Wrote {output}.")
     click.echo(
         "In Blender: Edit > Preferences > Add-ons > Install..., choose that file, and tick Render mesh."
     )
@@ -72,13 +72,13 @@ def _files(folder: Traversable, name: str) -> list[tuple[str, bytes]]:
 
 
 def _installed() -> dict[str, str]:
-    """Where this mesh is on this computer, for the add-on, which nobody else tells."""
+    """The paths of this installation, which the add-on has no other way to find."""
     home = os.environ.get("MESH_HOME", "")
     paths = Paths.locate()
     return {"program": own_program(), "home": home and str(paths.home), "control": str(paths.control)}
 
 
 def own_program() -> str:
-    """The `mesh` that runs now, for the add-on to call: Blender started from a menu has another PATH than a shell."""
+    """The path of the running `mesh` program. Blender started from a menu does not have the shell's PATH."""
     beside = Path(sys.executable).parent / "mesh"
     return os.fspath(beside) if beside.exists() else shutil.which("mesh") or "mesh"

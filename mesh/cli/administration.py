@@ -1,4 +1,4 @@
-"""Commands of admins: who is let in, what he may do, and how he is thrown out; and what was done."""
+"""Admin commands: invite and remove machines, grant and revoke admin rights, and show the audit log."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from mesh.cli.numbers import Finite, Whole
 from mesh.identity.roles import Role
 from mesh.model.words import plural
 
-_WHO = {Role.WORKER: "renderer", Role.ARTIST: "artist's machine", Role.ADMIN: "admin's machine"}
+_MACHINES = {Role.WORKER: "worker machine", Role.ARTIST: "artist machine", Role.ADMIN: "admin machine"}
 
 
 @click.command(cls=MeshCommand)
@@ -22,25 +22,34 @@ _WHO = {Role.WORKER: "renderer", Role.ARTIST: "artist's machine", Role.ADMIN: "a
     type=click.Choice([role.value for role in Role]),
     default=Role.ARTIST.value,
     show_default=True,
-    help="Workers render. Artists also submit. Admins also let machines in and remove them, and steer all jobs.",
+    help="The role of the machines that join. Workers render. Artists can also submit jobs. Admins can also invite and "
+    "remove machines, and manage every job.",
 )
-@click.option("--uses", default=1, show_default=True, type=Whole(1, 10_000), help="Machines it admits.")
+@click.option(
+    "--uses",
+    default=1,
+    show_default=True,
+    type=Whole(1, 10_000),
+    help="How many machines can join with the code.",
+)
 @click.option(
     "--hours",
     default=24.0,
     show_default=True,
     type=Finite(0, 24 * 3650, min_open=True),
-    help="How long it is valid.",
+    help="How many hours the code is valid.",
 )
 @json_option
 def invite(role: str, uses: int, hours: float, as_json: bool) -> None:
-    """Print a code that lets other machines join.
+    """Print an invite code that lets other machines join.
+
+    On the new machine, run `mesh join --code` and paste the code.
 
     \b
     Examples:
-      mesh invite                                  # an artist's machine, within a day
+      mesh invite                    # one artist machine, valid for a day
       mesh invite --role worker --uses 20 --hours 2
-      mesh invites --withdraw all                  # when it went to the wrong people
+      mesh invites --withdraw all    # if a code reached the wrong people
     """
     with connect() as client:
         code = client.invite(uses, hours, Role(role))
@@ -48,16 +57,20 @@ def invite(role: str, uses: int, hours: float, as_json: bool) -> None:
         print_json({"code": code, "role": role, "uses": uses, "hours": hours})
         return
     click.echo(code)
-    whom = _WHO[Role(role)] if uses == 1 else plural(uses, _WHO[Role(role)])
-    how = f"Lets {'one ' if uses == 1 else ''}{whom} join within {hours:g} hours."
-    click.echo(f"{how} There, run `mesh join --code` and paste it.", err=True)
+    machines = plural(uses, _MACHINES[Role(role)])
+    click.echo(
+        f"This code lets {machines} join within {hours:g} hours. On the new machine, run `mesh join --code` and paste it.",
+        err=True,
+    )
 
 
 @click.command(cls=MeshCommand)
-@click.option("--withdraw", metavar="INVITE", help="Take back that one, by its name here; or `all`.")
+@click.option(
+    "--withdraw", metavar="INVITE", help="Withdraw the invite with this ID from the list, or `all` invites."
+)
 @json_option
 def invites(withdraw: str | None, as_json: bool) -> None:
-    """List the invites that still let somebody in, or take them back.
+    """List the invites that are still valid, or withdraw them.
 
     \b
     Examples:
@@ -67,7 +80,7 @@ def invites(withdraw: str | None, as_json: bool) -> None:
     with connect() as client:
         if withdraw is not None:
             count = client.withdraw("" if withdraw == "all" else withdraw)
-            click.echo(f"{plural(count, 'invite')} taken back.")
+            click.echo(f"Withdrew {plural(count, 'invite')}.")
             return
         found = client.invites()
     if as_json:
@@ -82,13 +95,19 @@ def invites(withdraw: str | None, as_json: bool) -> None:
 
 @click.command(cls=MeshCommand)
 @click.argument("node")
-@click.option("--with-root-key", is_flag=True, help="Also where that machine has the only root key known of.")
+@click.option(
+    "--with-root-key",
+    is_flag=True,
+    help="Remove the machine even if it holds the only known copy of the root key.",
+)
 def remove(node: str, with_root_key: bool) -> None:
-    """Put a machine out of the mesh, for good.
+    """Remove a machine from the mesh permanently.
 
-    Its connections are cut, nobody lets it in again, and others take up its work; it need not be on. Its results that
-    nobody has looked at are checked. The mesh key is replaced, and the invite that it came with lets nobody in any more. To
-    let that machine in again, invite it anew.
+    The machine does not have to be online. Other nodes close their connections to it, refuse new ones and take over its
+    work. Its results that have not been verified yet are checked. The mesh key is replaced, and the invite that the machine
+    joined with is withdrawn. To admit the machine again, create a new invite.
+
+    NODE is a node's name, its ID or a prefix of its ID.
 
     \b
     Examples:
@@ -97,10 +116,11 @@ def remove(node: str, with_root_key: bool) -> None:
     """
     with connect() as client:
         removed = client.remove(node, with_root_key=with_root_key)
-    click.echo(f"{removed.name} is out of the mesh. See who did what with `mesh log`.")
+    click.echo(f"Removed {removed.name} from the mesh. `mesh log` shows the audit log.")
     if not removed.final:
         click.echo(
-            f"Note: it was an admin's, and only the root key ends that beyond dispute. Where that key is, run: mesh remove {shlex.quote(node)}",
+            "Note: that machine was an admin, and only the root key makes an admin's removal final. "
+            f"On the machine that has the root key, run: mesh remove {shlex.quote(node)}",
             err=True,
         )
 
@@ -109,10 +129,10 @@ def remove(node: str, with_root_key: bool) -> None:
 @click.argument("node")
 @click.argument("role", type=click.Choice([Role.ADMIN.value]))
 def grant(node: str, role: str) -> None:
-    """Make a machine an admin's, with every right that this one has.
+    """Give a machine admin rights.
 
-    Needs the root key, which is on the machine that founded the mesh, or wherever `mesh root import` has brought it. Have
-    two admins at least: one may burn.
+    The machine gets every right that this one has. This command needs the root key, which is on the machine that created
+    the mesh, or on one where you ran `mesh root import`. Keep at least two admins, in case one machine fails.
 
     \b
     Example:
@@ -120,15 +140,16 @@ def grant(node: str, role: str) -> None:
     """
     with connect() as client:
         name = client.grant(node)
-    click.echo(f"{name} is an {role}'s machine now; `mesh revoke {name}` takes that back.")
+    click.echo(f"{name} is now an {role}. To undo this, run `mesh revoke {name}`.")
 
 
 @click.command(cls=MeshCommand)
 @click.argument("node")
 def revoke(node: str) -> None:
-    """Take an admin's right from a machine, which stays in the mesh.
+    """Revoke a machine's admin rights.
 
-    Whoever it has let in stays too. A machine that you do not trust any more is for `mesh remove`.
+    The machine stays in the mesh, and so do the machines that it admitted. If you no longer trust the machine, use
+    `mesh remove` instead.
 
     \b
     Example:
@@ -136,15 +157,17 @@ def revoke(node: str) -> None:
     """
     with connect() as client:
         name = client.revoke(node)
-    click.echo(f"{name} is no admin's machine any more.")
+    click.echo(f"{name} is no longer an admin.")
 
 
 @click.command(cls=MeshCommand)
 @json_option
 def log(as_json: bool) -> None:
-    """Tell who invited, let in, removed or made admin whom, and who did what to jobs.
+    """Show the audit log of membership changes and job actions.
 
-    Newest last. All of it is signed by the machine where it was done, whose clock the times are by.
+    The log records who invited, admitted or removed each machine, who granted admin rights, and who did what to each job.
+    The newest entry comes last. Each entry is signed by the machine that performed the action, and carries the time of
+    that machine's clock. For render logs, see `mesh logs`.
     """
     with connect() as client:
         entries = client.log()
@@ -158,10 +181,10 @@ def log(as_json: bool) -> None:
 @click.command(cls=MeshCommand)
 @json_option
 def rotate_key(as_json: bool) -> None:
-    """Replace the key that seals the mesh's gossip.
+    """Replace the mesh key, which encrypts gossip between nodes.
 
-    `mesh remove` does this too. Nothing pauses: the new key goes to every node over its own connection before any node
-    uses it.
+    `mesh remove` also does this. Rendering is not interrupted: each node receives the new key over its own connection
+    before any node starts to use it.
     """
     with connect() as client:
         rotated = client.rotate_key()
@@ -170,7 +193,7 @@ def rotate_key(as_json: bool) -> None:
         return
     whom = "this node" if rotated.nodes == 1 else f"{rotated.nodes} nodes"
     click.echo(
-        f"Mesh key {rotated.number} is on its way; {whom} will seal under it in {rotated.seconds:g} s."
+        f"Distributing mesh key {rotated.number}; {whom} will start using it in {rotated.seconds:g} s."
     )
 
 

@@ -1,4 +1,4 @@
-"""The table of commands, loaded one at a time, and the one place where errors become words and exit codes."""
+"""The table of commands, which are imported on demand, and the one place that turns errors into messages and exit codes."""
 
 from __future__ import annotations
 
@@ -18,81 +18,56 @@ from mesh.cli.misuse import misuse, sentences
 from mesh.cli.pipes import drop_output
 from mesh.errors import ExitCode, MeshError
 
-# Command -> (module, attribute, one line of help). The line stands here too so that `mesh --help` loads
-# no command; a test holds it against the command's own.
+# Command -> (module, attribute, summary). The summary is repeated here so that `mesh --help` imports no
+# command. A test compares it with the first line of the command's own help.
 COMMANDS: dict[str, tuple[str, str, str]] = {
     "join": ("mesh.cli.join", "join", "Run a node on this machine: found a mesh, or join one."),
-    "invite": ("mesh.cli.administration", "invite", "Print a code that lets other machines join."),
+    "invite": ("mesh.cli.administration", "invite", "Print an invite code that lets other machines join."),
     "invites": (
         "mesh.cli.administration",
         "invites",
-        "List the invites that still let somebody in, or take them back.",
+        "List the invites that are still valid, or withdraw them.",
     ),
-    "remove": ("mesh.cli.administration", "remove", "Put a machine out of the mesh, for good."),
-    "grant": (
+    "remove": ("mesh.cli.administration", "remove", "Remove a machine from the mesh permanently."),
+    "grant": ("mesh.cli.administration", "grant", "Give a machine admin rights."),
+    "revoke": ("mesh.cli.administration", "revoke", "Revoke a machine's admin rights."),
+    "log": ("mesh.cli.administration", "log", "Show the audit log of membership changes and job actions."),
+    "root": ("mesh.cli.root", "root", "Export the root key to an encrypted file, or import it."),
+    "rotate-key": (
         "mesh.cli.administration",
-        "grant",
-        "Make a machine an admin's, with every right that this one has.",
+        "rotate_key",
+        "Replace the mesh key, which encrypts gossip between nodes.",
     ),
-    "revoke": (
-        "mesh.cli.administration",
-        "revoke",
-        "Take an admin's right from a machine, which stays in the mesh.",
-    ),
-    "log": (
-        "mesh.cli.administration",
-        "log",
-        "Tell who invited, let in, removed or made admin whom, and who did what to jobs.",
-    ),
-    "root": ("mesh.cli.root", "root", "Take the key that makes admins into a safe, or bring it back."),
-    "rotate-key": ("mesh.cli.administration", "rotate_key", "Replace the key that seals the mesh's gossip."),
-    "leave": ("mesh.cli.members", "leave", "Stop this machine's node; its work goes to others."),
-    "status": ("mesh.cli.status", "status", "Watch what every node is doing, live."),
-    "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show one."),
+    "leave": ("mesh.cli.members", "leave", "Stop this machine's node and hand its work to other nodes."),
+    "status": ("mesh.cli.status", "status", "Show a live view of nodes, jobs and events."),
+    "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show the details of one."),
     "sites": (
         "mesh.cli.sites",
         "sites",
-        "Show the sites: their nodes, who speaks for each, and the ways between.",
+        "Show the sites, their nodes and relays, and the links between them.",
     ),
-    "engines": (
-        "mesh.cli.engines",
-        "engines_command",
-        "List the renderers here and on other nodes, or set one up.",
-    ),
-    "submit": ("mesh.cli.submit", "submit", "Render a scene on the mesh; frames land here."),
-    "jobs": ("mesh.cli.listing", "jobs", "List the jobs: all of them, or those that are meant."),
-    "show": ("mesh.cli.jobs", "show", "Show one job: progress, who did what, failures."),
-    "collect": ("mesh.cli.collect", "collect", "Fetch a job's frames, from any node."),
-    "cancel": ("mesh.cli.jobs", "cancel", "Stop jobs; what is rendered stays."),
-    "pause": ("mesh.cli.jobs", "pause", "Start nothing more of jobs until resumed."),
-    "resume": ("mesh.cli.jobs", "resume", "Go on with paused jobs."),
+    "engines": ("mesh.cli.engines", "engines_command", "List the renderers on every node, or install one."),
+    "submit": ("mesh.cli.submit", "submit", "Render a scene on the mesh and save the frames here."),
+    "jobs": ("mesh.cli.listing", "jobs", "List jobs, optionally filtered."),
+    "show": ("mesh.cli.jobs", "show", "Show a job's progress, nodes and failures."),
+    "collect": ("mesh.cli.collect", "collect", "Download a job's frames to this machine."),
+    "cancel": ("mesh.cli.jobs", "cancel", "Cancel jobs, keeping the frames that are already rendered."),
+    "pause": ("mesh.cli.jobs", "pause", "Pause jobs, so that no new work starts on them."),
+    "resume": ("mesh.cli.jobs", "resume", "Resume paused jobs."),
     "retry": ("mesh.cli.jobs", "retry", "Render failed frames again."),
     "resubmit": ("mesh.cli.resubmit", "resubmit", "Render a whole job anew, by the renderer as it is now."),
-    "logs": ("mesh.cli.logs", "logs", "Show how a job's frames were tried, and the logs of failures."),
-    "edit": (
-        "mesh.cli.edit",
-        "edit",
-        "Change a job's priority, category, tags, nodes or frames while it runs.",
-    ),
-    "exclude": ("mesh.cli.edit", "exclude", "Keep nodes from rendering a job."),
-    "include": ("mesh.cli.edit", "include", "Let nodes render a job again."),
+    "logs": ("mesh.cli.logs", "logs", "Show a job's render attempts and the logs of failed ones."),
+    "edit": ("mesh.cli.edit", "edit", "Change a job's priority, category, tags, nodes or frames."),
+    "exclude": ("mesh.cli.edit", "exclude", "Stop nodes from rendering a job."),
+    "include": ("mesh.cli.edit", "include", "Allow excluded or blocked nodes to render a job again."),
     "replay": ("mesh.cli.replay", "replay_command", "Trace one sample of a pixel again and print its path."),
-    "addon": ("mesh.cli.addon", "addon", "Write the add-on that puts the mesh into Blender."),
-    "demo": ("mesh.cli.demo", "demo", "See a mesh of three nodes render and survive a kill."),
+    "addon": ("mesh.cli.addon", "addon", "Write the Blender add-on to a zip file."),
+    "demo": ("mesh.cli.demo", "demo", "Render on three local nodes and kill one of them midway."),
 }
 
 _SECTIONS = {
     "Nodes": ("join", "leave", "nodes", "sites", "engines"),
-    "Who belongs to the mesh": (
-        "invite",
-        "invites",
-        "remove",
-        "grant",
-        "revoke",
-        "log",
-        "root",
-        "rotate-key",
-    ),
+    "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
     "Rendering": ("submit", "collect", "status", "addon", "demo"),
     "Jobs": (
         "jobs",
@@ -109,16 +84,16 @@ _SECTIONS = {
         "replay",
     ),
 }
-"""How `mesh --help` lists them; a test holds it against the table above."""
+"""The groups in which `mesh --help` lists the commands. A test checks that they cover the table above."""
 
 _EPILOG = """\b
-`mesh COMMAND --help` tells more, with examples.
+Run `mesh COMMAND --help` for a command's options and examples.
 
 \b
 Exit codes:
-  0  done                      3  no mesh node runs here
-  1  some frames failed        4  refused
-  2  not understood          130  interrupted
+  0  success                   3  no node is running on this machine
+  1  some frames failed        4  request refused
+  2  invalid usage           130  interrupted
 """
 
 
@@ -129,7 +104,7 @@ class InterruptedEarly(MeshError):
 
 
 class LazyGroup(click.Group):
-    """A group that imports a command when it is asked for, and its help from the table above."""
+    """A group that imports a command only when it is needed, and takes its summary from the table above."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002 - click's signature
         return list(COMMANDS)
@@ -141,7 +116,7 @@ class LazyGroup(click.Group):
         try:
             command = getattr(importlib.import_module(module), attribute)
         except KeyboardInterrupt:
-            click.echo(err=True)  # not beside the ^C
+            click.echo(err=True)  # start a new line after the ^C
             raise InterruptedEarly() from None
         assert isinstance(command, click.Command)
         return command
@@ -156,7 +131,7 @@ class LazyGroup(click.Group):
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Whoever reads our output may have enough of it, as `| head` does, before click calls that a failure."""
+        """Treat a closed pipe, as after `| head`, as success. click would report it as a failure."""
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
@@ -175,42 +150,42 @@ class LazyGroup(click.Group):
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
 )
 @click.version_option(mesh.__version__, prog_name="mesh")
-@click.option("--debug", is_flag=True, help="Show tracebacks of errors. Also MESH_DEBUG=1.")
+@click.option("--debug", is_flag=True, help="Show a traceback with each error. MESH_DEBUG=1 does the same.")
 def program(debug: bool) -> None:
-    """A render mesh: machines that find each other, share frames and lose no work.
+    """A peer-to-peer render farm. Machines find each other and share the frames, and no work is lost when one fails.
 
     \b
-    On every machine:        mesh join
-    From any of them:        mesh submit scene.glb --frames 1-240
-    See what is going on:    mesh status
-    From another machine:    mesh collect JOB
+    Start a node on every machine:   mesh join
+    Submit from any of them:         mesh submit scene.glb --frames 1-240
+    Watch the progress:              mesh status
+    Download frames elsewhere:       mesh collect JOB
     """
     if debug:
-        os.environ["MESH_DEBUG"] = "1"  # child processes are to show theirs too
+        os.environ["MESH_DEBUG"] = "1"  # child processes inherit it
 
 
 _FULL = (errno.ENOSPC, errno.EDQUOT)
 
 
 class OutOfMemory(MeshError):
-    """There is not enough memory here for this command. A scene file takes about twenty times the size of its JSON: for
-    millions of nodes use EXT_mesh_gpu_instancing, or submit on a machine with more memory."""
+    """This machine does not have enough memory for this command. Loading a scene takes about twenty times the size of its
+    JSON. If the scene has millions of nodes, use EXT_mesh_gpu_instancing, or submit it from a machine with more memory."""
 
 
 class Bug(MeshError):
-    """{kind}: {reason}. This is a bug in mesh; please report it with what `mesh --debug ...` prints."""
+    """{kind}: {reason}. This is a bug in mesh; please report it with the output of `mesh --debug ...`."""
 
 
 class NoRoomToWrite(MeshError):
-    """No space is left where this command writes{where}. Make room there and run it again."""
+    """No space is left on the disk that this command writes to{where}. Free some space and run the command again."""
 
 
 def run() -> NoReturn:
-    """Run the command of `sys.argv`, say what went wrong in one sentence, and exit."""
+    """Run the command in `sys.argv`, print one line for each error, and exit."""
     _open_what_is_closed()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(errors="replace")  # a terminal that knows fewer letters shows what it can
+            stream.reconfigure(errors="replace")  # replace characters that the terminal cannot encode
     arguments = sys.argv[1:]
     try:
         sys.exit(program.main(arguments, prog_name="mesh", standalone_mode=False) or ExitCode.DONE)
@@ -228,7 +203,7 @@ def run() -> NoReturn:
         sys.exit(OutOfMemory.exit_code)
     except (click.Abort, KeyboardInterrupt):
         if sys.stderr.isatty():
-            click.echo(err=True)  # the shell's prompt is not to stand beside the ^C
+            click.echo(err=True)  # start the shell's prompt on a new line after the ^C
         sys.exit(ExitCode.INTERRUPTED)
     except OSError as error:
         if error.errno not in _FULL:
@@ -236,12 +211,12 @@ def run() -> NoReturn:
         where = f": {error.filename}" if error.filename else ""
         _tell(NoRoomToWrite(where=where), error)
         sys.exit(NoRoomToWrite.exit_code)
-    except Exception as error:  # noqa: BLE001 - the last boundary: a person reads this
+    except Exception as error:  # noqa: BLE001 - the last chance to print a message instead of a traceback
         _tell_bug(error)
 
 
 def _open_what_is_closed() -> None:
-    """Whoever starts us with a closed output (`>&-`) wants none of it; Python has no stream for it then."""
+    """Replace closed standard streams (`>&-`) with the null device, because Python sets them to None."""
     if sys.stdin is None:
         sys.stdin = os.fdopen(os.open(os.devnull, os.O_RDONLY))
     if sys.stdout is None:
@@ -256,7 +231,7 @@ def _tell_bug(error: BaseException) -> NoReturn:
 
 
 def _tell(error: MeshError, cause: BaseException | None = None) -> None:
-    """A line for each thing that is wrong."""
+    """Print one line for each error, after the traceback if debugging is on."""
     if os.environ.get("MESH_DEBUG"):
         traceback.print_exception(cause or error)
     for sentence in sentences(error):

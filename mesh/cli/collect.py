@@ -41,18 +41,26 @@ class FormatList(click.ParamType[tuple[Format, ...]]):
 def output_options(command: Command) -> Command:
     """-o, --format, the look of PNGs, --overwrite, --skip-existing and --json, in this order."""
     for decorate in (
-        click.option("--json", "as_json", is_flag=True, help="Print one JSON object a line, for scripts."),
-        click.option("--skip-existing", is_flag=True, help="Leave out frames that are there already."),
-        click.option("--overwrite", is_flag=True, help="Replace frames that are there already."),
+        click.option(
+            "--json", "as_json", is_flag=True, help="Print progress as one JSON object per line, for scripts."
+        ),
+        click.option("--skip-existing", is_flag=True, help="Skip frames whose files already exist."),
+        click.option("--overwrite", is_flag=True, help="Replace files that already exist."),
         look_options,
         click.option(
-            "--format", "formats", type=FormatList(), metavar="exr,png", default=(), help="Default: both."
+            "--format",
+            "formats",
+            type=FormatList(),
+            metavar="exr,png",
+            default=(),
+            help="The file formats to write: exr, png or both. Default: both.",
         ),
         click.option(
             "-o",
             "--output",
             metavar="PATH",
-            help="A folder, or a pattern such as out/shot.####.exr. Default: renders.",
+            help="Where to write the frames: a folder, or a pattern such as out/shot.####.exr, in which #### stands for the "
+            "padded frame number. Default: renders.",
         ),
     ):
         command = decorate(command)
@@ -61,14 +69,14 @@ def output_options(command: Command) -> Command:
 
 def existing_policy(overwrite: bool, skip_existing: bool) -> Existing:
     if overwrite and skip_existing:
-        raise click.UsageError("--overwrite and --skip-existing exclude each other.")
+        raise click.UsageError("--overwrite and --skip-existing cannot be used together.")
     if overwrite:
         return Existing.OVERWRITE
     return Existing.SKIP if skip_existing else Existing.REFUSE
 
 
 def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: bool) -> None:
-    """Says that every frame is there already, of a `job` that is known or of one that need not be submitted."""
+    """Report that every frame already exists. `job` is None if that made it unnecessary to submit one."""
     if as_json:
         from mesh.cli.reports import JsonReport
 
@@ -89,16 +97,16 @@ def collect(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Fetch a job's frames, from any node.
+    """Download a job's frames to this machine.
 
-    Works on every machine of the mesh, also when the one that submitted is gone. Waits for frames that are
-    still being rendered. JOB is an id, the beginning of one, or a name.
+    This works on any machine in the mesh, even if the one that submitted the job is offline. The command waits for frames
+    that are still rendering. JOB is a job's name, its ID or a prefix of its ID.
 
     \b
     Examples:
       mesh collect 7f3a-91c2
       mesh collect still-life -o final/shot.####.exr
-      mesh collect still-life --skip-existing    # go on where it stopped
+      mesh collect still-life --skip-existing    # resume an interrupted download
     """
     from mesh.cli.follow import Following, follow
     from mesh.cli.reports import choose_report
@@ -119,7 +127,7 @@ def collect(
         nothing_to_write(status, pattern, as_json)
         return
     report = choose_report(as_json, str(pattern), len(frames))
-    # A node that is there for commands alone stays for this one, too.
+    # Keep a temporary node running for as long as this command needs it.
     with using(Paths.locate().home), connect() as client:
         code = follow(
             Following(client, status.job, frames, pattern, report, output, formats, look, existing=policy)

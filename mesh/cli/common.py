@@ -1,4 +1,4 @@
-"""What several commands share: the node to ask, JSON output, tables."""
+"""Helpers that several commands share: the connection to the local node, JSON output and tables."""
 
 from __future__ import annotations
 
@@ -23,30 +23,30 @@ from mesh.errors import ExitCode, MeshError
 from mesh.node.occupancy import Doing, occupant
 
 _MOMENT = 2.0
-"""Seconds of waiting that need no word."""
+"""How many seconds an operation may take before a progress message is printed."""
 _AGAIN = 15.0
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
 
 class NoNodeThere(NoNode):
-    """No mesh node runs on this machine with MESH_HOME={home}; start one with `mesh join`."""
+    """No mesh node is running on this machine with MESH_HOME={home}. Start one with `mesh join`."""
 
 
 class NodeStarts(MeshError):
-    """The mesh node of this machine (process {pid}) is starting and does not answer yet. Try again in a moment."""
+    """The mesh node on this machine (process {pid}) is starting and does not answer yet. Try again in a moment."""
 
     exit_code = ExitCode.NO_MESH
 
 
 class NodeAsks(MeshError):
-    """The mesh node of this machine (process {pid}) waits for an invite code. Type it at the terminal where `mesh join` was run, or end that with Ctrl-C."""
+    """The mesh node on this machine (process {pid}) is waiting for an invite code. Enter the code in the terminal where `mesh join` is running, or stop it with Ctrl-C."""
 
     exit_code = ExitCode.NO_MESH
 
 
 def connect() -> Client:
-    """The node of this machine. Raises NoNode, NodeStarts, NodeAsks."""
+    """Connect to the node on this machine. Raises NoNode, NodeStarts or NodeAsks."""
     paths = Paths.locate()
     try:
         return Client.connect(paths)
@@ -61,7 +61,7 @@ def connect() -> Client:
 
 @contextmanager
 def telling(sentence: str) -> Iterator[None]:
-    """Says what is being done, where that takes longer than a moment, and again as long as it goes on."""
+    """Print `sentence` if the block takes more than a moment, and then a reminder at intervals until it ends."""
     over = threading.Event()
 
     def tell() -> None:
@@ -70,7 +70,7 @@ def telling(sentence: str) -> Iterator[None]:
         click.echo(sentence, err=True)
         began = time.monotonic()
         while not over.wait(_AGAIN):
-            click.echo(f"Still at it after {time.monotonic() - began + _MOMENT:.0f} s.", err=True)
+            click.echo(f"Still working after {time.monotonic() - began + _MOMENT:.0f} s.", err=True)
 
     teller = threading.Thread(target=tell, daemon=True)
     teller.start()
@@ -90,7 +90,7 @@ def print_json(value: object) -> None:
 
 
 def print_facts(name: str, short: str, facts: Mapping[str, str], width: int, verdicts: Iterable[str]) -> None:
-    """About one thing: its name, a line for each fact, whose title has so much room, and what was found against it."""
+    """Print a job's or node's name, its facts under labels padded to `width`, and any verdicts against it."""
     click.echo(click.style(f"{name} ({short})", bold=True))
     for title, text in facts.items():
         click.echo(f"  {title:<{width}} {text}")
@@ -101,8 +101,8 @@ def print_facts(name: str, short: str, facts: Mapping[str, str], width: int, ver
 def print_table(
     titles: Sequence[str], rows: Sequence[Sequence[str]], right: Sequence[str] = (), spare: Sequence[str] = ()
 ) -> None:
-    """Aligned columns; those in `right` are flushed right. On a terminal that is narrower, the columns in `spare` are left
-    out, the first of them first. Nothing is ever cut, nor left out of a pipe, so that scripts can read it."""
+    """Print aligned columns. Those in `right` are right-aligned. If the terminal is too narrow, the columns in `spare` are
+    dropped in that order. Cells are never truncated, and a pipe always gets every column, so that scripts can read it."""
     if not rows:
         return
     from rich.cells import cell_len  # names may be in any script
@@ -125,12 +125,12 @@ def print_table(
 
 
 class Sectioned(MeshCommand):
-    """A command whose many options are listed under headings: `sections` names the option that each begins with."""
+    """A command that lists its options under headings. `sections` maps the first option of each group to its heading."""
 
     sections: ClassVar[dict[str, str]] = {}
 
     def section_of(self, parameter: click.Parameter) -> str:
-        """The heading that begins with this option; none where it belongs to the one before."""
+        """The heading that starts at this option, or an empty string if the option continues the previous group."""
         return self.sections.get(parameter.name or "", "")
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

@@ -1,6 +1,6 @@
 """The demo: a mesh of three nodes on this machine renders an animation and survives a kill.
 
-Nodes are gone when this ends, whichever way it ends; the frames stay.
+The nodes are stopped however the demo ends. The frames are kept.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from mesh.model.words import duration
 
 FRAMES = tuple(range(1, 25))
 WITNESS = 12
-"""The frame that is rendered once more, by a node alone, to be compared."""
+"""The frame that a single node also renders, for comparison."""
 
 SIZE = 512, 288
 FPS = 24.0
@@ -42,11 +42,11 @@ BUCKET = 32
 """Smaller than usual, so that three nodes have something to share."""
 
 _MARKER = ".mesh-demo"
-"""Tells a folder that this demo made, and may make again, from somebody's own."""
+"""Marks a folder that the demo created and may therefore replace."""
 
 
 class DemoFolderTaken(MeshError):
-    """{folder} exists and was not made by this demo. Name another with -o, or remove it."""
+    """{folder} exists and was not created by this demo. Choose another folder with -o, or remove it."""
 
 
 class DemoRenderFailed(MeshError):
@@ -56,8 +56,8 @@ class DemoRenderFailed(MeshError):
 
 
 class DemoFramesDiffer(MeshError):
-    """Frame {frame} rendered by the mesh is not what one node alone renders. This is a bug in mesh; please
-    report it with both EXR files and the processor types of the machine."""
+    """Frame {frame} from the mesh differs from the same frame rendered by a single node. This is a bug in mesh; please
+    report it with both EXR files and the machine's processor type."""
 
     exit_code = ExitCode.FRAMES_FAILED
 
@@ -69,15 +69,21 @@ class DemoFramesDiffer(MeshError):
     type=click.Path(path_type=Path),
     default=Path("demo-output"),
     show_default=True,
-    help="Folder for the frames; one that an earlier demo made is replaced.",
+    help="The folder for the frames. A folder created by an earlier demo is replaced.",
 )
 def demo(output: Path) -> None:
-    """See a mesh of three nodes render and survive a kill.
+    """Render on three local nodes and kill one of them midway.
 
-    Starts three nodes on this machine that find each other by themselves, submits an animated still life
-    from a fourth place, kills one node in the middle, and ends with every frame as EXR and PNG, an animated
-    preview, and proof that the frames are what one machine alone would have rendered. Needs about a minute,
-    and half a minute more the first time; leaves nothing behind but the output folder.
+    The demo starts three nodes on this machine, which discover each other. It submits an animated still life from a fourth
+    node, and kills one of the three during the render. You get every frame as EXR and PNG, an animated preview, and checksums
+    that show that the mesh rendered the same frame as a single machine.
+
+    It takes about a minute, plus half a minute the first time. It leaves nothing behind except the output folder.
+
+    \b
+    Examples:
+      mesh demo
+      mesh demo -o first-try
     """
     sys.exit(_demo(output))
 
@@ -88,7 +94,7 @@ def _demo(output: Path) -> ExitCode:
     homes = output / ".nodes"
     with ExitStack() as stack:
         stack.callback(shutil.rmtree, homes, ignore_errors=True)
-        say("computing the scene")
+        say("generating the scene")
         _write_scene(scene)
         alone, seconds = _render_alone(scene, output, homes / "alone")
         say(f"that took {duration(seconds)}")
@@ -110,7 +116,7 @@ def _demo(output: Path) -> ExitCode:
 
 
 def _make_folder(output: Path) -> None:
-    """An empty folder of ours at `output`. Raises DemoFolderTaken, UnwritableFolder."""
+    """Create an empty, marked folder at `output`. Raises DemoFolderTaken or UnwritableFolder."""
     try:
         if output.exists():
             if not (output / _MARKER).is_file() and any(output.iterdir()):
@@ -140,10 +146,10 @@ def _prepare(scene: Path, frames: tuple[int, ...]) -> Prepared:
 
 
 def _render_alone(scene: Path, output: Path, home: Path) -> tuple[str, float]:
-    """Frame WITNESS rendered by one node that knows nobody: the SHA-256 of its EXR, and how many seconds it
-    took. Compiles the path tracer where that has not been done."""
+    """Render frame WITNESS on an isolated node, and return the SHA-256 of its EXR and the seconds it took. This also
+    compiles the path tracer if necessary."""
     say(
-        f"rendering frame {WITNESS} on one node alone, to compare with (the first time, this compiles the renderer)"
+        f"rendering frame {WITNESS} on a single node for comparison (the first run also compiles the renderer)"
     )
     began = time.monotonic()
     pattern = OutputPattern(output / "alone", "still-life.####", (".exr",))
@@ -162,7 +168,7 @@ def _render_alone(scene: Path, output: Path, home: Path) -> tuple[str, float]:
 
 
 def _make_preview(output: Path, pattern: OutputPattern) -> Path:
-    """One animated image of all frames."""
+    """Combine all frames into one animated image."""
     preview = output / "still-life.webp"
     pngs = tuple(str(file) for frame in FRAMES for file in pattern.files(frame) if file.suffix == ".png")
     with WriterClient() as writer:
@@ -173,7 +179,7 @@ def _make_preview(output: Path, pattern: OutputPattern) -> Path:
 def _conclude(
     report: KillingReport, alone: str, pattern: OutputPattern, preview: Path, seconds: float
 ) -> None:
-    """The closing lines: the kill's cost, the time, and the two digests."""
+    """Print the summary: the work lost to the kill, the time and the two checksums."""
     exr = next(file for file in pattern.files(WITNESS) if file.suffix == ".exr")
     meshed = hashlib.sha256(exr.read_bytes()).hexdigest()
     assert report.job is not None
@@ -184,13 +190,13 @@ def _conclude(
             f"Killed:       {VICTIM}; {report.lost_buckets} of {total} buckets were lost with it and rendered again"
         )
     else:
-        click.echo(f"Killed:       nobody; the job was done before {VICTIM}'s turn came")
-    click.echo(f"Redone twice: {redone} of {total} buckets")
+        click.echo(f"Killed:       none; the job finished before {VICTIM} could be killed")
+    click.echo(f"Duplicated:   {redone} of {total} buckets")
     click.echo(f"Wall time:    {duration(seconds)}, from the first node's start to the preview")
-    click.echo(f"SHA-256 of frame {WITNESS} by the mesh:  {meshed}")
-    click.echo(f"SHA-256 of frame {WITNESS} by one node:  {alone}")
+    click.echo(f"SHA-256 of frame {WITNESS} from the mesh:  {meshed}")
+    click.echo(f"SHA-256 of frame {WITNESS} from one node:  {alone}")
     if meshed != alone:
         raise DemoFramesDiffer(frame=WITNESS)
-    click.echo("              equal, to the bit")
+    click.echo("              identical, bit for bit")
     click.echo(f"Frames:       {pattern}")
     click.echo(f"Preview:      {preview}")

@@ -1,6 +1,6 @@
-"""The demo's nodes: real processes with a data folder each, and a report that kills one of them in the middle.
+"""The demo's nodes, which are real processes with their own data folders, and a report that kills one of them midway.
 
-All of them are gone when the stack they were started on unwinds, whichever way that happens.
+Every node is stopped when the ExitStack that it was started on unwinds.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from mesh.model.status import JobStatus, MeshStatus, NodeState
 
 VICTIM = "linus"
 KILL_AT = 0.4
-"""The part of the job that is done when a node is killed."""
+"""The fraction of the job that is done when the node is killed."""
 
 _NODES = ("ada", "grace", VICTIM)
 _DESK = "desk"
@@ -89,8 +89,8 @@ def _end(process: subprocess.Popen[bytes]) -> None:
 
 
 def start_mesh(stack: ExitStack, homes: Path) -> tuple[Client, DemoNode]:
-    """Three nodes and a desk, all of one mesh: the desk's client, and the node to kill."""
-    say(f"starting three nodes: {', '.join(_NODES)}; they find each other by themselves")
+    """Start a mesh of three render nodes and one that only submits. Returns the submitter's client and the node to kill."""
+    say(f"starting three nodes ({', '.join(_NODES)}), which discover each other")
     here = ("--loopback", "--port", "0")
     first = start(stack, _NODES[0], homes / _NODES[0], "--found", "--threads", "1", *here)
     with first.connect() as founder:
@@ -104,7 +104,7 @@ def start_mesh(stack: ExitStack, homes: Path) -> tuple[Client, DemoNode]:
         for node in (first, *others):
             if node.process.poll() is not None:
                 node.connect()
-    say(f"{len(_NODES)} nodes have found each other; submitting from a fourth place, the {_DESK}")
+    say(f"{len(_NODES)} nodes have found each other; submitting from a fourth node, {_DESK}")
     return client, next(node for node in others if node.name == VICTIM)
 
 
@@ -113,7 +113,7 @@ def _all_here(status: MeshStatus, count: int) -> bool:
 
 
 class KillingReport:
-    """Another report, with a kill in the middle."""
+    """Wraps another report, and kills a node once the job is partly done."""
 
     def __init__(self, inner: Report, victim: DemoNode) -> None:
         self._inner = inner
@@ -155,7 +155,7 @@ class KillingReport:
         self._inner.close(closing)
 
     def _kill(self, look: Looked) -> None:
-        """kill -9, while it is rendering."""
+        """Kill the victim with SIGKILL while it is rendering."""
         self._victim.process.kill()
         self.killed = True
         doing = ""
@@ -165,7 +165,7 @@ class KillingReport:
                 first, end = activity.buckets
                 self.lost_buckets = round(activity.fraction * (end - first))
                 doing = f" in the middle of {activity.what}"
-        self._inner.note(f"*** {self._victim.name} is killed (kill -9){doing} ***")
+        self._inner.note(f"*** killed {self._victim.name} (kill -9){doing} ***")
 
 
 def say(sentence: str) -> None:

@@ -1,4 +1,4 @@
-"""Commands that change how a job is treated while it runs: edit, exclude, include."""
+"""Commands that change how a running job is scheduled: edit, exclude and include."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import click
 
 from mesh.cli.common import connect, json_option, print_json
 from mesh.cli.misuse import MeshCommand, slips
-from mesh.cli.terms import AFTER, NODES, PRIORITY, TAGS
+from mesh.cli.terms import AFTER, CATEGORY_HELP, NODES, PRIORITY, PRIORITY_HELP, TAGS
 from mesh.control.bodies import CheckRequest
 from mesh.control.terms import JobChange, JobTerms
 from mesh.model.status import JobStatus
@@ -15,19 +15,27 @@ from mesh.model.words import plural, size
 
 @click.command(cls=MeshCommand, checks=True)
 @click.argument("job")
+@click.option("--priority", type=PRIORITY, metavar="N", help=PRIORITY_HELP)
+@click.option("--category", metavar="NAME", help=CATEGORY_HELP)
 @click.option(
-    "--priority", type=PRIORITY, metavar="N", help="Beside a job of 1, one of 2 gets twice as much."
-)
-@click.option("--category", metavar="NAME", help="Categories with work get equal parts of the mesh.")
-@click.option("--tags", type=TAGS, help="Only nodes that carry all of these; '' for any.")
-@click.option(
-    "--on", type=NODES, metavar=NODES.name, help="Only these nodes; `local` is this one, `any` any."
+    "--tags", type=TAGS, help="Render only on nodes that have all of these tags. '' removes the restriction."
 )
 @click.option(
-    "--frames", metavar="SET|all", help="Begin nothing but these for now, such as 1-50; the rest waits."
+    "--on",
+    type=NODES,
+    metavar=NODES.name,
+    help="Render only on these nodes. `local` is this machine; `any` removes the restriction.",
 )
 @click.option(
-    "--after", type=AFTER, metavar=AFTER.name, help="Start when these jobs are done; `none` for now."
+    "--frames",
+    metavar="SET|all",
+    help="Start only these frames for now, such as 1-50. The others wait until you specify `all`.",
+)
+@click.option(
+    "--after",
+    type=AFTER,
+    metavar=AFTER.name,
+    help="Start only after these jobs are done. `none` removes the dependency.",
 )
 @json_option
 def edit(
@@ -40,13 +48,13 @@ def edit(
     after: tuple[str, ...] | None,
     as_json: bool,
 ) -> None:
-    """Change a job's priority, category, tags, nodes or frames while it runs.
+    """Change a job's priority, category, tags, nodes or frames.
 
-    Nodes that may no longer take part stop at once, and what they had not finished goes to others. Pixels
-    never change. JOB is an id, the beginning of one, or a name.
+    You can do this while the job is running, and it never affects the pixels. Nodes that are no longer eligible stop at once,
+    and other nodes take over their unfinished work. JOB is a job's name, its ID or a prefix of its ID.
 
-    A job that comes after others waits until every frame of theirs is rendered. Where one of them is cancelled, or
-    has failed frames, it waits for you: `mesh retry` tries these again, `--after none` starts it all the same.
+    A job with --after waits until every frame of the other jobs is rendered. If one of them is cancelled or has failed
+    frames, the job keeps waiting. Use `mesh retry` to render the failed frames again, or `--after none` to start anyway.
 
     \b
     Examples:
@@ -61,7 +69,7 @@ def edit(
     change = JobChange(priority=priority, category=category, tags=tags, on=on, frames=limit, after=after)
     if change == JobChange() and not slips():
         raise click.UsageError(
-            "Nothing is to be changed; give --priority, --category, --tags, --on, --frames or --after."
+            "Nothing to change. Specify --priority, --category, --tags, --on, --frames or --after."
         )
     _change(job, change, as_json)
 
@@ -71,9 +79,13 @@ def edit(
 @click.argument("nodes", nargs=-1, required=True, metavar="NODE...")
 @json_option
 def exclude(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
-    """Keep nodes from rendering a job.
+    """Stop nodes from rendering a job.
 
-    They stop its work at once, and others take it up. `mesh include` lets them back in.
+    The nodes stop working on the job at once, and other nodes take over. `mesh include` undoes this.
+
+    \b
+    Example:
+      mesh exclude still-life render2 render3
     """
     _change(job, JobChange(exclude=nodes), as_json)
 
@@ -83,11 +95,18 @@ def exclude(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
 @click.argument("nodes", nargs=-1, required=True, metavar="NODE...")
 @json_option
 def include(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
-    """Let nodes render a job again.
+    """Allow excluded or blocked nodes to render a job again.
 
-    Also those that are blocked because too many of its units failed on them: they then stay in it, whatever
-    fails. A node that was caught with false pixels of this job then gets work of all jobs again, where the job's
-    submitter or an admin says so; of another job, it then gets work of this one.
+    A node is blocked when too many of the job's work units fail on it. Once you include it, further failures do not block
+    it again.
+
+    This command also applies to a node that was banned for an incorrect result. If that result belonged to this job, and you
+    are the job's submitter or an admin, the ban is lifted for all jobs. If it belonged to another job, the ban is lifted for
+    this job only.
+
+    \b
+    Example:
+      mesh include still-life render2
     """
     _change(job, JobChange(include=nodes), as_json)
 
@@ -111,7 +130,7 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
 
 
 def treatment(job: JobStatus) -> str:
-    """How a job is treated, in one line: every constraint that was set, and no other."""
+    """Describe a job's scheduling settings in one line, omitting those that have their default."""
     parts = [f"priority {job.priority}"] if job.priority != 1 else []
     if job.category:
         parts.append(f"category {job.category}")
@@ -128,7 +147,7 @@ def treatment(job: JobStatus) -> str:
     if job.blocked:
         parts.append(f"blocked after failures: {', '.join(job.blocked)}")
     if job.distrusted:
-        parts.append(f"distrusted for false pixels: {', '.join(job.distrusted)}")
+        parts.append(f"banned for incorrect results: {', '.join(job.distrusted)}")
     if job.after:
         parts.append(f"after {' and '.join(job.after)}")
     if job.limit:
@@ -136,5 +155,5 @@ def treatment(job: JobStatus) -> str:
     if job.order != "forward":
         parts.append(f"frames {job.order}")
     if job.chunk:
-        parts.append(f"at most {plural(job.chunk, 'frame')} handed out at once")
-    return ", ".join(parts) or "like any other job"
+        parts.append(f"at most {plural(job.chunk, 'frame')} assigned at a time")
+    return ", ".join(parts) or "default settings"

@@ -1,4 +1,4 @@
-"""The options of whichever engine renders, as options of submit: made from its dataclass, so that none is written twice."""
+"""Builds the engine-specific options of submit from the engine's options dataclass, so that each is defined once."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from mesh.model.bounds import Range
 
 _CHOSEN = "mesh.engine"
 _PREFIX = "engine_"
-"""Of parameters, so that an engine's options may have any name."""
+"""The prefix of parameter names, which keeps an engine's options from colliding with those of submit."""
 
 
 class EngineOption(click.Option):
-    """One of an engine's options. `section` is the heading of the help that begins with it, if any."""
+    """An engine's option. `section` is the help heading that starts at this option, if any."""
 
     def __init__(self, *args: Any, section: str = "", **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -31,7 +31,7 @@ class EngineOption(click.Option):
 
 
 class _Read(click.ParamType[Any]):
-    """What an engine reads in a way of its own."""
+    """A value that the engine parses with its own function."""
 
     name = "TEXT"
 
@@ -48,7 +48,7 @@ class _Read(click.ParamType[Any]):
 
 
 class _Member(click.Choice[Any]):
-    """One of an enum's values, which gives its member."""
+    """A choice among an enum's values, converted to the member."""
 
     def __init__(self, kind: type[Enum]) -> None:
         super().__init__([str(member.value) for member in kind])
@@ -61,8 +61,8 @@ class _Member(click.Choice[Any]):
 
 
 def find_engine(words: Sequence[str]) -> Engine[Any]:
-    """Which engine the words of a command line mean: the one that is named, else that of the first scene file among them,
-    else the first that there is. Raises click.BadParameter for a name that none has."""
+    """The engine that a command line selects: the one named by --engine, otherwise the one for the first scene file,
+    otherwise the first registered. Raises click.BadParameter for an unknown name."""
     for index, word in enumerate(words):
         name = words[index + 1] if word == "--engine" and index + 1 < len(words) else ""
         name = name or (word.removeprefix("--engine=") if word.startswith("--engine=") else "")
@@ -79,7 +79,7 @@ def find_engine(words: Sequence[str]) -> Engine[Any]:
 
 
 def choose_engine(ctx: click.Context, words: Sequence[str]) -> None:
-    """Have the command at hand take the options of the engine that `words` mean."""
+    """Make the current command accept the options of the engine that `words` select."""
     ctx.meta[_CHOSEN] = find_engine(words)
 
 
@@ -131,7 +131,7 @@ def _option(field: Field[Any], hint: Any, how: How) -> EngineOption:
 
 
 def _kind(hint: Any) -> tuple[Any, Range]:
-    """The plain type of a field, and its range where it is a number."""
+    """The underlying type of a field, and its range if it is a number."""
     if get_origin(hint) in (Union, types.UnionType):
         (hint,) = (one for one in get_args(hint) if one is not type(None))
     limits = Range(-(2**63), 2**63 - 1)

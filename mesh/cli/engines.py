@@ -1,4 +1,4 @@
-"""The engines command: which renderers there are, and setting one up."""
+"""The engines command, which lists and installs renderers."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from mesh.engines.registry import engine, engines
 @json_option
 @click.pass_context
 def engines_command(ctx: click.Context, as_json: bool) -> None:
-    """List the renderers here and on other nodes, or set one up.
+    """List the renderers on every node, or install one.
 
-    It says what each has on its machine: of a Blender `gpu` and its kind, `eevee` where there is a graphics driver, and
-    `denoiser` where it was built with one, `fluids` where smoke and liquids work.
+    The OFFERS column shows what each renderer supports on its machine. For Blender, that is `gpu` and the type of GPU,
+    `eevee` if there is a graphics driver, `denoiser` if the build includes one, and `fluids` if smoke and liquids work.
 
     \b
     Examples:
       mesh engines
-      mesh engines install blender 4.5   # from PyPI, in an environment of its own
+      mesh engines install blender 4.5   # from PyPI, into its own environment
     """
     if ctx.invoked_subcommand is not None:
         return
     settings = load_config(Paths.locate().config_file).engines
-    with telling("Trying out renderers."):
+    with telling("Testing the installed renderers."):
         for one in engines():
             one.explore(settings.get(one.name, {}))
     rows = [
@@ -65,11 +65,11 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
 @click.argument("name", metavar="ENGINE")
 @click.argument("version")
 def install(name: str, version: str) -> None:
-    """Set a renderer up on this machine.
+    """Install a renderer on this machine.
 
     \b
     Example:
       mesh engines install blender 4.5
     """
     engine(name).install(version, lambda sentence: click.echo(sentence, err=True))
-    click.echo(f"{name} {version} is ready, and a node that runs here offers it within seconds.")
+    click.echo(f"{name} {version} is installed. A node running on this machine will offer it within seconds.")

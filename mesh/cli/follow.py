@@ -1,4 +1,4 @@
-"""Follows one job to its end, writing its frames: the second half of submit, and all of collect."""
+"""Follows a job until it ends and writes its frames. This is the second half of submit, and all of collect."""
 
 from __future__ import annotations
 
@@ -33,29 +33,29 @@ from mesh.model.status import ENDED, JobState, JobStatus
 
 
 class LeftBehind(MeshError):
-    """{reason} Other nodes go on with the job; then, or from any of them, fetch its frames with: {command}"""
+    """{reason} Other nodes continue the job. Fetch its frames from any of them, or here once the node is back, with: {command}"""
 
     exit_code = ExitCode.NO_MESH
 
 
 class NoRoomForFrames(MeshError):
-    """The disk of {folder} is full. Make room{first}, then fetch what is missing with `{command}`."""
+    """The disk that holds {folder} is full. Free some space{first}, then fetch the missing frames with `{command}`."""
 
 
 class FolderGone(MeshError):
-    """Frames cannot be written to {folder} any more: {reason}. See to that{first}, then fetch what is missing with `{command}`."""
+    """Frames can no longer be written to {folder}: {reason}. Fix that{first}, then fetch the missing frames with `{command}`."""
 
 
 class FramesKept(MeshError):
-    """{reason} Nothing is lost: what is rendered stays in the mesh. Fetch it{first} into another folder with `{elsewhere}`, or replace such files with `{command} --overwrite`."""
+    """{reason} Nothing is lost: the rendered frames stay in the mesh. Fetch them{first} into another folder with `{elsewhere}`, or replace the existing files with `{command} --overwrite`."""
 
 
 class FramesHeldUp(MeshError):
-    """{reason} Then fetch what is missing with: {command}"""
+    """{reason} Then fetch the missing frames with: {command}"""
 
 
 class WriterLost(MeshError):
-    """{reason} Fetch what is missing{first} with `{command}`."""
+    """{reason} Fetch the missing frames{first} with `{command}`."""
 
 
 class Choice(Enum):
@@ -68,8 +68,8 @@ class Choice(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Following:
-    """What to follow, and how: `job` by its id in hex. `output` and `formats` are the user's `-o` and `--format`, to be
-    repeated in a printed command."""
+    """The job to follow, by its ID in hex, and how to write its frames. `output` and `formats` are the user's `-o` and
+    `--format`, which suggested commands repeat."""
 
     client: Client
     job: str
@@ -80,22 +80,22 @@ class Following:
     formats: tuple[Format, ...] = ()
     look: Look = field(default_factory=Look)
     receipt: SubmitReceipt | None = None
-    """Of a job that was submitted just now, which is to be told."""
+    """The receipt to report, if the job was just submitted."""
     own_node: bool = False
-    """The node ends with this command, so that nothing renders after it."""
+    """Whether the node stops with this command, so that nothing renders afterwards."""
     whole_mesh: bool = False
-    """So does every other node, and all they have: there is no choice after Ctrl-C, and nothing to collect."""
+    """Whether every node stops with this command and discards its data. Ctrl-C then offers no choice and no collect command."""
     existing: Existing = Existing.REFUSE
 
     @property
     def after_joining(self) -> str:
-        """What has to be done before `mesh collect`, for the middle of a sentence."""
+        """A clause that names what must be done before `mesh collect`, if anything."""
         return ", after `mesh join`," if self.own_node else ""
 
 
 def follow(following: Following) -> ExitCode:
-    """Until the job has ended or the user has had enough. Prints the closing summary. Raises LeftBehind, and what
-    `Collector.run` raises."""
+    """Follow the job until it ends or the user interrupts, then print the summary. Raises LeftBehind and the errors of
+    `Collector.run`."""
     name = short(bytes.fromhex(following.job))
     command = _command(following, name)
     try:
@@ -122,7 +122,7 @@ def follow(following: Following) -> ExitCode:
         raise FramesHeldUp(reason=error, command=command) from error
     except BrokenPipeError:
         drop_output()
-        click.echo(f"mesh: Nobody reads this any more; {_how_to_collect(following, name)}", err=True)
+        click.echo(f"mesh: The output pipe was closed; {_how_to_collect(following, name)}", err=True)
         return ExitCode.INTERRUPTED
 
 
@@ -150,7 +150,7 @@ def _follow(following: Following) -> ExitCode:
                 job = _run(collector, report, partial(_tell_remark, following, told))
                 break
             except KeyboardInterrupt:
-                following.client.close()  # whatever was on its way belongs to nobody now
+                following.client.close()  # discard any response that is still in flight
                 report.pause()
                 name = short(bytes.fromhex(collector.job))
                 choice = _ask(following, name)
@@ -164,20 +164,20 @@ def _follow(following: Following) -> ExitCode:
                 report.note(_how_to_collect(following, name))
             return ExitCode.INTERRUPTED
         if following.own_node and (others := _others(following)):
-            report.note(f"not finished yet: {others}; a node that stays goes on: `mesh join`")
+            report.note(f"not finished yet: {others}; to continue rendering, start a node with `mesh join`")
         report.close(Closing(job, collector.written, str(pattern), time.monotonic() - started))
     return ExitCode.DONE if job.state is JobState.DONE else ExitCode.FRAMES_FAILED
 
 
 def _company(following: Following) -> str:
-    """Who renders where no node runs: a node that ends with the last command that uses it."""
+    """The note that a temporary node is rendering, and which other jobs it has."""
     others = _others(following)
     together = f", together with {others}" if others else ""
-    return f"no node runs here: this command renders by itself{together}"
+    return f"no node is running here, so this command renders on a temporary one{together}"
 
 
 def _others(following: Following) -> str:
-    """The jobs here that have not ended, beside the one that is followed; empty where there is none."""
+    """Name the unfinished jobs other than the followed one. Returns an empty string if there are none."""
     jobs = [
         job for job in following.client.status().jobs if job.state not in ENDED and job.job != following.job
     ]
@@ -198,7 +198,7 @@ def _run(collector: Collector, report: Report, remark: Callable[[FrameWritten], 
 
 
 def _tell_remark(following: Following, told: set[Remark], written: FrameWritten) -> None:
-    """Of the first frame that looks so; a thousand others need not say it again."""
+    """Print each kind of remark once, for the first frame that has it."""
     if written.remark is not None and written.remark not in told:
         told.add(written.remark)
         ends = following.own_node or following.whole_mesh
@@ -208,17 +208,17 @@ def _tell_remark(following: Following, told: set[Remark], written: FrameWritten)
 
 
 def _ask(following: Following, name: str) -> Choice:
-    """What the user wants; where nobody can be asked, or there is nothing to ask, to detach."""
+    """Ask what to do after Ctrl-C. Detaches if there is no terminal or no real choice."""
     if following.whole_mesh or isinstance(following.report, JsonReport) or not _can_ask():
         return Choice.DETACH
-    leave = "[d]etach until a node runs here" if following.own_node else "[d]etach: it goes on"
-    click.echo(f"\n{name}: {leave}, [c]ancel it, or [g]o on watching?", nl=False)
+    leave = "[d]etach until a node runs here" if following.own_node else "[d]etach and let it run"
+    click.echo(f"\n{name}: {leave}, [c]ancel it, or [g]o back to watching?", nl=False)
     answers = {choice.value: choice for choice in Choice}
     while True:
         try:
             answer = click.prompt("", default="d", show_default=False, prompt_suffix=" ").strip().lower()
         except (click.Abort, KeyboardInterrupt):
-            click.echo()  # what is said next is not to stand beside the ^C
+            click.echo()  # start a new line after the ^C
             return Choice.DETACH
         if answer[:1] in answers:
             return answers[answer[:1]]
@@ -231,30 +231,32 @@ def _can_ask() -> bool:
 
 def _how_to_collect(following: Following, name: str) -> str:
     if following.whole_mesh:
-        return f"its nodes end with this command; the frames that are written are in {following.pattern}"
+        return f"the nodes stop with this command; the frames written so far are in {following.pattern}"
     command = _command(following, name)
     if following.own_node:
-        return f"this command's node ends with it; go on with `mesh join`, then fetch frames with: {command}"
-    return f"{name} goes on; fetch its frames with: {command}"
+        return f"the temporary node stops with this command; resume with `mesh join`, then fetch the frames with: {command}"
+    return f"{name} keeps running; fetch its frames with: {command}"
 
 
 def _cancelled(following: Following, name: str, written: Sequence[int]) -> str:
-    """Nodes render frames in no order, so no folder shows where a job has stopped."""
+    """List the frames that were written. Nodes render out of order, so the folder does not show where the job stopped."""
     told = f"{name} is cancelled; {frames_in_words(written) if written else 'no frame'} written to {following.pattern}"
     if following.existing is Existing.OVERWRITE:
-        told += ", and any others there are older"
-    return f"{told}; fetch what else is rendered{following.after_joining} with: {_command(following, name)}"
+        told += ", and any other frames there are from an earlier render"
+    return (
+        f"{told}; fetch any other rendered frames{following.after_joining} with: {_command(following, name)}"
+    )
 
 
 def _command(following: Following, name: str) -> str:
-    """Fetches the rest. Where frames were to be replaced, nobody can tell later which of those on disk are this job's."""
+    """The command that fetches the remaining frames. It repeats --overwrite, since files on disk may be from an earlier job."""
     existing = Existing.OVERWRITE if following.existing is Existing.OVERWRITE else Existing.SKIP
     return collect_command(name, following.output, following.formats, following.look, existing)
 
 
 @contextmanager
 def _terminated_as_interrupted() -> Iterator[None]:
-    """SIGTERM as Ctrl-C, so that what is half-written goes and the command to collect is printed."""
+    """Treat SIGTERM like Ctrl-C, so that partial files are removed and the collect command is printed."""
 
     def interrupt(_signal: int, _frame: FrameType | None) -> None:
         raise KeyboardInterrupt

@@ -1,4 +1,4 @@
-"""Commands about one job: show, and cancel, pause, resume, retry."""
+"""Commands that show or control jobs: show, cancel, pause, resume and retry."""
 
 from __future__ import annotations
 
@@ -23,13 +23,14 @@ from mesh.model.words import duration, listed, percent, picture, plural
     "--frames",
     "each",
     is_flag=True,
-    help="List all frames: how far they are, and who renders or rendered them. Those that stand alike share a line.",
+    help="List every frame with its progress and the nodes that render it. Frames with the same status share a line. "
+    "The state `last step` means post-processing, such as denoising.",
 )
 @json_option
 def show(job: str, each: bool, as_json: bool) -> None:
-    """Show one job: progress, who did what, failures.
+    """Show a job's progress, nodes and failures.
 
-    JOB is an id, the beginning of one, or a name.
+    JOB is a job's name, its ID or a prefix of its ID.
 
     \b
     Examples:
@@ -51,7 +52,7 @@ def show(job: str, each: bool, as_json: bool) -> None:
 
 
 def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStatus]) -> list[tuple[str, ...]]:
-    """A line for frames that stand alike, with what is being rendered now."""
+    """One row for each run of frames with the same status, including work in progress."""
     doing: dict[str, list[tuple[str, ActivityStatus]]] = {}
     for node in nodes:
         for one in node.activities:
@@ -90,13 +91,13 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
         "done": detail.done or "none",
         "failed": detail.failed or "none",
         "time": f"{duration(job.elapsed_seconds)}, {_left(job)}",
-        "treated": treatment(job),
-        "safe": "on other nodes too" if job.durable else "not yet on other nodes",
+        "policy": treatment(job),
+        "copies": "on other nodes too" if job.durable else "not yet on other nodes",
     }
     if job.usage > 0:
-        facts["nodes"] = f"{job.usage:.1f} at work, in the mean over ten seconds"
+        facts["nodes"] = f"{job.usage:.1f} working, averaged over ten seconds"
     if last_steps := [
-        f"{node.name} is at {one.what}"
+        f"{node.name} is working on {one.what}"
         for node in nodes
         for one in node.activities
         if one.job == job.job and one.is_last_step
@@ -107,9 +108,9 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
     if job.left_out:
         facts["left out"] = "; ".join(job.left_out)
     if job.speculated:
-        facts["twice"] = f"{plural(job.speculated, 'bucket')} also started elsewhere, for a node took long"
+        facts["twice"] = f"{plural(job.speculated, 'bucket')} also started elsewhere, because a node was slow"
     if job.waiting:
-        facts["waits"] = job.waiting
+        facts["waiting"] = job.waiting
     print_facts(job.name, job.short, facts, 7, job.verdicts)
     if job.shares:
         click.echo()
@@ -129,12 +130,12 @@ def _left(job: JobStatus) -> str:
         return f"{duration(job.eta_seconds)} left"
     under_way = job.state in (JobState.WAITING, JobState.RUNNING, JobState.PAUSED)
     if under_way and job.waiting:
-        return "it waits"
-    return "nobody knows yet how much is left" if under_way else "nothing left"
+        return "waiting"
+    return "time left unknown" if under_way else "nothing left"
 
 
 def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> click.Command:
-    """A command that does `action` to jobs and says what is `done` about each, as it was before."""
+    """Build a command that applies `action` to jobs. `done` describes the result, given a job's earlier status."""
 
     def act(jobs: tuple[str, ...], as_json: bool) -> None:
         mistakes = Mistakes()
@@ -154,7 +155,10 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
                         click.echo(f"{status.name} ({status.short}) {done(before)}")
         mistakes.tell()
 
-    act.__doc__ = f"{about}\n\nJOB is an id, the beginning of one, or a name. Of several nothing is done unless all are known."
+    act.__doc__ = (
+        f"{about}\n\nJOB is a job's name, its ID or a prefix of its ID. If any of the jobs is unknown, none is changed."
+        f"\n\n\b\nExamples:\n  mesh {action.value} still-life\n  mesh {action.value} 7f3a-91c2 0c1d-22ef"
+    )
     decorate: Callable[[Callable[..., None]], Callable[..., None]] = click.argument(
         "jobs", nargs=-1, required=True, metavar="JOB..."
     )
@@ -163,8 +167,8 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
 
 def _again(job: JobStatus) -> str:
     if not job.frames_failed:
-        return "has no failed frame; it waits no longer for nodes that are away."
-    return f"tries {plural(job.frames_failed, 'failed frame')} again, and waits no longer for nodes that are away."
+        return "has no failed frames, and no longer waits for offline nodes."
+    return f"is retrying {plural(job.frames_failed, 'failed frame')}, and no longer waits for offline nodes."
 
 
 def _cancelled(job: JobStatus) -> str:
@@ -175,17 +179,18 @@ def _cancelled(job: JobStatus) -> str:
 
 cancel = _action(
     JobAction.CANCEL,
-    "Stop jobs; what is rendered stays.",
+    "Cancel jobs, keeping the frames that are already rendered.",
     _cancelled,
 )
 pause = _action(
     JobAction.PAUSE,
-    "Start nothing more of jobs until resumed.",
-    lambda job: f"is paused; go on with: mesh resume {job.short}",
+    "Pause jobs, so that no new work starts on them.",
+    lambda job: f"is paused. Resume it with: mesh resume {job.short}",
 )
-resume = _action(JobAction.RESUME, "Go on with paused jobs.", lambda _job: "goes on.")
+resume = _action(JobAction.RESUME, "Resume paused jobs.", lambda _job: "has resumed.")
 retry = _action(
     JobAction.RETRY,
-    "Render failed frames again.\n\nNor does a job wait any longer for nodes that are away: what only they have is rendered again, and what they may be at.",
+    "Render failed frames again.\n\nThe job also stops waiting for offline nodes. Results that only those nodes hold are "
+    "rendered again, and so is any work that they may still be doing.",
     _again,
 )

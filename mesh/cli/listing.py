@@ -1,4 +1,4 @@
-"""The jobs command: all jobs or those that are meant, a line each, and why any of them waits."""
+"""The jobs command, which prints one line for each job and the reason why any of them is waiting."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 _ENOUGH = 40
-"""Lines that a terminal is shown unless more are asked for."""
+"""The maximum number of jobs listed on a terminal, unless --last asks for more."""
 _NAMED = 3
-"""Jobs that wait for the same thing are named, so many of them."""
+"""The maximum number of jobs named in one line about a shared reason for waiting."""
 
 
 class States(click.ParamType[tuple[JobState, ...]]):
@@ -37,7 +37,7 @@ class States(click.ParamType[tuple[JobState, ...]]):
         try:
             return tuple(dict.fromkeys(JobState(part.strip().lower()) for part in value.split(",")))
         except ValueError:
-            self.fail(f"{value!r} is not made of {', '.join(JobState)}", param, ctx)
+            self.fail(f"{value!r} is not a list of states; choose from {', '.join(JobState)}", param, ctx)
 
     def shell_complete(
         self, _ctx: click.Context, _param: click.Parameter, incomplete: str
@@ -55,17 +55,23 @@ class States(click.ParamType[tuple[JobState, ...]]):
     type=States(),
     metavar=States.name,
     default=(),
-    help=f"Only jobs in one of these states: {', '.join(JobState)}.",
+    help=f"List only jobs in one of these states: {', '.join(JobState)}.",
 )
-@click.option("--mine", is_flag=True, help="Only jobs that you submitted, from whatever machine.")
-@click.option("--user", metavar="NAME", help="Only jobs of this user; ada@studio for one machine's.")
-@click.option("--last", type=Whole(1), metavar="N", help="Of those, only the newest N.")
+@click.option("--mine", is_flag=True, help="List only jobs that you submitted, from any machine.")
+@click.option(
+    "--user",
+    metavar="NAME",
+    help="List only this user's jobs. ada@studio selects those submitted from one machine.",
+)
+@click.option("--last", type=Whole(1), metavar="N", help="List only the newest N of the matching jobs.")
 @json_option
 def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int | None, as_json: bool) -> None:
-    """List the jobs: all of them, or those that are meant.
+    """List jobs, optionally filtered.
 
-    Newest first; a job is named by its id, the beginning of one, or its name. On a terminal at most 40 lines, unless
-    --last asks for more: jobs that go on before those that have ended. Pipes and --json get every job.
+    The newest job comes first. Other commands accept a job's name, its ID or a prefix of its ID.
+
+    A terminal shows at most 40 jobs unless --last asks for more, and unfinished jobs take precedence over finished ones.
+    Piped output and --json include every job.
 
     \b
     Examples:
@@ -76,7 +82,7 @@ def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int |
     mistakes = slips()
     with mistakes:
         if mine and user is not None:
-            raise click.UsageError("--mine and --user exclude each other.")
+            raise click.UsageError("--mine and --user cannot be used together.")
     mistakes.tell()
     choice = JobChoice(states, this_user() if mine else user or "", last or 0)
     with connect() as client:
@@ -87,15 +93,17 @@ def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int |
         shown = found if last or not sys.stdout.isatty() else _most_wanted(found)
         _print_jobs(shown)
         if len(shown) < len(found):
-            click.echo(f"{plural(len(found) - len(shown), 'job')} more: --last {len(found)} shows all.")
+            click.echo(
+                f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
+            )
     elif choice == JobChoice():
         click.echo("No jobs yet. Submit one: mesh submit scene.glb --frames 1-24")
     else:
-        click.echo("There is no such job; `mesh jobs` lists all that there are.")
+        click.echo("No job matches. `mesh jobs` lists all jobs.")
 
 
 def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:
-    """As many as fit on a screen or two, in the order they were in."""
+    """Select as many jobs as fit on a screen or two, preferring unfinished ones and keeping the order."""
     under_way = tuple(state for state in JobState if state not in ENDED)
     first = choose(found, JobChoice(under_way, last=_ENOUGH))
     ended = choose(found, JobChoice(ENDED))[: _ENOUGH - len(first)]
@@ -127,7 +135,7 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
         if job.waiting:
             waiting.setdefault(job.waiting, []).append(job)
     for reason, alike in waiting.items():
-        click.echo(f"{_names(alike)} {'waits' if len(alike) == 1 else 'wait'}: {reason}.")
+        click.echo(f"{_names(alike)} {'is' if len(alike) == 1 else 'are'} waiting: {reason}.")
 
 
 def _names(jobs: Sequence[JobStatus]) -> str:

@@ -1,7 +1,7 @@
-"""`mesh logs --follow`: tells what becomes of a job's frames, or of one of them, until there is no more to come.
+"""`mesh logs --follow`: reports the progress of a job, or of one of its frames, until it ends.
 
-Polls the node whenever something has changed. Of what a renderer writes only what is new is told: the node has the end of
-it, and where more was written between two looks than it keeps, the lines between are lost.
+The node is polled whenever its status changes, and only new renderer output is printed. The node keeps just the end of that
+output, so lines are lost if the renderer writes more than that between two polls.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ from mesh.model.status import ENDED, EventStatus, JobStatus
 from mesh.model.words import clock
 
 _REFRESH = 1.0
-"""Seconds between two looks at the most."""
+"""The maximum number of seconds between two polls."""
 _PAUSE = 0.25
-"""And at the least."""
+"""The minimum number of seconds between two polls."""
 _STEPS = 10
-"""Words of progress for a unit."""
+"""How many progress lines are printed for one work unit."""
 
 
 class Teller(Protocol):
-    """Says what has come."""
+    """Prints updates as they arrive."""
 
     def attempt(self, one: AttemptEntry) -> None: ...
 
@@ -43,7 +43,7 @@ class Teller(Protocol):
 
 
 class LineTeller:
-    """Lines for people."""
+    """Prints updates as lines of text."""
 
     def __init__(self, show: Callable[[AttemptEntry], None], line: Callable[[RunningEntry], str]) -> None:
         self.attempt = show
@@ -93,7 +93,7 @@ class JsonTeller:
 
 
 def follow(client: Client, status: JobStatus, frame: int | None, teller: Teller) -> None:
-    """Until the job has ended, or all buckets of `frame` are there. A job that is paused is followed on."""
+    """Report updates until the job has ended or `frame` is complete. Pausing the job does not end this."""
     told: set[AttemptEntry] = set()
     stages: dict[tuple[str, int, int], object] = {}
     heard: dict[str, str] = {}
@@ -126,14 +126,14 @@ def follow(client: Client, status: JobStatus, frame: int | None, teller: Teller)
 
 
 def _complete(attempts: tuple[AttemptEntry, ...]) -> bool:
-    """Whether what was rendered of a frame makes it whole: all buckets, and its last step where it has one."""
+    """Whether these attempts complete a frame: every bucket, and post-processing if the frame has any."""
     done = {bucket for one in attempts if one.failure is None for bucket in range(one.start, one.stop)}
     return bool(attempts) and len(done) == attempts[0].of_buckets + attempts[0].last_step
 
 
 def news(before: str, now: str) -> str:
-    """What `now` has after the end of `before`, both being ends of one growing text; all of `now` where nothing of
-    `before` is left in it."""
+    """The part of `now` that follows `before`, where both are tails of one growing text. Returns all of `now` if they do
+    not overlap."""
     for start in range(len(before)):
         if now.startswith(before[start:]):
             return now[len(before) - start :]

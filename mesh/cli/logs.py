@@ -1,4 +1,4 @@
-"""The logs command: who tried what, who is at it, and what renderers wrote."""
+"""The logs command, which shows past and running attempts and the renderers' output."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from mesh.model.status import JobStatus
 from mesh.model.words import duration, harmless, percent, plural
 
 _LOG_SECONDS = 10.0
-"""For which a log that is on another node is waited for."""
+"""How long to wait for a log that is stored on another node."""
 
 
 @click.command(cls=MeshCommand)
@@ -29,20 +29,22 @@ _LOG_SECONDS = 10.0
     default=20,
     show_default=True,
     metavar="N",
-    help="Of each log, the last so many; 0 for all.",
+    help="Show the last N lines of each log; 0 shows all.",
 )
 @click.option(
     "--follow",
     is_flag=True,
-    help="Go on telling until the job has ended, or FRAME is done. With --json, one object a line.",
+    help="Keep printing updates until the job has ended or FRAME is done. With --json, print one object per line.",
 )
 @json_option
 def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -> None:
-    """Show how a job's frames were tried, and the logs of failures.
+    """Show a job's render attempts and the logs of failed ones.
 
-    Without FRAME, every attempt that failed; with it, all attempts at that frame, and who is at it. What a renderer
-    writes is shown while it renders where that is on this machine's node; from others it comes when a frame fails. Logs
-    are kept where the attempt failed and where the job was submitted. JOB is an id, the beginning of one, or a name.
+    Without FRAME, this lists every failed attempt. With FRAME, it lists all attempts at that frame, including those that are
+    running. JOB is a job's name, its ID or a prefix of its ID.
+
+    A renderer's output is shown live if it runs on this machine. Output from other nodes is available once a frame fails.
+    Logs are stored on the node where the attempt failed and on the node that submitted the job.
 
     \b
     Examples:
@@ -63,7 +65,7 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -
         running = listed.running if frame is not None else ()
         if not tried and not running:
             what = f"Frame {frame}" if frame is not None else "Nothing"
-            verb = "has not been tried to the end yet" if frame is not None else "has failed"
+            verb = "has no finished attempt yet" if frame is not None else "has failed"
             click.echo(f"{what} of {status.name} ({status.short}) {verb}.")
             return
         for number, alike in enumerate(_alike(tried)):
@@ -76,13 +78,13 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -
                 click.echo(f"    {line}")
         failed = sum(one.failure is not None for one in tried)
         if frame is None:
-            again = f". Try failed frames again: {steering_command('retry', status)}"
+            again = f". Retry the failed frames with: {steering_command('retry', status)}"
             hint = again if status.frames_failed else ""
-            click.echo(f"\n{plural(failed, 'failed attempt')}{hint or '; no frame has failed for good.'}")
+            click.echo(f"\n{plural(failed, 'failed attempt')}{hint or '; no frame has failed permanently.'}")
 
 
 def _alike(tried: tuple[AttemptEntry, ...]) -> list[list[AttemptEntry]]:
-    """Frames that failed on the same node for the same reason, with the same last words, are told together."""
+    """Group the frames that failed on the same node, for the same reason and with the same log."""
     found: dict[object, list[AttemptEntry]] = {}
     for number, one in enumerate(tried):
         whole = one.failure is not None and one.start == 0 and one.stop >= one.of_buckets
@@ -104,30 +106,30 @@ def _print_attempts(client: Client, job: str, alike: list[AttemptEntry], lines: 
 
 
 def last_lines(text: str, lines: int) -> list[str]:
-    """The last so many, and how many are left out; all for 0."""
+    """The last `lines` lines, after a note of how many are omitted. 0 returns all lines."""
     found = text.splitlines()
     if lines and len(found) > lines:
-        found[:-lines] = [f"... {len(found) - lines} lines before; --lines 0 shows them"]
+        found[:-lines] = [f"... {plural(len(found) - lines, 'earlier line')} omitted; --lines 0 shows all"]
     return found
 
 
 def running_line(one: RunningEntry) -> str:
-    """`frame 12 is with render2, 45 %`; what keeps it from having pixels instead of a share of none."""
-    return f"{_what(one)} is with {one.node}, {one.preparing or percent(one.fraction).strip()}"
+    """`frame 12 is running on render2, 45 %`. While the node is preparing, that stage replaces the percentage."""
+    return f"{_what(one)} is running on {one.node}, {one.preparing or percent(one.fraction).strip()}"
 
 
 def _what(attempt: AttemptEntry | RunningEntry) -> str:
     if attempt.start == 0 and attempt.stop >= attempt.of_buckets:
         return f"frame {attempt.frame}"
     if attempt.start == attempt.of_buckets:
-        return f"frame {attempt.frame}, its last step,"
+        return f"frame {attempt.frame}, post-processing,"
     return f"frame {attempt.frame}, buckets {attempt.start}-{attempt.stop - 1} of {attempt.of_buckets},"
 
 
 def _log(client: Client, job: str, attempt: AttemptEntry) -> str:
-    """What the renderer said, or a sentence where that cannot be had."""
+    """The renderer's output, or a message that explains why it is unavailable."""
     if attempt.log is None:
-        return "(the renderer said nothing)"
+        return "(the renderer printed nothing)"
     try:
         log = b"".join(client.get_blob(attempt.log, job, _LOG_SECONDS))
         return harmless(log.decode("utf-8", "replace"))

@@ -1,4 +1,4 @@
-"""How frames are written, as options of submit and collect: the look of PNGs, and the EXRs' precision."""
+"""The options of submit and collect that control how frames are written: the look of PNGs and the precision of EXRs."""
 
 from __future__ import annotations
 
@@ -43,27 +43,33 @@ def look_options(command: Command) -> Command:
             type=click.Choice([depth.value for depth in Depth]),
             default=Depth.HALF.value,
             show_default=True,
-            help="Of the EXRs' colours; distances, positions and ids always have 32.",
+            help="Bits per colour channel in EXRs. Distances, positions and IDs always have 32.",
         ),
-        click.option("--display", default="", metavar="NAME", help="Of --ocio. Default: its own choice."),
+        click.option(
+            "--display",
+            default="",
+            metavar="NAME",
+            help="The OpenColorIO display to use with --ocio. Default: the configuration's default.",
+        ),
         click.option(
             "--ocio",
             metavar="CONFIG",
-            help="Take --view from an OpenColorIO file, or from one that comes along, as ocio://default.",
+            help="Take --view from this OpenColorIO configuration: a file, or a built-in one such as ocio://default.",
         ),
-        click.option("--denoise", is_flag=True, help="Clean the PNGs; the EXRs stay as rendered."),
+        click.option("--denoise", is_flag=True, help="Denoise the PNGs. The EXRs stay as rendered."),
         click.option(
             "--exposure",
             type=Stops(),
             metavar="STOPS|auto",
             default=Metering.NEEDED,
             show_default=False,
-            help="Brighten or darken the PNGs; `auto` finds what suits the whole job. Default: 0, or auto where they would be white or black.",
+            help="Brighten or darken the PNGs by this many stops. `auto` chooses one exposure for the whole job. "
+            "Default: 0, or auto if the PNGs would be white or black.",
         ),
         click.option(
             "--view",
             metavar="|".join(View),
-            help=f"Tone mapping of the PNGs.  [default: {View.AGX.value}]",
+            help=f"The view transform (tone mapping) for PNGs.  [default: {View.AGX.value}]",
         ),
     ):
         command = decorate(command)
@@ -71,8 +77,8 @@ def look_options(command: Command) -> Command:
 
 
 def read_look(options: dict[str, Any]) -> Look:
-    """What the options above were given. What cannot be had is refused now rather than at the first frame: raises
-    DenoiserMissing, WriterRefused."""
+    """Build a Look from the options above. A look that cannot be applied is refused now rather than at the first frame.
+    Raises DenoiserMissing or WriterRefused."""
     view, config, display = options["view"], options["ocio"], options["display"]
     denoise, depth = options["denoise"], Depth(options["exr_bits"])
     asked = options["exposure"]
@@ -81,15 +87,15 @@ def read_look(options: dict[str, Any]) -> Look:
         raise DenoiserMissing()
     if config is None:
         if display:
-            raise click.UsageError("--display belongs to --ocio.")
+            raise click.UsageError("--display requires --ocio.")
         if view not in (None, *View):
             raise click.BadParameter(
-                f"{view!r} is not one of {', '.join(View)}; others come with --ocio", param_hint="--view"
+                f"{view!r} is not one of {', '.join(View)}; other views require --ocio", param_hint="--view"
             )
         return Look(View(view or View.AGX), exposure, denoise, depth, metering=metering)
     if not config.startswith(_SHIPPED) and not Path(config).is_file():
         raise click.BadParameter(
-            f"there is no file {config!r}; give one, or ocio://default", param_hint="--ocio"
+            f"there is no file {config!r}; specify an existing file or ocio://default", param_hint="--ocio"
         )
     look = Look(View.AGX, exposure, denoise, depth, OcioView(config, display, view or ""), metering)
     with WriterClient() as writer:
@@ -98,10 +104,10 @@ def read_look(options: dict[str, Any]) -> Look:
 
 
 def check_look(look: Look, files: Sequence[str]) -> None:
-    """Raises click.UsageError for a look of `files` that the renderer has written itself."""
+    """Raise click.UsageError if a look is requested for `files` that the renderer writes itself."""
     if files and look != Look():
         endings = listed(file.removeprefix("*") for file in files)
         raise click.UsageError(
-            f"{' '.join(look_words(look))} cannot change the {endings} files that this renderer writes itself: "
-            "set that in the scene, or by an option that `mesh submit SCENE --help` lists, and submit it anew"
+            f"{' '.join(look_words(look))} cannot change the {endings} files that this renderer writes itself. "
+            "Change the setting in the scene, or with an option listed by `mesh submit SCENE --help`, and submit again"
         )

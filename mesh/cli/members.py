@@ -12,23 +12,23 @@ from mesh.model.words import duration, percent, plural
 
 @click.command(cls=MeshCommand)
 def leave() -> None:
-    """Stop this machine's node; its work goes to others.
+    """Stop this machine's node and hand its work to other nodes.
 
-    Claimed frames are handed back at once, so that nothing waits for a timeout. The machine stays a member:
-    `mesh join` brings it back.
+    The node returns its frames at once, so that no job waits for a timeout. The machine remains a member of the mesh. Run
+    `mesh join` to start the node again.
     """
     with connect() as client:
         client.leave()
-    click.echo("This machine has left; `mesh join` brings it back.")
+    click.echo("This machine has left the mesh. Run `mesh join` to rejoin.")
 
 
 @click.command(cls=MeshCommand)
 @click.argument("node", required=False)
 @json_option
 def nodes(node: str | None, as_json: bool) -> None:
-    """List the nodes, or show one.
+    """List the nodes, or show the details of one.
 
-    NODE is a name, a short id or the beginning of an id.
+    NODE is a node's name, its ID or a prefix of its ID.
 
     \b
     Examples:
@@ -93,7 +93,7 @@ def _doing(node: NodeStatus) -> str:
     if node.state in (NodeState.DEAD, NodeState.LEFT):
         return f"last seen {duration(node.seen_seconds)} ago"
     if node.out_of_reach:
-        return "out of reach, with its site"
+        return "its site is out of reach"
     doing = "; ".join(f"{one.job_name}, {one.what}" for one in node.activities)
     if node.preparing:
         return f"{node.preparing}: {doing}" if doing else node.preparing
@@ -106,7 +106,7 @@ def _engine(name: str, build: str, has: frozenset[str]) -> str:
 
 def _print_node(node: NodeStatus) -> None:
     facts = {
-        "state": f"{node.state.value}, last sign of life {duration(node.seen_seconds)} ago",
+        "state": f"{node.state.value}, last seen {duration(node.seen_seconds)} ago",
         "id": node.node,
         "release": node.release,
         "features": ", ".join(node.features) or "none",
@@ -118,7 +118,7 @@ def _print_node(node: NodeStatus) -> None:
         "renderers": node.confined,
         "threads": f"{node.slots}, {percent(node.load).strip()} busy",
         "role": node.role,
-        "works for": "jobs that ask for it or its tags, exclusively" if node.exclusive else "any job",
+        "works for": "only jobs that ask for it or its tags" if node.exclusive else "any job",
         "ping": "this machine" if node.rtt_ms is None else f"{node.rtt_ms:.1f} ms",
         "rendering": _doing(node),
         "rendered": f"{plural(node.frames_done, 'frame')} ({plural(node.buckets_done, 'bucket')})",

@@ -1,4 +1,4 @@
-"""What was typed wrongly: all of it is found before anything is done, and told in the form of all our errors."""
+"""Usage errors. All of them are found before the command acts, and are reported like any other MeshError."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Misuse(MeshError):
 
 
 def misuse(error: click.ClickException) -> Misuse:
-    """What was typed wrongly, and where to look; click has another form for each."""
+    """Convert any of click's usage errors to one message format, which points to the command's help."""
     match error:
         case click.MissingParameter(param=click.Parameter() as param):
             said = f"{param.make_metavar(_context(error)).strip('[]')} is missing"
@@ -39,7 +39,7 @@ def misuse(error: click.ClickException) -> Misuse:
 
 
 def _possibilities(error: click.NoSuchOption) -> list[str]:
-    """What may have been meant: click counts the dashes as likeness, too."""
+    """Options with a similar name. click's own suggestions count the leading dashes as similarity."""
     name = error.option_name.lstrip("-")
     close = difflib.get_close_matches(name, [one.lstrip("-") for one in error.possibilities or ()])
     return [f"--{one}" for one in close]
@@ -55,7 +55,7 @@ def _context(error: click.ClickException) -> click.Context:
 
 
 def _parameter(error: click.BadParameter) -> str:
-    """`--frames: `, which then begins the sentence."""
+    """The parameter's name as a message prefix, such as `--frames: `."""
     if error.param_hint is not None:
         return f"{error.param_hint}: "
     if isinstance(error.param, click.Option):
@@ -64,7 +64,7 @@ def _parameter(error: click.BadParameter) -> str:
 
 
 def sentences(error: MeshError) -> list[str]:
-    """A line for each thing that is wrong; where to look for help is said once."""
+    """One line for each error. The pointer to a command's help appears only once."""
     lines: list[str] = []
     helped: set[object] = set()
     for one in reversed(error.each):
@@ -76,7 +76,7 @@ def sentences(error: MeshError) -> list[str]:
 
 
 class Slips(Mistakes):
-    """Mistakes in what was typed: those that click finds too."""
+    """Collects click's usage errors as well as MeshErrors."""
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -88,17 +88,17 @@ class Slips(Mistakes):
 
 
 def slips() -> Slips:
-    """What was found wrong with the options of the command at hand, to be told with all else that is."""
+    """The errors found so far in the current command's options, which are reported together with any others."""
     found = click.get_current_context().meta.setdefault(_KEY, Slips())
     assert isinstance(found, Slips)
     return found
 
 
 class MeshCommand(click.Command):
-    """Finds everything that was typed wrongly, where click stops at the first.
+    """A command that reports every usage error, whereas click stops at the first.
 
-    One that `checks` more is run all the same, with defaults in place of what is wrong, to find what else is: it does
-    nothing before it has said `slips().tell()`.
+    A command with `checks` runs even after usage errors, with defaults in place of the invalid values, so that it can find
+    further errors. It must call `slips().tell()` before it changes anything.
     """
 
     def __init__(self, *args: Any, checks: bool = False, **kwargs: Any) -> None:
@@ -120,7 +120,7 @@ class MeshCommand(click.Command):
         return []
 
     def _find_all(self, ctx: click.Context, typed: list[str], found: Slips) -> bool:
-        """Whether enough is known to look for more: nothing stands in for an argument that is missing or wrong."""
+        """Collect all usage errors. Returns whether the command can still run its checks, which needs every required argument."""
         typed, sure = self._as_meant(ctx, typed, found)
         given, rest, _ = self.make_parser(ctx).parse_args(list(typed))
         for param in self.get_params(ctx):
@@ -128,7 +128,12 @@ class MeshCommand(click.Command):
                 with found:
                     param.handle_parse_result(click.Context(self, ctx.parent, ctx.info_name), given, rest)
         if rest and sure:
-            found.add(Misuse(said=f"This command has no use for {' '.join(rest)}.", command=ctx.command_path))
+            found.add(
+                Misuse(
+                    said=f"Unexpected argument{'s' * (len(rest) > 1)}: {' '.join(rest)}.",
+                    command=ctx.command_path,
+                )
+            )
         values, defaults = self._read(ctx, typed), self._read(ctx, [])
         ctx.params = {name: defaults[name] if value is None else value for name, value in values.items()}
         return sure and all(
@@ -136,15 +141,15 @@ class MeshCommand(click.Command):
         )
 
     def _as_meant(self, ctx: click.Context, typed: list[str], found: Slips) -> tuple[list[str], bool]:
-        """The words that were typed, with options that do not exist replaced by those that we propose, or left out. And whether
-        it is clear then which words are arguments, for what follows an option that nobody knows may be its value."""
+        """Replace each unknown option with the closest known one, or drop it. Also returns whether the arguments are then
+        unambiguous, since the word after an unknown option may be its value."""
         values: list[str] = []
-        """Words that may be values of options that nobody knows, or arguments."""
+        """Words that are either arguments or values of unknown options."""
         while True:
             try:
                 _, rest, _ = self.make_parser(ctx).parse_args(list(typed))
                 if rest and values:
-                    typed.remove(values.pop())  # without it there are arguments enough
+                    typed.remove(values.pop())  # there are enough arguments without it
                     continue
                 return typed, not values
             except (click.NoSuchOption, click.BadOptionUsage) as error:
@@ -169,7 +174,7 @@ class MeshCommand(click.Command):
                 typed = now
 
     def _read(self, ctx: click.Context, typed: list[str]) -> dict[str, Any]:
-        """What can be read, and None for the rest."""
+        """Parse leniently, with None for each value that is invalid."""
         lenient = click.Context(self, ctx.parent, ctx.info_name, resilient_parsing=True)
         super().parse_args(lenient, list(typed))
         return lenient.params

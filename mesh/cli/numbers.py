@@ -1,4 +1,4 @@
-"""Numbers as options take them: with the range in words, and without the `nan` and `inf` that click lets pass."""
+"""Numeric option types that describe their range in words, and reject the `nan` and `inf` that click accepts."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import click
 
 
 class _InWords(click.ParamType[Any]):
-    """Of both kinds: how a range is shown in help and in errors."""
+    """Formats the range for help texts and error messages."""
 
     min: Any
     max: Any
@@ -29,11 +29,11 @@ class Whole(_InWords, click.IntRange):
         try:
             return int(super().convert(value, param, ctx))
         except click.BadParameter:
-            self.fail(f"{value} cannot be used; give a whole number, {self._describe_range()}", param, ctx)
+            self.fail(f"{value} is not valid; specify a whole number, {self._describe_range()}", param, ctx)
 
 
 class Finite(_InWords, click.FloatRange):
-    """A number in a range, and neither infinite nor none."""
+    """A finite number in a range."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
         try:
@@ -41,7 +41,7 @@ class Finite(_InWords, click.FloatRange):
         except click.BadParameter:
             number = math.nan
         if not math.isfinite(number):
-            self.fail(f"{value} cannot be used; give a number, {self._describe_range()}", param, ctx)
+            self.fail(f"{value} is not valid; specify a number, {self._describe_range()}", param, ctx)
         return number
 
 

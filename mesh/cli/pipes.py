@@ -1,4 +1,4 @@
-"""What to do where nobody reads our output any more."""
+"""Handles a standard output pipe that its reader has closed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import sys
 
 
 def drop_output() -> None:
-    """Send the rest of the standard output nowhere: Python would complain again when it flushes."""
+    """Redirect standard output to the null device, so that Python's final flush does not fail too."""
     nowhere = os.open(os.devnull, os.O_WRONLY)
     os.dup2(nowhere, sys.stdout.fileno())
     os.close(nowhere)

@@ -1,4 +1,4 @@
-"""Commands that are printed for people to copy: they say again what was asked for, in a form that a shell reads."""
+"""Builds the commands that messages suggest. They repeat the user's options, quoted for a shell."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ _FLAGS = {Existing.REFUSE: (), Existing.SKIP: ("--skip-existing",), Existing.OVE
 def collect_command(
     job: str, output: str | None, formats: Sequence[Format], look: Look, existing: Existing = Existing.REFUSE
 ) -> str:
-    """Fetches the frames of `job` to where they were to go and as they were to look: `output` is what the user gave as
-    -o, `formats` as --format. `existing` is what becomes of files that are there."""
+    """The command that fetches the frames of `job` with the same destination and look. `output` and `formats` are the user's
+    -o and --format, and `existing` specifies what happens to existing files."""
     words = ["mesh", "collect", job]
     if output:
         words += ["-o", output]
@@ -30,7 +30,7 @@ def collect_command(
 
 
 def steering_command(action: str, job: JobStatus) -> str:
-    """Does something about a job; and where to run it, if not here."""
+    """The command that applies `action` to a job, and the node to run it on if this one may not."""
     return f"mesh {action} {job.short}" + (f" (on {job.steered_on})" if job.steered_on else "")
 
 

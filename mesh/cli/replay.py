@@ -14,7 +14,7 @@ from mesh.engines.protocol import Step, Story
 
 _INDENT = "      "
 _SUM = ("radiance", "clamp", "direct")
-"""What a sample comes to; the other numbers of its last step are the layers in which it is seen."""
+"""The totals of a sample. The other numbers in its final step are its values in each render layer."""
 
 
 @click.command("replay", cls=MeshCommand)
@@ -27,15 +27,16 @@ _SUM = ("radiance", "clamp", "direct")
 def replay_command(job: str, frame: int, x: int, y: int, sample: int | None, as_json: bool) -> None:
     """Trace one sample of a pixel again and print its path.
 
-    X and Y count pixels from the top left. SAMPLE counts from 0; without it the brightest sample is told, which is
-    the one to blame for a firefly. The path is the one that was rendered, to the bit.
+    X and Y count pixels from the top left corner. SAMPLE counts from 0. If you omit it, the brightest sample is traced, which
+    is the one that causes a firefly. The printed path is exactly the one that was rendered. JOB is a job's name, its ID or a
+    prefix of its ID.
 
     \b
     Examples:
       mesh replay still-life 12 480 270
       mesh replay 7f3a-91c2 1 0 0 63 --json
     """
-    about = "Tracing: the scene is fetched and opened here, and the renderer compiled where that was not done before."
+    about = "Tracing. This downloads and opens the scene, and compiles the renderer if necessary."
     with connect() as client, telling(about):
         story = replay(client, job, frame, x, y, BRIGHTEST if sample is None else sample)
     if as_json:
@@ -64,7 +65,7 @@ def _line(step: Step, n: dict[str, str]) -> str:
         case "camera":
             return f"  camera at {n['origin']}, along {n['direction']}"
         case "pass":
-            return f"{_INDENT}passes {thing} at {n['position']}, which covers {n['coverage']}"
+            return f"{_INDENT}passes through {thing} at {n['position']}, coverage {n['coverage']}"
         case "vertex":
             side = "front" if n["side"] == "1" else "back"
             return (
@@ -72,14 +73,14 @@ def _line(step: Step, n: dict[str, str]) -> str:
                 f" normal {n['normal']}, throughput {n['throughput']}"
             )
         case "emit":
-            return f"{_INDENT}shines {n['radiance']}, weight {n['weight']}: adds {n['contribution']}"
+            return f"{_INDENT}emits {n['radiance']}, weight {n['weight']}: adds {n['contribution']}"
         case "light":
-            added = f"{n['unshadowed']} where {n['visible']} is not in shadow"
+            added = f"{n['unshadowed']} unshadowed, visibility {n['visible']}"
             where = f" at {n['distance']}" if "distance" in n else ""
-            return f"{_INDENT}asks {step.about}{where}, along {n['direction']}: {added}"
+            return f"{_INDENT}samples {step.about}{where}, along {n['direction']}: {added}"
         case "bounce":
             return (
-                f"{_INDENT}goes on along {n['direction']}, density {n.get('density', 'infinite')}:"
+                f"{_INDENT}continues along {n['direction']}, density {n.get('density', 'infinite')}:"
                 f" throughput {n['throughput']}"
             )
         case "miss":
@@ -87,6 +88,6 @@ def _line(step: Step, n: dict[str, str]) -> str:
         case "end":
             return f"  ends: {step.about}"
         case _:
-            clamped = "" if n["clamp"] == "1" else f", the rest scaled by {n['clamp']} against fireflies"
+            clamped = "" if n["clamp"] == "1" else f", the rest scaled by {n['clamp']} to suppress fireflies"
             passes = "".join(f"\n{_INDENT}{layer} {n[layer]}" for layer in n if layer not in _SUM)
-            return f"  sum: {n['radiance']}, of it {n['direct']} by way of one surface{clamped}{passes}"
+            return f"  sum: {n['radiance']}, of which {n['direct']} is direct{clamped}{passes}"

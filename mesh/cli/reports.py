@@ -1,4 +1,4 @@
-"""How a command tells of a job while its frames come in: live on a terminal, as lines, or as JSON lines."""
+"""Reports a job's progress while its frames arrive: as a live view on a terminal, as lines of text or as JSON lines."""
 
 from __future__ import annotations
 
@@ -26,17 +26,17 @@ if TYPE_CHECKING:
     from rich.live import Live
 
 _EVERY = 10.0
-"""Seconds after which a line of progress comes though no frame was written."""
+"""After this many seconds without output, a progress line is printed."""
 
 
 _CTRL_C = 2
-"""Columns that a picture leaves free, where the terminal writes `^C`: else that would begin a line below it."""
+"""Columns that the live view leaves free for the terminal's `^C`, which would otherwise wrap to a new line."""
 _LEAST = 10
 
 
 @dataclass(frozen=True, slots=True)
 class Closing:
-    """What is said at the end."""
+    """The data for the final summary."""
 
     job: JobStatus
     written: int
@@ -46,7 +46,7 @@ class Closing:
 
 
 class Report(Protocol):
-    """`with report:` around the whole; `pause` gives the terminal back for a question."""
+    """Use it as a context manager. `pause` releases the terminal for a prompt."""
 
     def __enter__(self) -> Report: ...
 
@@ -68,7 +68,7 @@ class Report(Protocol):
 
 
 class _Quiet:
-    """What reports without a live display need not do."""
+    """No-op methods for reports that have no live view."""
 
     def __enter__(self) -> Report:
         return self  # type: ignore[return-value]
@@ -86,7 +86,7 @@ class _Quiet:
 
 
 class EventFilter:
-    """The events that concern one job, each once, beginning with those after the first look."""
+    """Selects the events that concern one job. Each is returned once, and those from before the first call are skipped."""
 
     def __init__(self) -> None:
         self._seen: int | None = None
@@ -149,7 +149,7 @@ class JsonReport(_Quiet):
         )
 
     def nothing_to_write(self, job: JobStatus | None, output: str) -> None:
-        """Every frame that was asked for is there already; `job` where it is known."""
+        """Report that every requested frame already exists. `job` is None if none was submitted."""
         self._print("closed", **({} if job is None else _named(job)), written=0, output=output)
 
     def _print(self, event: str, **facts: object) -> None:
@@ -157,7 +157,7 @@ class JsonReport(_Quiet):
 
 
 def _named(job: JobStatus) -> dict[str, object]:
-    """What a script wants to know of a job at its end; all of it is in `mesh show --json`."""
+    """The fields of a job in the `closed` event. `mesh show --json` has all fields."""
     return {
         "job": job.job,
         "short": job.short,
@@ -182,7 +182,7 @@ class LineReport(_Quiet):
         self._written = 0
         self._said_ms = 0
         self._reason = ""
-        """Why the job waited when that was last told."""
+        """The reason for waiting that was last printed."""
 
     def submitted(self, job: JobId, durable_on: tuple[str, ...]) -> None:
         self._say(f"submitted as {short(job)}{_safe(durable_on)}; frames go to {self._output}")
@@ -209,7 +209,7 @@ class LineReport(_Quiet):
         reason = update.job.waiting or update.held_up
         if _without_numbers(reason) not in ("", self._reason):
             self._reason = _without_numbers(reason)
-            self._say(f"waits: {reason}")
+            self._say(f"waiting: {reason}")
         if self._now() - self._spoke >= _EVERY:
             self._say(_progress_line(update, self._frames))
 
@@ -220,27 +220,27 @@ class LineReport(_Quiet):
 
     def _say(self, text: str, unix_ms: int | None = None) -> None:
         self._spoke = self._now()
-        # What others saw a moment ago is told after what happened here meanwhile: no line goes back in time.
+        # Events from other nodes can arrive late. Keep the printed times from going backwards.
         self._said_ms = max(self._said_ms, int(time.time() * 1000) if unix_ms is None else unix_ms)
         click.echo(f"{clock(self._said_ms)}  {text}")
 
 
 def _writing(update: Writing) -> str:
-    return f"frame {update.frame} is rendered; its {size(update.size)} of pixels are fetched and written"
+    return f"frame {update.frame} is rendered; fetching and writing its {size(update.size)} of pixels"
 
 
 def _without_numbers(reason: str) -> str:
-    """The same for as long as somebody waits for the same: seconds count on meanwhile."""
+    """Mask the numbers in a reason, so that a running count of seconds does not make it a new reason."""
     return re.sub(r"\d[\d:]*", "#", reason)
 
 
 def _progress_line(look: Looked, frames: int) -> str:
-    """How far it is, and who is at it; else what it waits for. Of `frames` to be written some may be done, and not here."""
+    """The job's progress and active nodes, or why it is waiting. Some of the `frames` may be rendered but not yet written."""
     job = look.job
     done = f"{percent(job.fraction).strip()} done"
     if job.fraction >= 1.0 or job.state in ENDED:
         reason = job.waiting or look.held_up or "the rest is being written"
-        return f"{look.written} of {plural(frames, 'frame')} written, waits: {reason}"
+        return f"{look.written} of {plural(frames, 'frame')} written, waiting: {reason}"
     busy = [
         f"{node.name} {one.what}" + (f" ({node.preparing})" if node.preparing else "")
         for node in look.mesh.nodes
@@ -248,16 +248,16 @@ def _progress_line(look: Looked, frames: int) -> str:
         if one.job == job.job
     ]
     if not busy and job.waiting:
-        return f"{done}, waits: {job.waiting}"
+        return f"{done}, waiting: {job.waiting}"
     busy = busy or [f"{node.name} is {node.preparing}" for node in look.mesh.nodes if node.preparing]
     doing = "; ".join(busy[:4]) + (f" and {len(busy) - 4} more" if len(busy) > 4 else "")
     left = "" if job.eta_seconds is None else f", {duration(job.eta_seconds)} left"
-    nobody = "no node has begun it yet" if job.state is JobState.WAITING else "no node is at it"
+    nobody = "no node has started it yet" if job.state is JobState.WAITING else "no node is working on it"
     return f"{done}{left}: {doing or nobody}"
 
 
 class LiveReport:
-    """A picture redrawn in place; notes scroll by above it."""
+    """A view that is redrawn in place. Notes scroll past above it."""
 
     def __init__(self, console: Console, output: str) -> None:
         self._console = console
@@ -280,7 +280,7 @@ class LiveReport:
         self._live.stop()
 
     def resume(self) -> None:
-        # The one that was stopped would begin with erasing as many lines as it had, which are others' now.
+        # Restarting the old view would erase as many lines as it had, and those now hold other output.
         self._live = _picture(self._console)
         self._live.start()
         self._draw()
@@ -325,11 +325,11 @@ def _picture(console: Console) -> Live:
 
 
 def _safe(durable_on: tuple[str, ...]) -> str:
-    return f", safe on {' and '.join(durable_on)} too" if durable_on else ""
+    return f", also stored on {' and '.join(durable_on)}" if durable_on else ""
 
 
 def print_closing(console: Console, closing: Closing) -> None:
-    """Frames, where they are, how long it took, and who did what."""
+    """Print the summary: the frames written, their location, the time taken and each node's share."""
     from mesh.ui.progress_view import shares_table
 
     job = closing.job
@@ -351,8 +351,8 @@ def print_closing(console: Console, closing: Closing) -> None:
             console.print(f"{were} shared by several nodes, and counted under buckets only.", highlight=False)
     if job.frames_failed:
         console.print(
-            f"What was tried: mesh logs {job.short}. To try failed frames again: {steering_command('retry', job)}; "
-            "where the scene is at fault, mend and submit it again.",
+            f"See the failed attempts with: mesh logs {job.short}. Retry the failed frames with: {steering_command('retry', job)}; "
+            "if the scene is at fault, fix it and submit it again.",
             highlight=False,
             markup=False,
             soft_wrap=True,
@@ -360,7 +360,7 @@ def print_closing(console: Console, closing: Closing) -> None:
 
 
 def choose_report(as_json: bool, output: str, frames: int) -> Report:
-    """JSON where asked for, live on a terminal, lines elsewhere; `frames` are to be written."""
+    """Choose JSON if requested, the live view on a terminal, and lines otherwise. `frames` is the number to write."""
     if as_json:
         return JsonReport()
     if not sys.stdout.isatty():

@@ -1,4 +1,4 @@
-"""The root command: takes the key that makes admins into a safe, and brings it back."""
+"""The root command, which exports the root key to an encrypted file and imports it again."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ SHORTEST = 12
 
 
 class FileNotWritten(MeshError):
-    """{file} cannot be written: {reason}. Nothing was taken off this machine; name another file."""
+    """Cannot write {file}: {reason}. The root key is still on this machine. Choose another file."""
 
 
 class FileNotRead(MeshError):
-    """{file} cannot be read: {reason}."""
+    """Cannot read {file}: {reason}."""
 
 
 class TooShort(MeshError):
-    """The passphrase has fewer than {shortest} characters. Whoever finds the file and guesses it owns the mesh: take a longer
-    one."""
+    """The passphrase has fewer than {shortest} characters. Anyone who gets the file and guesses the passphrase controls the
+    mesh, so choose a longer one."""
 
     exit_code = ExitCode.USAGE
 
@@ -36,13 +36,14 @@ class TooShort(MeshError):
 @click.argument("action", type=click.Choice(["export", "import"]))
 @click.argument("file", type=click.Path(path_type=Path))
 @click.option(
-    "--take-off", is_flag=True, help="After an export, remove the key from this machine without asking."
+    "--take-off", is_flag=True, help="After the export, delete the key from this machine without asking."
 )
 def root(action: str, file: Path, take_off: bool) -> None:
-    """Take the key that makes admins into a safe, or bring it back.
+    """Export the root key to an encrypted file, or import it.
 
-    Whoever has the root key owns the mesh. It is needed to make admins and for nothing else, so it need not stay on any
-    machine. FILE is encrypted by a passphrase, which is asked for, or read from the standard input.
+    Anyone who has the root key controls the mesh. You need it only to grant admin rights and to make an admin's removal
+    final, so you can keep it offline. FILE is encrypted with a passphrase, which the command prompts for or reads from
+    standard input.
 
     \b
     Examples:
@@ -70,12 +71,12 @@ def _export(folder: Path, file: Path, take_off: bool) -> None:
     except OSError as error:
         raise FileNotWritten(file=file, reason=error.strerror) from error
     click.echo(
-        f"The root key is in {file}; `mesh root import {file}` brings it back, on any machine of the mesh."
+        f"Exported the root key to {file}. To restore it, run `mesh root import {file}` on any machine in the mesh."
     )
     asks = sys.stdin.isatty() and not take_off
-    if take_off or (asks and click.confirm("Take it off this machine now?", default=False)):
+    if take_off or (asks and click.confirm("Delete the key from this machine now?", default=False)):
         take_away(folder)
-        click.echo("It is on this machine no more.")
+        click.echo("Deleted the root key from this machine.")
 
 
 def _import(folder: Path, file: Path) -> None:
@@ -85,11 +86,11 @@ def _import(folder: Path, file: Path) -> None:
     except OSError as error:
         raise FileNotRead(file=file, reason=error.strerror) from error
     bring_back(identity.folder, identity.root, data, _passphrase(confirm=False))
-    click.echo("The root key is on this machine: `mesh grant NODE admin` works here now.")
+    click.echo("Imported the root key. You can now run `mesh grant NODE admin` on this machine.")
 
 
 def _passphrase(*, confirm: bool) -> str:
-    """Typed unseen, or the first line of the standard input: never an argument, which others could read."""
+    """Read the passphrase from a hidden prompt or standard input. It is never an argument, which other users could see."""
     if not sys.stdin.isatty():
         return sys.stdin.readline().rstrip("\r\n")
     return str(click.prompt("Passphrase", hide_input=True, confirmation_prompt=confirm))

@@ -11,23 +11,24 @@ from mesh.cli.misuse import MeshCommand
 from mesh.errors import ExitCode
 
 _ENOUGH = 8
-"""Nodes of each site that a terminal is shown."""
+"""The maximum number of nodes shown for each site on a terminal."""
 
 
 @click.group(name="sites", invoke_without_command=True)
 @json_option
 @click.pass_context
 def sites(ctx: click.Context, as_json: bool) -> None:
-    """Show the sites: their nodes, who speaks for each, and the ways between.
+    """Show the sites, their nodes and relays, and the links between them.
 
-    The nodes of a site reach each other directly. Of each site two nodes are relays: they carry news to other sites, and
-    connections of nodes that others cannot dial. The fittest are: those that others can dial, that are up for long, on a
-    fast network and not too busy. `mesh join --relay always` or `never` decides it.
+    The nodes of a site connect to each other directly. Each site elects two relays, which carry gossip to other sites and
+    forward connections for nodes that cannot be reached from outside. The election prefers nodes that accept connections
+    from outside, have a long uptime and a fast network, and are not too busy. To override it, use `mesh join --relay always`
+    or `--relay never`.
 
     \b
     Examples:
       mesh sites
-      mesh sites check                             # where something does not get through
+      mesh sites check                             # diagnose connection problems
       mesh sites --json | jq -r '.sites[].path'
     """
     if ctx.invoked_subcommand is not None:
@@ -47,11 +48,11 @@ def sites(ctx: click.Context, as_json: bool) -> None:
 @sites.command(cls=MeshCommand)
 @json_option
 def check(as_json: bool) -> None:
-    """Try whether this node and those of other sites reach each other.
+    """Test the connections between this node and other sites.
 
-    Says step by step what works, and what to open where it does not. Ends with 1 where something does not.
+    The command reports each step, and what to open in the firewall if a step fails. It exits with code 1 if any step fails.
     """
-    with connect() as client, telling("Nodes of other sites are asked, and dialled."):
+    with connect() as client, telling("Testing connections to nodes at other sites."):
         found = client.check_sites()
     if as_json:
         print_json(found)

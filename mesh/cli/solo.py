@@ -1,4 +1,4 @@
-"""A node for the duration of one command: what lets `submit` work on a machine with nothing set up."""
+"""Starts a temporary node for one command, so that `submit` works on a machine without any setup."""
 
 from __future__ import annotations
 
@@ -19,40 +19,41 @@ from mesh.errors import ExitCode, MeshError
 from mesh.node.occupancy import Doing, Use, occupant, using
 
 _START = 60.0
-"""Seconds a node may take to start; a cold disk and a slow machine included."""
+"""How many seconds a node may take to start, allowing for a cold disk and a slow machine."""
 _QUIET = 2.0
-"""Seconds of waiting that need no word."""
+"""How many seconds to wait before printing a message."""
 _POLL = 0.05
 _STOP = 15.0
 
 
 class NodeNotStarted(MeshError):
-    """A node for this command could not be started: {reason}"""
+    """Could not start a temporary node for this command: {reason}"""
 
     exit_code = ExitCode.NO_MESH
 
 
 class OwnNodeDied(MeshError):
-    """The node that this command started has ended (status {status}): {reason} Run the command again, with --skip-existing unless it has --overwrite; the log is in {logs}."""
+    """The node that this command started has exited (status {status}): {reason} Run the command again, and add --skip-existing unless it has --overwrite. The log is in {logs}."""
 
     exit_code = ExitCode.NO_MESH
 
 
 class NodeStillStarts(MeshError):
-    """The mesh node of this machine (process {pid}) has been starting for {seconds:.0f} s and does not answer. See its log in {logs}, or end it and run the command again."""
+    """The mesh node on this machine (process {pid}) has been starting for {seconds:.0f} s and does not answer. See its log in {logs}, or stop it and run the command again."""
 
     exit_code = ExitCode.NO_MESH
 
 
 class _Overtaken(Exception):
-    """Another process has become the node of this machine before ours."""
+    """Another process became this machine's node before ours did."""
 
 
 @contextmanager
 def any_node(paths: Paths) -> Iterator[tuple[Client, bool]]:
-    """The node of this machine, and whether it is there for commands alone: where none runs, one that serves nobody
-    else is started, and ends with the last command that uses it, however that ends. One that is starting is waited
-    for. Raises NodeNotStarted, NodeStillStarts, NodeAsks."""
+    """Yield a client of this machine's node, and whether that node is temporary.
+
+    If a node is starting, wait for it. If none is running, start a private one, which stops when the last command that uses
+    it exits for any reason. Raises NodeNotStarted, NodeStillStarts or NodeAsks."""
     with using(paths.home) as use, ExitStack() as stack:
         yield _reach(paths, use, stack)
 
@@ -85,9 +86,7 @@ def _reach(paths: Paths, use: Use, stack: ExitStack) -> tuple[Client, bool]:
             raise NodeStillStarts(pid=holder.pid, seconds=waited, logs=paths.logs)
         if waited > _QUIET and not told:
             told = True
-            click.echo(
-                f"Waiting for the node of this machine (process {holder.pid}), which is starting.", err=True
-            )
+            click.echo(f"Waiting for the node on this machine (process {holder.pid}) to start.", err=True)
         time.sleep(_POLL)
 
 
@@ -96,7 +95,7 @@ def _own_node(paths: Paths, use: Use) -> Iterator[Client]:
     with tempfile.TemporaryFile() as log:
         process = subprocess.Popen(
             [sys.executable, "-P", "-m", "mesh.cli", "join", "--headless", "--solo", "--ephemeral"],
-            stdin=subprocess.PIPE,  # the node ends when this closes, which also our death does
+            stdin=subprocess.PIPE,  # the node stops when this closes, even if we are killed
             stdout=subprocess.DEVNULL,
             stderr=log,
             start_new_session=True,  # Ctrl-C is for us; we end the node in our own time
@@ -109,14 +108,14 @@ def _own_node(paths: Paths, use: Use) -> Iterator[Client]:
                 status = process.wait(_STOP)
             except subprocess.TimeoutExpired:
                 raise error from None
-            reason = _last_words(log.fileno()) or "it said nothing."
+            reason = _last_log_line(log.fileno()) or "it printed no message."
             raise OwnNodeDied(status=status, reason=reason, logs=paths.logs) from error
         finally:
             _end(process, use)
 
 
 def _end(process: subprocess.Popen[bytes], use: Use) -> None:
-    """Have our node end, unless other commands use it, with the last of which it then ends."""
+    """Stop our node. If other commands are using it, it stops with the last of them."""
     assert process.stdin is not None
     others = process.poll() is None and not use.is_the_last()
     process.stdin.close()
@@ -130,24 +129,24 @@ def _end(process: subprocess.Popen[bytes], use: Use) -> None:
 
 
 def _wait_for(process: subprocess.Popen[bytes], paths: Paths, log: int) -> Client:
-    """Our node's client. Raises NodeNotStarted, and _Overtaken where another became the node of this machine."""
+    """Wait for our node and return its client. Raises NodeNotStarted, or _Overtaken if another node started first."""
     deadline = time.monotonic() + _START
     while time.monotonic() < deadline:
         with suppress(NoNode, NodeGone):
             client = Client.connect(paths)
             if client.program().pid == process.pid:
                 return client
-            client.close()  # another command's node, on its way out or in
+            client.close()  # another command's node, which is starting or stopping
         if process.poll() is not None:
             if occupant(paths.home) is not None:
                 raise _Overtaken
-            raise NodeNotStarted(reason=_last_words(log) or "it ended without a word.")
+            raise NodeNotStarted(reason=_last_log_line(log) or "it exited without a message.")
         time.sleep(_POLL)
     raise NodeNotStarted(reason=f"it did not answer within a minute. See its log in {paths.logs}.")
 
 
-def _last_words(log: int) -> str:
-    """The last line a node wrote before it ended."""
+def _last_log_line(log: int) -> str:
+    """The last line that a node wrote before it exited."""
     with open(log, "rb", closefd=False) as stream:
         stream.seek(0)
         lines = stream.read().decode("utf-8", "replace").strip().splitlines()

@@ -1,4 +1,4 @@
-"""The status command: the live view, one picture of it, or its JSON."""
+"""The status command, which prints the live view, a snapshot of it or JSON."""
 
 from __future__ import annotations
 
@@ -15,22 +15,26 @@ from mesh.control.convert import to_json
 from mesh.model.status import MeshStatus
 
 _REFRESH = 1.0
-"""Seconds after which ages are drawn anew, though nothing else has changed."""
+"""The view is redrawn after this many seconds even if nothing changed, to update elapsed times."""
 _RARELY = 20.0
-"""The same for programs, which draw no ages."""
+"""The poll timeout for --json --follow, which has no times to update."""
 
 
 @click.command(cls=MeshCommand)
 @click.option(
-    "--once", is_flag=True, help="Print the view once. The default where the output is no terminal."
+    "--once",
+    is_flag=True,
+    help="Print the view once and exit. This is the default if the output is not a terminal.",
 )
 @json_option
-@click.option("--follow", is_flag=True, help="With --json: a line whenever something has changed.")
+@click.option(
+    "--follow", is_flag=True, help="With --json, keep running and print one line whenever the status changes."
+)
 def status(once: bool, as_json: bool, follow: bool) -> None:
-    """Watch what every node is doing, live.
+    """Show a live view of nodes, jobs and events.
 
-    Shows nodes, what each is rendering, jobs with progress and time left, and the newest events. Leave
-    with Ctrl-C; nothing stops because of that.
+    The view shows what each node is rendering, each job's progress and remaining time, and the latest events. Press Ctrl-C
+    to exit; rendering continues.
 
     \b
     Examples:
@@ -64,7 +68,7 @@ def status(once: bool, as_json: bool, follow: bool) -> None:
 
 
 def _statuses(client: Client, seconds: float = _REFRESH) -> Iterator[MeshStatus]:
-    """Whenever something has changed, or so many seconds have passed."""
+    """Yield the status whenever it changes, and at least every `seconds`."""
     current = client.status()
     while True:
         yield current

@@ -48,13 +48,13 @@ _SENDING = "Storing the scene on this machine's node."
 
 
 class NoNodeToDetach(MeshError):
-    """With --detach a job is left to the mesh, but no node runs on this machine; start one with `mesh join`."""
+    """--detach leaves the job to the mesh, but no node is running on this machine. Start one with `mesh join`."""
 
     exit_code = ExitCode.NO_MESH
 
 
 class FramesUnknown(MeshError):
-    """Nobody knows which frames {scene} has before it is there. Where --wait-for-files is given, name them with --frames."""
+    """The frame range of {scene} is unknown until the file exists. With --wait-for-files, specify the frames with --frames."""
 
     exit_code = ExitCode.USAGE
 
@@ -66,13 +66,13 @@ class NothingSubmitted(MeshError):
 
 
 class PerhapsSubmitted(MeshError):
-    """Interrupted in the moment of submitting: `mesh jobs` tells whether there is a job."""
+    """Interrupted while submitting. Run `mesh jobs` to see whether the job was created."""
 
     exit_code = ExitCode.INTERRUPTED
 
 
 _SUBMITS = "mesh.submits"
-"""In the command's context, once there may be a job."""
+"""A key that is set in the command's context once the job may exist."""
 
 
 class Resolution(click.ParamType[tuple[int, int]]):
@@ -87,12 +87,14 @@ class Resolution(click.ParamType[tuple[int, int]]):
             return value
         match = re.fullmatch(r"(\d{1,5})[xX×](\d{1,5})", value.strip())
         if match is None or not all(1 <= int(side) <= 16384 for side in match.groups()):
-            self.fail(f"{value!r} is not like 960x540, with sides from 1 to 16384", param, ctx)
+            self.fail(
+                f"{value!r} is not a resolution such as 960x540, with each side from 1 to 16384", param, ctx
+            )
         return int(match[1]), int(match[2])
 
 
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
-"""Options that do nothing to files which the renderer has finished: they are refused there, unless it has its own of that name."""
+"""Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
 
 
 def _hidden(param: click.Parameter, taken: set[str]) -> click.Parameter:
@@ -104,14 +106,14 @@ def _hidden(param: click.Parameter, taken: set[str]) -> click.Parameter:
 
 
 class _Submit(Sectioned):
-    """Has the options of the engine that renders the scene."""
+    """The submit command, extended with the options of the engine that renders the scene."""
 
     sections: ClassVar[dict[str, str]] = {
-        "frames": "What is rendered",
-        "name": "The job",
-        "priority": "Who renders it, and when",
-        "output": "How files are written",
-        "overwrite": "Files that are there, and scripts",
+        "frames": "What to render",
+        "name": "Job",
+        "priority": "Scheduling",
+        "output": "Output",
+        "overwrite": "Existing files and scripting",
     }
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -122,12 +124,12 @@ class _Submit(Sectioned):
             raise NothingSubmitted() from None
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Says after Ctrl-C how things stand. Where there is a job to follow, `follow` asks what is to become of it."""
+        """After Ctrl-C, report whether a job was submitted. Once a job is being followed, `follow` handles Ctrl-C."""
         try:
             return super().invoke(ctx)
         except KeyboardInterrupt:
             if sys.stderr.isatty():
-                click.echo(err=True)  # not beside the ^C
+                click.echo(err=True)  # start a new line after the ^C
             raise (PerhapsSubmitted if _SUBMITS in ctx.meta else NothingSubmitted)() from None
 
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
@@ -156,35 +158,43 @@ class _Submit(Sectioned):
 @click.command(cls=_Submit, checks=True)
 @click.argument("scene", type=click.Path(path_type=Path))
 @click.option(
-    "--frames", metavar="SET", help="Frames: 1-240, 1-240x2 or 1,5,10-20. Default: the scene's own, or 1."
+    "--frames",
+    metavar="SET",
+    help="The frames to render, such as 1-240, 1-240x2 (every second frame) or 1,5,10-20. Default: the scene's range, or 1.",
 )
 @click.option(
     "--resolution",
     type=Resolution(),
-    help="Width and height in pixels. Default: the scene's own, or 960x540.",
+    help="Width and height in pixels. Default: the scene's resolution, or 960x540.",
 )
 @click.option(
     "--engine",
     metavar="NAME",
-    help="Renderer; its options are listed with `mesh submit --engine NAME --help`. Default: by the ending of SCENE.",
+    help="The renderer to use. `mesh submit --engine NAME --help` lists its options. Default: chosen by the file extension of SCENE.",
 )
 @click.option(
-    "--name", default="", metavar="NAME", help="What to call the job. Default: the scene file's name."
+    "--name", default="", metavar="NAME", help="The name of the job. Default: the scene file's name."
 )
 @click.option(
     "--wait-for-files",
     is_flag=True,
-    help="Start by itself once SCENE and all it refers to are there, and nothing of it changes any more.",
+    help="Start the job once SCENE and all files that it refers to exist and have stopped changing.",
 )
 @click.option(
     "--allow-missing",
     is_flag=True,
-    help="Go on without textures and other files that are missing or damaged.",
+    help="Render even if textures or other files are missing or damaged.",
 )
 @click.option(
-    "--allow-outside", is_flag=True, help="Send along what SCENE names or links to outside of its project."
+    "--allow-outside",
+    is_flag=True,
+    help="Also upload files outside the project folder that SCENE refers or links to.",
 )
-@click.option("--detach", is_flag=True, help="Do not wait; frames stay in the mesh until collected.")
+@click.option(
+    "--detach",
+    is_flag=True,
+    help="Submit the job and exit. The frames stay in the mesh until you run `mesh collect`.",
+)
 @terms_options
 @output_options
 def submit(
@@ -204,15 +214,15 @@ def submit(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Render a scene on the mesh; frames land here.
+    """Render a scene on the mesh and save the frames here.
 
-    SCENE is a file of {kinds}; everything it refers to goes with it. Frames are written as they finish.
-    Ctrl-C asks whether to detach or cancel. Where no node runs on this machine, one is started for the
-    duration: nothing needs to be set up.
+    SCENE is a file of type {kinds}. The files that it refers to are uploaded with it. Frames are written as they finish.
+    Ctrl-C asks whether to detach from the job or cancel it. If no node is running on this machine, the command starts a
+    temporary one, so it works without any setup.
 
-    With --wait-for-files the job may be submitted before its scene is there: the node of this machine looks for
-    the files where they are missed, whether or not this command goes on, and starts the job when they are complete.
-    `mesh jobs` on this machine says what it waits for, and `mesh cancel` ends that.
+    With --wait-for-files, you can submit a job before its scene exists. The node on this machine watches for the missing
+    files, even after this command exits, and starts the job when they are complete. On this machine, `mesh jobs` shows what
+    the job is waiting for, and `mesh cancel` cancels it.
 
     \b
     Examples:
@@ -244,7 +254,7 @@ def submit(
             job_name(job)
             order = LateOrder(job)
         else:
-            with telling(f"Looking through {scene.name}."):
+            with telling(f"Scanning {scene.name}."):
                 order = ReadyOrder(prepare(job))
     look = Look()
     with mistakes:
@@ -263,7 +273,7 @@ def submit(
             with work_folder(pattern) as work:
                 check_room(work.parent, 0 if order is None else order.frame_bytes)
     with mistakes:
-        # What a job that waits for its files comes after may wait for its own.
+        # A job that waits for files may depend on jobs that are still waiting for their own.
         terms = replace(terms, after=()) if wait_for_files else terms
         _ask_node(CheckRequest(terms), job, order, detach)
     mistakes.tell()
@@ -279,12 +289,12 @@ def submit(
 
 
 def _ask_node(request: CheckRequest, job: JobWish | None, order: Order | None, detach: bool) -> None:
-    """What a node knows better: which nodes and jobs there are. Where none runs yet, one is asked once it has started.
-    Raises all that is wrong, and NoNodeToDetach."""
+    """Have the node check the request against the nodes and jobs that it knows. If no node is running, the check happens
+    when one has started. Raises every validation error together, or NoNodeToDetach."""
     try:
         with connect() if detach else Client.connect(Paths.locate()) as client:
             client.check(request)
-            with telling("Waiting for nodes that look for their renderers."):
+            with telling("Waiting for nodes to detect their renderers."):
                 if isinstance(order, ReadyOrder):
                     plan = order.prepared.plan
                     find_build(order.prepared.engine, plan.options, plan.needs, client)
@@ -306,7 +316,7 @@ def _send(order: Order, client: Client) -> SubmitReceipt:
 
 
 def _detached(order: Order, command: Callable[[str], str], as_json: bool) -> ExitCode:
-    """Submit, print the `command` that collects, and be done."""
+    """Submit the job, print the `command` that collects its frames, and return without waiting."""
     from mesh.cli.reports import JsonReport
 
     try:
@@ -322,8 +332,12 @@ def _detached(order: Order, command: Callable[[str], str], as_json: bool) -> Exi
         return ExitCode.DONE
     if waiting:
         click.echo(f"Note: {waiting}.", err=True)
-    safe = f", safe on {' and '.join(receipt.durable_on)} too" if receipt.durable_on else ""
-    ends = "It goes on with `mesh join` once no command renders here any more. " if for_commands() else ""
+    safe = f", also stored on {' and '.join(receipt.durable_on)}" if receipt.durable_on else ""
+    ends = (
+        "The temporary node stops with the last command that uses it; resume the job then with `mesh join`. "
+        if for_commands()
+        else ""
+    )
     click.echo(f"{order.name} is submitted as {name}{safe}. {ends}Fetch its frames with: {command(name)}")
     return ExitCode.DONE
 
@@ -338,7 +352,7 @@ def _watched(
     existing: Existing,
     as_json: bool,
 ) -> ExitCode:
-    """Submit the `wanted` frames and stay until they are written."""
+    """Submit the `wanted` frames and wait until they are written."""
     from mesh.cli.follow import Following, follow
     from mesh.cli.reports import choose_report
 

@@ -1,4 +1,4 @@
-"""How a job is to be treated, as options: those of submit, and those that edit shares with it."""
+"""The scheduling options of submit, some of which edit shares."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ANYWHERE = "any"
 
 
 class Names(click.ParamType[tuple[str, ...]]):
-    """`a,b,c`; the word in `nothing` alone stands for no names at all."""
+    """A comma-separated list of names. The word `nothing` on its own stands for an empty list."""
 
     def __init__(self, name: str, nothing: str = "") -> None:
         self.name = name
@@ -33,9 +33,9 @@ class Names(click.ParamType[tuple[str, ...]]):
         if names == (self._nothing,):
             return ()
         if "" in names:
-            self.fail(f"{value!r} has an empty part; write names with commas between them", param, ctx)
+            self.fail(f"{value!r} contains an empty name; separate the names with single commas", param, ctx)
         if self._nothing in names:
-            self.fail(f"{self._nothing!r} leaves no sense in naming others beside it", param, ctx)
+            self.fail(f"{self._nothing!r} cannot be combined with other names", param, ctx)
         return names
 
 
@@ -58,56 +58,65 @@ NODES = Names("any|local|NODE,...", ANYWHERE)
 TAGS = Names("A,B")
 AFTER = Names("none|JOB,...", "none")
 
+PRIORITY_HELP = "The job's relative share of the nodes. A job with priority 2 gets twice as many nodes as one with priority 1."
+CATEGORY_HELP = "Put the job in this category. All categories that have work get equal shares of the mesh."
+
 
 def terms_options(command: Command) -> Command:
     """--priority, --category, --tags, --site, --on, --memory, --chunk, --order, --after and --paused."""
     for decorate in (
-        click.option("--paused", is_flag=True, help="Do not start before `mesh resume`."),
+        click.option("--paused", is_flag=True, help="Submit the job paused. Start it with `mesh resume`."),
         click.option(
             "--after",
             type=Names("JOB,..."),
             default=(),
-            help="Start when these jobs are done, with no frame failed.",
+            help="Start only after these jobs are done, with no failed frames.",
         ),
         click.option(
             "--order",
             type=click.Choice([order.value for order in FrameOrder]),
             default=FrameOrder.FORWARD.value,
             show_default=True,
-            help="Which frames go first; the other two show early what a film will look like.",
+            help="The order in which frames are rendered. first-last-middle and scattered give an early preview of the whole animation.",
         ),
         click.option(
             "--chunk",
             type=Whole(0),
             default=0,
             metavar="FRAMES",
-            help="Hand out no more at once. Default: as many as suits.",
+            help="Assign at most this many frames to a node at a time. Default: chosen automatically.",
         ),
-        click.option("--memory", type=Memory(), default=0, help="Only nodes with so much, such as 16GB."),
+        click.option(
+            "--memory",
+            type=Memory(),
+            default=0,
+            help="Render only on nodes with at least this much memory, such as 16GB.",
+        ),
         click.option(
             "--on",
             type=NODES,
             metavar=NODES.name,
             default=(),
-            help="Only these nodes; `local` is this one. Default: any.",
+            help="Render only on these nodes. `local` is this machine. Default: any.",
         ),
         click.option(
             "--site",
             metavar="PATH",
             default="",
-            help="Only nodes of this site. Others are refused its scene, but can collect its frames. Each node says itself where it is.",
+            help="Render only on nodes at this site, such as paris/floor2. Other nodes cannot download the scene, but can collect "
+            "the frames. Each node declares its own site.",
         ),
-        click.option("--tags", type=TAGS, default=(), help="Only nodes that carry all of these."),
         click.option(
-            "--category", default="", metavar="NAME", help="Categories with work get equal parts of the mesh."
+            "--tags", type=TAGS, default=(), help="Render only on nodes that have all of these tags."
         ),
+        click.option("--category", default="", metavar="NAME", help=CATEGORY_HELP),
         click.option(
             "--priority",
             type=PRIORITY,
             default=1,
             show_default=True,
             metavar="N",
-            help="Beside a job of 1, a job of 2 gets twice as many nodes.",
+            help=PRIORITY_HELP,
         ),
     ):
         command = decorate(command)
@@ -115,7 +124,7 @@ def terms_options(command: Command) -> Command:
 
 
 def read_terms(options: dict[str, Any]) -> JobTerms:
-    """What the options above were given."""
+    """Build the job's scheduling terms from the options above."""
     return JobTerms(
         priority=options["priority"],
         category=options["category"],

@@ -15,8 +15,8 @@ more than the second comes out white or black unless it gets them."""
 
 
 class DenoiserMissing(MeshError):
-    """Denoising needs Open Image Denoise, which is not installed here. Install it with
-    `pip install 'render-mesh[denoise]'`, or leave --denoise away."""
+    """Denoising needs Open Image Denoise, which is not installed on this machine. Install it with
+    `pip install 'render-mesh[denoise]'`, or omit --denoise."""
 
     kind = "DenoiserMissing"
     exit_code = ExitCode.USAGE

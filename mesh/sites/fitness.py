@@ -66,9 +66,9 @@ def merits(*, uptime: float, rate: float, round_trip: float | None, load: float)
 
 
 def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """What speaks for a node with these merits, and what against it."""
+    """Describe a node's merits as a relay. Returns the points in its favour and those against it."""
     facts = (
-        (is_open, "can be dialled", "not dialled from outside"),
+        (is_open, "accepts outside connections", "no connection from outside yet"),
         (
             told & Merit.HOURS,
             f"up for over {'a day' if told & Merit.DAYS else 'an hour'}",
@@ -76,8 +76,8 @@ def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, .
         ),
         (told & Merit.FAST, "fast network", "little traffic seen"),
         (told & Merit.NEAR, "near other sites", "far from other sites" if told & Merit.FAR else ""),
-        (not told & Merit.BUSY, "has time", "busy"),
-        (in_office, "holds the office", ""),
+        (not told & Merit.BUSY, "not busy", "busy"),
+        (in_office, "already a relay", ""),
     )
     return (
         tuple(good for holds, good, _ in facts if holds),

@@ -1,1 +1,1 @@
-"""What people watch on a terminal, drawn from snapshots: pure, values in and rich text out."""
+"""Terminal views. Each is a pure function from a status snapshot to rich text."""

@@ -30,7 +30,7 @@ JOB_STYLES = {
 
 
 def bar(fraction: float, width: int, style: str = ACCENT) -> Text:
-    """A bar `width` cells long, legible without colour: heavy where done, thin where not."""
+    """A bar of `width` cells that is legible without colour: the completed part is a heavy line, and the rest is thin."""
     halves = round(min(max(fraction, 0.0), 1.0) * width * 2)
     full, half = divmod(halves, 2)
     done = "━" * full + "╸" * half
@@ -38,7 +38,7 @@ def bar(fraction: float, width: int, style: str = ACCENT) -> Text:
 
 
 def write_trimmed(console: Console, shown: str) -> None:
-    """Without blanks at the ends of lines: somebody may keep them, or search them."""
+    """Write text without trailing spaces, which get in the way when output is saved or searched."""
     lines = [line.rstrip() for line in shown.splitlines()]
     console.file.write("\n".join(lines).rstrip() + "\n")
 
@@ -73,7 +73,7 @@ _EVENT_STYLES = {
 
 
 def event_line(event: EventStatus) -> Text:
-    """One line of the event log; what went wrong stands out."""
+    """One line of the event log, with problems highlighted."""
     style = _EVENT_STYLES.get(event.kind, "")
     return Text.assemble(
         (clock(event.unix_ms), QUIET), "  ", (event.text, style), no_wrap=True, overflow="ellipsis"
@@ -83,7 +83,7 @@ def event_line(event: EventStatus) -> Text:
 def activity_cells(
     node: NodeStatus, activities: Sequence[ActivityStatus], width: int, *, with_job: bool = True
 ) -> tuple[Text, Text]:
-    """What a node is at, and a bar of how far it is with `width` cells: two cells of a table."""
+    """Two table cells: what a node is working on, and a progress bar of `width` cells."""
     nothing = Text()
     if node.state is NodeState.LEFT:
         return Text("left the mesh", QUIET), nothing
@@ -92,7 +92,7 @@ def activity_cells(
     if node.state is NodeState.DEAD:
         return Text(f"dead, last seen {duration(node.seen_seconds)} ago", "red"), nothing
     if node.out_of_reach:
-        return Text("out of reach, with its site", "yellow"), nothing
+        return Text("its site is out of reach", "yellow"), nothing
     if not activities:
         return (Text(node.preparing, "yellow") if node.preparing else Text(node.at_rest, QUIET)), nothing
     first = activities[0]

@@ -36,8 +36,8 @@ def render_progress(
     width: int,
     held_up: str = "",
 ) -> RenderableType:
-    """One job at one moment: overall bar, who renders what, the newest `events`, what is on disk, and what of it is
-    `held_up` by whom."""
+    """Draw a job's progress bar, what each node is rendering, the latest `events` and the frames written. `held_up`
+    explains why rendered frames cannot be written yet."""
     about = picture(job.width, job.height, job.samples)
     facts = "  ·  ".join((plural(job.frames_total, "frame"), *about, job.engine))
     title = Text.assemble(
@@ -49,7 +49,7 @@ def render_progress(
     overall = Text.assemble(bar(job.fraction, max(10, width - len(tail) - 2), style), tail)
     parts: list[RenderableType] = [title, overall]
     if job.waiting or held_up:
-        parts.append(Text(f"waits: {job.waiting or held_up}", "yellow"))
+        parts.append(Text(f"waiting: {job.waiting or held_up}", "yellow"))
     parts += [Text(), _workers(job, mesh, width)]
     if events:
         parts += [Text(), *(event_line(event) for event in events)]
@@ -59,7 +59,7 @@ def render_progress(
 
 
 def _left(job: JobStatus) -> str:
-    """What is still to come, or where nobody can know that, what is behind."""
+    """The remaining time, or the elapsed time if there is no estimate."""
     if job.eta_seconds is not None:
         return f"{duration(job.eta_seconds)} left"
     return f"{duration(job.elapsed_seconds)} so far"

@@ -1,4 +1,4 @@
-"""The tree of sites: who speaks for each, how others reach its nodes, and the ways between. Pure drawing."""
+"""Draws the tree of sites: their relays, how each node is reached, and the links between sites."""
 
 from __future__ import annotations
 
@@ -25,17 +25,17 @@ from mesh.model.words import listed, plural, size
 from mesh.ui.pieces import ACCENT, QUIET, node_dot, write_trimmed
 
 _STEP = 2
-"""Cells that a site stands further right than the group that it is in."""
+"""How many cells a site is indented under its group."""
 _NEVER_CUT = 1000
 _OFFICES = {
     Office.RELAY: ("relay", ACCENT),
-    Office.RESERVE: ("in reserve", ""),
-    Office.NONE: ("no relay", QUIET),
+    Office.RESERVE: ("standby", ""),
+    Office.NONE: ("not a relay", QUIET),
 }
 
 
 def render_sites(status: SitesStatus, most: int | None = None) -> RenderableType:
-    """What is around this node comes first. Of each site `most` nodes, the fittest first; all of them where it is None."""
+    """Draw the sites, starting with this node's. Each lists its `most` best relay candidates, or all nodes if that is None."""
     parts: list[RenderableType] = []
     here = next((site.path.partition("/")[0] for site in status.sites if site.is_here), "")
     places: list[SiteStatus | GroupStatus] = [*status.groups, *status.sites]
@@ -53,9 +53,9 @@ def render_sites(status: SitesStatus, most: int | None = None) -> RenderableType
         else:
             parts += _site(place, indent, most, alone=len(status.sites) == 1)
     if len(status.sites) == 1:
-        parts.append(Text(" There are no others, so nothing has to be carried between them.", QUIET))
+        parts.append(Text(" This is the only site, so no relays are needed.", QUIET))
     if status.flows:
-        parts += [Text(), Text(" What this node passes on as a relay", QUIET), _flows(status.flows)]
+        parts += [Text(), Text(" Traffic that this node relays", QUIET), _flows(status.flows)]
     if status.links:
         parts += [Text(), Text(" Links in this machine's mesh.toml", QUIET), _links(status.links)]
     return Group(*parts)
@@ -90,7 +90,7 @@ def _site(site: SiteStatus, indent: int, most: int | None, *, alone: bool) -> li
             name.append(" here", QUIET)
         office = _office(node)
         office.align("left", widest + 2)
-        if alone or site.out_of_reach:  # where there is nothing to say, or nothing that still holds
+        if alone or site.out_of_reach:  # relay details would be irrelevant or stale
             table.add_row(name, "")
             continue
         table.add_row(name, Text.assemble(office, _reached(node), no_wrap=True))
@@ -110,10 +110,10 @@ def _office(node: SiteNode) -> Text:
 
 def _reached(node: SiteNode) -> Text:
     if node.outside:
-        return Text(f"dialled at {node.outside}")
+        return Text(f"reachable at {node.outside}")
     if node.via:
         return Text(f"reached through {' or '.join(node.via)}")
-    return Text("no way in is known yet", QUIET)
+    return Text("no known route yet", QUIET)
 
 
 def _flows(flows: Sequence[FlowStatus]) -> Table:
@@ -136,7 +136,7 @@ def _links(links: Sequence[LinkStatus]) -> Table:
 def _limits(link: LinkStatus) -> str:
     facts = [f"at most {link.max_rate * 8e-6:g} Mbit/s"] if link.max_rate else []
     if link.hours:
-        facts.append(f"blocks travel {link.hours}")
+        facts.append(f"transfer hours {link.hours}")
     if link.opens_seconds:
         facts.append(f"closed for {plural(math.ceil(link.opens_seconds / 60), 'more minute')}")
     if link.proxy:
@@ -145,7 +145,7 @@ def _limits(link: LinkStatus) -> str:
 
 
 def print_sites(console: Console, view: RenderableType) -> None:
-    """Once; where it is not for a terminal, no line is cut."""
+    """Print the view once. Lines are truncated only on a terminal."""
     if console.is_terminal:
         console.print(view)
         return

@@ -36,22 +36,22 @@ from mesh.ui.pieces import (
 )
 
 WIDE = 120
-"""Columns from which on sites, engines and the like are shown too."""
+"""From this width, the view also shows sites, engines and other details."""
 _WIDEST = 140
-"""And how many nodes are at work on each job."""
+"""From this width, it also shows how many nodes are working on each job."""
 _ENOUGH = 160
-"""Wider, a bar would stand too far from what it is about."""
+"""The maximum width. Beyond it, a bar would be too far from its label."""
 _NARROW = 60
-"""Below it bars, loads and counts give way to names."""
+"""Below this width, bars, loads and counts are dropped to leave space for names."""
 _REASONS = 3
-"""Lines of why jobs wait, on small terminals."""
+"""The number of lines that explain why jobs are waiting, on small terminals."""
 _EXPIRING = 2
-"""Sentences about certificates that end soon, of at most two lines each: all of a mesh may end together."""
+"""The maximum number of warnings about expiring certificates, two lines each. A whole mesh's may expire together."""
 _ALONE = 3
-"""Lines of what a node says that finds no other; all of it is in the event log."""
+"""The maximum number of lines for the warning that no other node was found. The event log has the full text."""
 _PRINTED_EVENTS = 10
 _EVENTS = 4
-"""Lines of events that other parts leave room for."""
+"""The number of lines reserved for events."""
 
 
 def render_status(status: MeshStatus, width: int, height: int | None = None) -> RenderableType:
@@ -111,7 +111,7 @@ def render_status(status: MeshStatus, width: int, height: int | None = None) -> 
 
 
 def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[str]:
-    """Why jobs wait, in so many lines at `most`: in full as far as that goes, for what helps is said last."""
+    """Why jobs are waiting, in at most `most` lines. Each reason is shown in full if it fits, since its remedy comes last."""
     lines: list[str] = []
     for job in jobs:
         left = None if most is None else most - len(lines)
@@ -121,12 +121,11 @@ def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[st
 
 
 def _reason(job: JobStatus) -> str:
-    return f"{job.name} waits: {job.waiting}"
+    return f"{job.name} is waiting: {job.waiting}"
 
 
 def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:
-    """By site, this node's first. In each this node, then those at work, then idle ones, then those that are gone; each by
-    name."""
+    """Sort by site, this node's first. Within a site the order is this node, busy, idle and offline nodes, each by name."""
     gone = (NodeState.DEAD, NodeState.LEFT)
     here = next((node.site for node in nodes if node.is_me), "")
     return sorted(
@@ -139,7 +138,7 @@ def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:
 
 
 def _sites(nodes: Sequence[NodeStatus], width: int) -> list[Text]:
-    """`Local farm, 3 nodes · Berlin, 12 nodes`, as far as there is room; nothing where all stand together."""
+    """`Local farm, 3 nodes · Berlin, 12 nodes`, with as many sites as fit. Empty if there is only one site."""
     there: dict[str, list[NodeStatus]] = {}
     for node in nodes:  # this node's site first
         if node.state in (NodeState.ALIVE, NodeState.SUSPECT):
@@ -188,7 +187,7 @@ def _table(width: int) -> Table:
 
 
 def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> RenderableType:
-    """Who is here and what each is rendering."""
+    """The table of nodes and what each is rendering."""
     wide, narrow = width >= WIDE, width < _NARROW
     with_sites = wide or (not narrow and len({node.site for node in nodes}) > 1)
     table = _table(width)
@@ -211,7 +210,7 @@ def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> Ren
         if node.is_me:
             name.append(" here", QUIET)
         cells: list[RenderableType] = [node_dot(node.state)]
-        if with_sites:  # told once for all that stand there
+        if with_sites:  # name each site only in its first row
             cells.append("" if node.site == before else Text(node.site))
             before = node.site
         cells.append(name)
@@ -230,7 +229,7 @@ def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> Ren
 
 
 def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0) -> RenderableType:
-    """What is being rendered and how far it is."""
+    """The table of jobs and their progress."""
     wide, narrow = width >= WIDE, width < _NARROW
     table = _table(width)
     table.add_column("job", no_wrap=True)
@@ -274,8 +273,8 @@ def _with_rest(table: Table, hidden: int, word: str) -> RenderableType:
 
 
 def print_once(console: Console, status: MeshStatus) -> None:
-    """The view without end of lines to fit into, once; where nobody's terminal is to be filled, without blanks at the ends
-    of lines, and with every reason and event on a line of its own."""
+    """Print the view once, with no limit on its height. If the output is not a terminal, trailing spaces are removed, and each
+    reason and event is printed on one unwrapped line."""
     if console.is_terminal:
         console.print(render_status(status, console.width))
         return

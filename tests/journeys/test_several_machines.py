@@ -48,7 +48,7 @@ def test_the_guide_s_two_nodes_on_one_machine_render_together(tmp_path: Path) ->
         second.press(code + ENTER)
         second.until("stop with Ctrl-C")
 
-        assert "safe on one" in ada.does(f"{submit} {CHEAP}")
+        assert "also stored on one" in ada.does(f"{submit} {CHEAP}")
         assert len(ada.files("renders")) == 2 * 24
 
 

@@ -192,7 +192,7 @@ def test_a_code_is_in_no_process_list_and_a_data_folder_open_to_nobody(tmp_path:
                 assert code.encode() not in Path(f"/proc/{bob.process.pid}/{file}").read_bytes()
         finally:
             bob.end()
-        assert "has no use for" in types(bob, "join", code).stderr
+        assert "Unexpected argument: " in types(bob, "join", code).stderr
 
 
 def test_silent_strangers_from_one_address_keep_no_other_out(tmp_path: Path) -> None:

@@ -171,7 +171,7 @@ def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out
                 )
         home, listed = nodes["home/1"], _mesh(nodes["home/1"], "nodes")
         assert listed.count("through studio-1") == 3
-        assert "not dialled from outside, up for less than an hour" in _mesh(home, "sites")
+        assert "no connection from outside yet, up for less than an hour" in _mesh(home, "sites")
         # and each renders what another one submits for its site
         scene = tmp_path / "scene"
         scene.write_bytes(random.Random(1).randbytes(2_000_000))
