@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -85,3 +86,15 @@ def test_what_takes_longer_than_a_moment_is_said_and_what_does_not_is_not(
         deadline = time.monotonic() + 60
         while not capsys.readouterr().err.startswith("Scanning beach.glb.\n"):
             assert time.monotonic() < deadline, "nothing was said"
+
+
+def test_collect_names_a_cut_off_site_that_rendered_part_of_the_job(mesh: Mesh, node: FakeService) -> None:
+    # given two sites that are already out of reach, only one of which has worked on the job
+    mesh("submit", "triangle.gltf", "--frames", "1-2", "--detach")
+    berlin = node_status("berlin1", node=node.shown.me, site="berlin", out_of_reach=True)
+    node.shown = replace(node.shown, nodes=(berlin, node_status("rome1", site="rome", out_of_reach=True)))
+    # when the frames that are available are collected
+    said = mesh("collect", "triangle").out
+    # then that site is named once, before the first frame
+    assert "the site berlin is out of reach" in said.partition("frame 1 written")[0]
+    assert said.count("is out of reach") == 1

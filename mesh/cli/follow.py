@@ -16,7 +16,7 @@ import click
 
 from mesh.cli.pipes import drop_output
 from mesh.cli.printed import collect_command
-from mesh.cli.remarks import remark_sentence
+from mesh.cli.remarks import remark_sentence, unreachable_sites
 from mesh.cli.reports import Closing, JsonReport, Report
 from mesh.control.bodies import JobAction, SubmitReceipt
 from mesh.control.client import Client
@@ -190,6 +190,9 @@ def _run(collector: Collector, report: Report, remark: Callable[[FrameWritten], 
     for update in collector.run():
         report.update(update)
         if isinstance(update, Looked):
+            if job is None:  # a site that is cut off later is reported as an event
+                for note in unreachable_sites(update):
+                    report.note(note)
             job = update.job
         elif isinstance(update, FrameWritten):
             remark(update)

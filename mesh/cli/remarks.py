@@ -1,13 +1,14 @@
-"""Explains why a frame is black or white, or why its exposure was adjusted, and what to do about it."""
+"""Notes printed while frames are written: why a frame is black or white or had its exposure adjusted, or may be late."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from mesh.cli.printed import collect_command
-from mesh.control.collection import FrameWritten
+from mesh.control.collection import FrameWritten, Looked
 from mesh.control.outputs import Format
 from mesh.model.look import Look, Metering, Remark
+from mesh.model.site_status import site_words
 
 
 def remark_sentence(
@@ -42,3 +43,13 @@ def remark_sentence(
         suited = replace(look, exposure=0.0, metering=Metering.ALWAYS)
         again = f"{collect_command(job, output, formats, suited)} --overwrite"
     return f"{frame} is {shade} at this exposure; choose the exposure automatically with: {again}"
+
+
+def unreachable_sites(look: Looked) -> list[str]:
+    """One note for each site that is out of reach and has rendered part of the job."""
+    rendered = {share.node for share in look.job.shares}
+    sites = {node.site for node in look.mesh.nodes if node.out_of_reach and node.node in rendered}
+    return [
+        f"the site {site_words(site)} is out of reach; frames that only its nodes hold are delayed"
+        for site in sorted(sites)
+    ]
