@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import shutil
 import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from mesh.blocks.database import execute_rows
+from mesh.blocks.errors import StoreTooNew, StoreTooOld
 from mesh.blocks.index import BlockIndex, Row
 from mesh.blocks.records import RecordStore
 from mesh.model.ids import Digest, JobId
@@ -71,3 +74,54 @@ def test_pins_and_their_ends_count_in_the_order_in_which_they_were_asked_for(tmp
     assert index.pinned() == (roots[2],)
     assert index.owners() == (b"a",)
     index.close()
+
+
+def files_in(folder: Path) -> dict[str, bytes]:
+    return {file.name: file.read_bytes() for file in folder.iterdir()}
+
+
+@pytest.mark.parametrize("killed", [False, True])
+@pytest.mark.parametrize("name", ["records.sqlite", "index.sqlite"])
+def test_a_newer_database_is_refused_by_name_and_left_untouched(
+    tmp_path: Path, name: str, killed: bool
+) -> None:
+    """If the newer release was killed, its format is only in the log."""
+    running, folder = tmp_path / "running", tmp_path / "folder"
+    running.mkdir()
+    opens = RecordStore if name == "records.sqlite" else lambda path: BlockIndex(path, list, pytest.fail)
+    opens(running / name).close()
+    with closing(sqlite3.connect(running / name)) as newer:
+        newer.executescript("CREATE TABLE future (thing); PRAGMA user_version=7;")
+        if not killed:
+            newer.close()
+        shutil.copytree(running, folder)
+    before = files_in(folder)
+
+    with pytest.raises(StoreTooNew, match=f"{name} was written by a newer release of mesh: it has format 7"):
+        opens(folder / name)
+
+    assert files_in(folder) == before
+
+
+def test_an_older_database_is_left_for_the_migration(tmp_path: Path) -> None:
+    with closing(sqlite3.connect(tmp_path / "records.sqlite")) as older:
+        older.executescript("CREATE TABLE record (job, key, value); PRAGMA user_version=1;")
+    before = files_in(tmp_path)
+
+    with pytest.raises(StoreTooOld, match="has format 1, and this release reads format 2"):
+        RecordStore(tmp_path / "records.sqlite")
+
+    assert files_in(tmp_path) == before
+
+
+def test_a_version_number_in_an_overwritten_header_is_damage(tmp_path: Path) -> None:
+    path, said = tmp_path / "records.sqlite", list[str]()
+    with RecordStore(path) as store:
+        store.write([(JOB, ("job",), b"kept")])
+    with path.open("r+b") as file:
+        file.seek(60)
+        file.write(b"\x55" * 32)
+
+    with RecordStore(path, said.append) as store:
+        assert list(store.read(JOB)) == [(("job",), b"kept")]
+    assert "was damaged" in said[0]

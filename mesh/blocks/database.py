@@ -1,4 +1,4 @@
-"""How the stores use SQLite: opened alike, made anew where damaged, and told of many rows in few statements.
+"""How the stores use SQLite: opening a database, rebuilding a damaged one, and writing many rows in few statements.
 
 The sqlite3 module lets go of the interpreter's lock around every step of a statement, and a thread that wants it
 back from a busy one waits up to 5 ms (`sys.getswitchinterval`). A statement a row would have a batch of a hundred
@@ -17,7 +17,7 @@ from typing import TypeVar
 
 from mesh.blocks import salvage
 from mesh.blocks.disk import fault, objection
-from mesh.blocks.errors import DiskFault
+from mesh.blocks.errors import DiskFault, StoreTooNew, StoreTooOld
 from mesh.config.aside import set_aside
 
 _PIECES = (256, 64, 16, 4, 1)
@@ -36,19 +36,22 @@ _DAMAGED = frozenset(
 )
 """What SQLite says of a file that cannot be read, now or ever."""
 
-_COMPANIONS = ("-wal", "-shm")
+COMPANIONS = ("-wal", "-shm")
 """What SQLite adds to a database's name for its log, and for the log's index."""
 
 T = TypeVar("T")
 
 
-class Nonsense(sqlite3.DatabaseError):
-    """What this program did not write."""
+class Corrupt(sqlite3.DatabaseError):
+    """SQLite reads the database without an error, but its content is not what this program wrote."""
 
 
 class Database:
-    """In WAL mode, with the format of its tables as `user_version`. One that proves damaged, or is of another format, is
-    set aside, and what can be read of it goes into a new one. Not safe for use by several threads at once."""
+    """A database in WAL mode whose `user_version` is the format of its tables. It is not thread-safe.
+
+    A damaged database is set aside, and its readable rows go into a new one. A database of another format is not damaged:
+    it is refused and left untouched. `mesh.migration` converts older formats before the stores open.
+    """
 
     def __init__(
         self,
@@ -59,8 +62,12 @@ class Database:
         refill: Callable[[sqlite3.Connection, Iterator[salvage.Values]], None],
         tell: Callable[[str], None],
     ) -> None:
-        """`synchronous` is SQLite's setting of that name: whether a commit is also a sync. `refill` puts those of the rows found into a new database that it knows to be true; `tell` gets a sentence for
-        people. Raises DiskFault, as `run` does."""
+        """`synchronous` is the SQLite setting that decides whether a commit also syncs. `refill` inserts those salvaged
+        rows that it can verify into a new database. `tell` receives a message for the user after a salvage.
+
+        Raises StoreTooNew, StoreTooOld, DiskFault.
+        """
+        check_format(path, version)
         self._path, self._schema, self._version = path, schema, version
         self._synchronous, self._refill, self._tell = synchronous, refill, tell
         self._connection: sqlite3.Connection | None = None
@@ -104,20 +111,20 @@ class Database:
         return self._connection
 
     def _open(self) -> sqlite3.Connection:
-        files = [self._path.with_name(f"{self._path.name}{ending}") for ending in ("", *_COMPANIONS)]
+        files = [self._path.with_name(f"{self._path.name}{ending}") for ending in ("", *COMPANIONS)]
         if any(file.is_dir() for file in files) or (_size(files[1]) and not _size(self._path)):
-            raise Nonsense  # SQLite would delete a log without a database, and most may be in it
+            raise Corrupt  # SQLite would delete a log without a database, and most may be in it
         connection = sqlite3.connect(self._path, check_same_thread=False, isolation_level=None, timeout=10)
         try:
             connection.text_factory = bytes
             connection.execute(f"PRAGMA page_size={salvage.PAGE}")
             found = connection.execute("PRAGMA user_version").fetchone()[0]
             if found not in (0, self._version):
-                raise Nonsense
+                raise Corrupt  # an intact header of another format was refused before, so this one is damaged
             connection.execute("PRAGMA journal_mode=WAL")
             committed = salvage.committed(self._path)
             if connection.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchone()[1] < committed:
-                raise Nonsense
+                raise Corrupt
             connection.execute(f"PRAGMA synchronous={self._synchronous}")
             if found == 0:
                 connection.executescript(
@@ -130,14 +137,14 @@ class Database:
 
     def _renew(self) -> None:
         self.close()
-        aside = set_aside(self._path, _COMPANIONS)
+        aside = set_aside(self._path, COMPANIONS)
         self._connection = self._open()
         with self._connection:
             self._connection.execute("BEGIN IMMEDIATE")
             self._refill(self._connection, salvage.rows(aside))
         self._tell(
-            f"{self._path} was damaged, or written by another version of this program. It is made anew of what can be read "
-            f"of it; what is missing then is had from other nodes, or rendered again. The old one is kept as {aside}"
+            f"{self._path} was damaged and has been rebuilt from its readable rows. Missing data is fetched from other "
+            f"nodes or rendered again. The damaged file is kept as {aside}"
         )
 
     def _fault(self, error: sqlite3.OperationalError) -> DiskFault:
@@ -149,10 +156,17 @@ class Database:
         return DiskFault(folder=folder, reason=str(error)) if found is None else fault(folder, found)
 
 
+def check_format(path: Path, version: int) -> None:
+    """Raises StoreTooNew or StoreTooOld if the database declares another format. It changes no file."""
+    found = salvage.declared_format(path)
+    if found and found != version:
+        raise (StoreTooNew if found > version else StoreTooOld)(file=path, found=found, known=version)
+
+
 def _is_damage(error: sqlite3.DatabaseError) -> bool:
     """Rather than a disk that does not let the file be used now."""
     code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_OK)
-    return isinstance(error, Nonsense) or code in _DAMAGED or code & 0xFF in _DAMAGED
+    return isinstance(error, Corrupt) or code in _DAMAGED or code & 0xFF in _DAMAGED
 
 
 def _size(file: Path) -> int:

@@ -17,6 +17,18 @@ class DiskFull(DiskFault):
     kind = "DiskFull"
 
 
+class StoreTooNew(MeshError):
+    """{file} was written by a newer release of mesh: it has format {found}, and this release reads format {known}. The file was not changed. Install the newer release again, or use another folder: set MESH_HOME for all data, or `folder` under `[cache]` in mesh.toml for the blocks."""
+
+    kind = "StoreTooNew"
+
+
+class StoreTooOld(MeshError):
+    """{file} has format {found}, and this release reads format {known}. The file was not changed. Start the node with `mesh join`, which migrates it."""
+
+    kind = "StoreTooOld"
+
+
 class NoRoomToUnpack(MeshError):
     """The scene takes {needed:.1f} GB of disk unpacked, and {folder} has room for {room:.1f} GB. Make room there, or leave it to nodes that have more."""
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from itertools import count, groupby
 from pathlib import Path
 
-from mesh.blocks.database import Database, Nonsense, execute_rows
+from mesh.blocks.database import Corrupt, Database, execute_rows
 from mesh.blocks.errors import DiskFault, WrongBytes
 from mesh.blocks.form import from_form
 from mesh.blocks.recipe import digest_of
@@ -103,7 +103,7 @@ class BlockIndex:
                 return None
             form, size, data, sound = found
             if not sound:
-                raise Nonsense
+                raise Corrupt
             return Row(digest, BlockForm(form), size, data)
 
         return self._database.run(find)
@@ -186,11 +186,11 @@ class BlockIndex:
     # --- made anew ------------------------------------------------------------------------------------
 
     def _measure(self, database: sqlite3.Connection) -> None:
-        """Raises Nonsense where a row cannot be one of ours."""
+        """Raises Corrupt where a row cannot be one of ours."""
         query = f"SELECT count(*), total(size), max(used), min({_SOUND}) FROM block"
         self.count, total, latest, sound = database.execute(query).fetchone()
         if self.count and not sound:
-            raise Nonsense
+            raise Corrupt
         self.total = round(total)
         self._clock = count((latest or 0) + 1)
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from mesh.blocks.database import Database, Nonsense, execute_rows
+from mesh.blocks.database import Corrupt, Database, execute_rows
 from mesh.blocks.recipe import digest_of
 from mesh.blocks.salvage import Values
 from mesh.config.aside import ENDING
@@ -92,7 +92,7 @@ class RecordStore:
         def read(database: sqlite3.Connection) -> list[Values]:
             rows = database.execute(query, (job,)).fetchall()
             if not all(map(_is_true, rows)):
-                raise Nonsense
+                raise Corrupt
             return rows
 
         with self._lock:

@@ -3,7 +3,7 @@
 A page that is whole tells its rows by itself, whatever became of the pages that lead to it: a flipped bit costs the
 rows of one page, and the first page none. Rows that were changed or deleted since may come out as well, and false
 ones; so whoever asks must know a true row when it sees one. The format is that of sqlite.org/fileformat2.html,
-sections 1.6 (pages and cells), 2.1 (records) and 4.1 (the write-ahead log).
+sections 1.3 (the header), 1.6 (pages and cells), 2.1 (records) and 4.1 (the write-ahead log).
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ PAGE = 4096
 
 Values = tuple[int | bytes | None, ...]
 
+_MAGIC = b"SQLite format 3\0"
 _TABLE, _INDEX, _INDEX_INNER = 13, 10, 2
 """Kinds of pages that hold rows. Those of a table WITHOUT ROWID are in an index."""
 _LEAST = (PAGE - 12) * 32 // 255 - 23
@@ -36,6 +37,20 @@ def rows(path: Path) -> Iterator[Values]:
         pages = _Pages(*(_open(stack, file) for file in (path, path.with_name(f"{path.name}-wal"))))
         for number in pages.numbers:
             yield from _rows(pages, pages.read(number), 100 if number == 1 else 0)
+
+
+def declared_format(path: Path) -> int | None:
+    """The database's `user_version`, or None if its header is missing or damaged.
+
+    This only reads the files. SQLite would write to them: it merges the log into the database when it closes.
+    """
+    with ExitStack() as stack:
+        main, log = (_open(stack, file) for file in (path, path.with_name(f"{path.name}-wal")))
+        for header in (_Pages(main, log).read(1), _read(main, 0, 100)):
+            if header.startswith(_MAGIC) and header[21:24] == b"\x40\x20\x20" and header[72:92] == bytes(20):
+                version = int.from_bytes(header[60:64], signed=True)
+                return version if version >= 0 else None
+    return None
 
 
 def committed(path: Path) -> int:
