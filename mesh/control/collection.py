@@ -12,7 +12,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
 
-import mesh
 from mesh.control.bodies import ResultEntry, ResultPage
 from mesh.control.client import Client
 from mesh.control.download import downloaded
@@ -28,6 +27,8 @@ from mesh.model.look import Look, Remark
 from mesh.model.status import ENDED, JobStatus, MeshStatus
 from mesh.model.traits import Picture
 
+_SOFTWARE = "render-mesh 0.1.0"
+"""Names the release that defined the layout of our EXR files, so that a job collects to the same bytes in every release."""
 _PAUSE = 0.1
 """Seconds between two looks at the node at least."""
 _LARGE = 256 << 20
@@ -257,7 +258,7 @@ class Collector:
             picture,
             tuple(map(str, payloads)),
             tuple(map(str, self.pattern.files(frame))),
-            (("Software", f"render-mesh {mesh.__version__}"), ("mesh:job", self.name)),
+            (("Software", _SOFTWARE), ("mesh:job", self.name)),
             self.look,
             str(self.pattern.name(frame)),
             self.existing,
