@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+import pytest
+
 from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, Restore, Start
+from mesh.sched.events import ActOnJob, Record, Restore, Start
+from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.sched.rights import AllowAll
-from mesh.wire.effects import BlobReady, Render, Unpin
+from mesh.wire.effects import BlobReady, Effect, Persist, Render, Unpin
 from mesh.wire.jobs import Edit, EditName, JobOffer
 from mesh.wire.ledger import Entry, LedgerDelta, ResultFact
-from mesh.wire.records import JobRecord
-from tests.sched_bench import ME, A, Bench, log_run, on_disk
+from mesh.wire.records import OF_MESH, JobRecord
+from tests.sched_bench import ME, A, Bench, log_run, on_disk, told
 from tools.sim.farm import manifest
 
 OF = manifest(frames=3, buckets=4)
@@ -32,6 +35,9 @@ class OfMesh(AllowAll):
     def may_submit(self, _job: JobId, record: JobRecord) -> bool:
         return record.signature == self.mesh
 
+    def is_member(self, proof: bytes) -> bool:
+        return proof != b""  # the first mesh has another admin
+
 
 def home() -> Bench:
     bench = Bench(rights=OfMesh(ME, b""))
@@ -39,10 +45,10 @@ def home() -> Bench:
     return bench
 
 
-def elsewhere(first: Bench) -> Bench:
-    """The next life of the same node, in another mesh."""
+def elsewhere(first: Bench, origin: Origin = Origin.OTHER_MESH) -> Bench:
+    """The next run of the same node, in which the signatures of its jobs fail."""
     second = Bench(boot=2, rights=OfMesh(ME, b"studio"))
-    second.tell(Restore(on_disk(first.effects)))
+    second.tell(Restore((Record(OF_MESH, (), origin), *on_disk(first.effects))))
     second.tell(Start())
     second.tell(BlobReady(OF.scene_root))
     return second
@@ -146,3 +152,42 @@ def test_a_submitter_that_starts_alone_keeps_the_ledger_of_its_job_again() -> No
     second.tell(BlobReady(OF.scene_root))
     second.wait(3.0)
     assert begun(second) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("origin", [Origin.THIS_MESH, Origin.UNKNOWN])
+def test_a_failed_signature_is_reported_and_deletes_nothing(origin: Origin) -> None:
+    first = home()
+    first.peer(A)
+    job = first.offered(OF, by=A)
+    second = elsewhere(first, origin)
+    second.wait(30.0)
+    assert second.machine.views.jobs() == ()
+    assert [(news.job, news.name) for news in told(second.effects, JobUnverified)] == [(job, OF.name)]
+    assert not [effect for effect in second.effects if isinstance(effect, Persist | Unpin)]
+    # and when the signature verifies again, the job is back
+    third = home_again(first.effects + second.effects)
+    assert third.machine.views.jobs() == (job,)
+
+
+def home_again(effects: list[Effect]) -> Bench:
+    bench = Bench(boot=3, rights=OfMesh(ME, b""))
+    bench.tell(Restore(on_disk(effects)))
+    bench.tell(Start())
+    return bench
+
+
+def test_an_own_job_is_signed_again_only_if_the_node_may_have_moved() -> None:
+    first = home()
+    job = first.submit(OF)
+    assert elsewhere(first, Origin.UNKNOWN).machine.views.jobs() == (job,)
+    stayed = elsewhere(first, Origin.THIS_MESH)
+    assert stayed.machine.views.jobs() == ()
+    assert not [effect for effect in stayed.effects if isinstance(effect, Persist | Unpin)]
+
+
+def test_records_of_another_release_move_with_their_job() -> None:
+    first = home()
+    job = first.submit(OF)
+    second = elsewhere(first)
+    future = Persist(job, ("invented",), "by a later release")
+    assert future.record in [one.record for one in on_disk([*first.effects, future, *second.effects])]

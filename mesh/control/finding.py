@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from mesh.control.pending import PendingJobs
+from mesh.migration.format1_job_ids import former_id
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.status import JobState
 from mesh.node.errors import AmbiguousJob, AmbiguousNode, UnknownJob, UnknownNode
 from mesh.node.runtime import Node
+
+_SHORT_ID = 8
+"""Hex digits."""
 
 
 def find_node(node: Node, text: str) -> NodeId:
@@ -22,9 +26,11 @@ def find_node(node: Node, text: str) -> NodeId:
 
 
 def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
-    """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
+    """By short id, hex prefix, exact name, or the id that a migrated job used to have. Raises UnknownJob, AmbiguousJob."""
     jobs, waiting = node.core.scheduler.views.jobs(), pending.ids()
     found = list(dict.fromkeys(pending.become(job) for job in (*jobs, *waiting) if _begins(job, text)))
+    if not found or len(text) < _SHORT_ID:  # a short prefix that fits both kinds of id is ambiguous
+        found += [job for job in jobs if job not in found and _began(node, job, text)]
     found = found or [job for job in jobs if node.directory.job_name(job) == text]
     found = found or [job for job in waiting if pending.name(job) == text]
     if not found:
@@ -40,6 +46,13 @@ def _candidate(node: Node, job: JobId) -> str:
     view = node.core.scheduler.views.job(job)
     state = JobState.WAITING if view is None else view.state
     return f"{short(job)} ({state.value})"
+
+
+def _began(node: Node, job: JobId, text: str) -> bool:
+    """Whether `text` is the beginning of the id that the job had in data format 1."""
+    manifest = node.core.scheduler.views.manifest(job)
+    former = None if manifest is None else former_id(manifest)
+    return former is not None and _begins(former, text)
 
 
 def _begins(name: bytes, text: str) -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from pathlib import Path
 
 from mesh.engines.finished import BadFiles, FileInTheWay, unpack
@@ -22,9 +23,12 @@ from mesh.engines.protocol import (
     answer_all,
 )
 from mesh.errors import ExitCode, MeshError
+from mesh.model.look import Look, Metering
 from mesh.render import ocio, output
+from mesh.render.denoise import denoised
 from mesh.render.pixels import BadPixels, Payload, decode, unfold
 from mesh.render.preview import write_preview
+from mesh.render.views import middle_grey
 from mesh.wire.base import Message
 
 
@@ -62,13 +66,22 @@ def _write_frame(request: WriteFrame) -> Written:
     scratch = payloads[0].parent if payloads else None
     assembled = output.assemble((_pixels(payload, request) for payload in payloads), scratch)
     kept = tuple(file for file in request.files if request.existing is Existing.SKIP and Path(file).exists())
+    look = _look_for(assembled, request.look)
     remarks = [
-        output.write_frame(assembled, Path(file), request.metadata, request.look)
+        output.write_frame(assembled, Path(file), request.metadata, look)
         for file in request.files
         if file not in kept
     ]
     remark = next(filter(None, remarks), None)
     return Written(_named(request.files), remark, assembled.notes.exposure, kept)
+
+
+def _look_for(frame: output.Frame, look: Look) -> Look:
+    """With `--exposure auto`, a frame whose job has no exposure is metered by itself, as release b57ee70 did."""
+    if look.metering is not Metering.ALWAYS or frame.notes.exposure is not None:
+        return look
+    color = denoised(frame.pixels, frame.planes) if look.denoise else frame.pixels[:, :, :3]
+    return replace(look, exposure=look.exposure + (middle_grey(color) or 0.0))
 
 
 def _pixels(payload: Path, request: WriteFrame) -> Payload:

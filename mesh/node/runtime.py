@@ -172,7 +172,9 @@ class Node:
             self.directory.job_name,
             self.directory.buckets,
         )
-        self._stores = Stores(paths, config.cache, resources, self.journal, self.feed, self._on_room)
+        self._stores = Stores(
+            paths, config.cache, resources, self.journal, self.feed, self._on_room, identity.fingerprint
+        )
         self.disk = self._stores.disk
         self.rendering = Rendering(
             self.disk,

@@ -1,7 +1,7 @@
-"""This node's stores as it opens them, and what people and machines hear of what is the matter with them.
+"""Opens this node's stores, and reports their problems to the user and to the state machines.
 
-Nothing on a disk ends a node. What is damaged is set aside under another name, or dropped, and had again from other
-nodes or by rendering; a disk that takes nothing is waited for.
+Damage on disk never stops a node. Damaged data is set aside or dropped, and then fetched or rendered again. If a disk
+refuses writes, the node waits for it.
 """
 
 from __future__ import annotations
@@ -16,14 +16,16 @@ from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.config.paths import Paths
 from mesh.config.settings import CacheConfig
+from mesh.identity.files import write_private
 from mesh.model.ids import short
 from mesh.node.disk import NodeDisk
 from mesh.node.journal import Journal
 from mesh.node.room import Room
 from mesh.sched.events import DiskDamaged, Record
 from mesh.sched.notifications import JobUnreadable
+from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.wire.codec import BadMessage, decode_record
-from mesh.wire.records import RECORDS
+from mesh.wire.records import OF_MESH, RECORDS
 
 
 class Stores:
@@ -35,13 +37,18 @@ class Stores:
         journal: Journal,
         feed: Callable[[object], None],
         room_changed: Callable[[], None],
+        fingerprint: bytes,
     ) -> None:
-        """`resources` closes the stores; `feed(event)` hands what is found to the node's machines; `room_changed` is
-        called when `room.fault` comes or goes. Raises DiskFault."""
+        """`resources` closes the stores. `feed(event)` passes an event to the state machines. `room_changed` is called when
+        `room.fault` changes. `fingerprint` identifies this node's mesh. Raises DiskFault, StoreTooNew."""
+        self._fingerprint = fingerprint
+        self._origin_file = paths.home / "records.sqlite.mesh"
+        """Holds the fingerprint of the mesh that the records belong to, in hex."""
+        self._origin = self._read_origin()
         self._journal, self._feed, self._room_changed = journal, feed, room_changed
         self._told: set[str] = set()
         self._early: list[str] | None = []
-        """What was said before anybody could hear it; None from then on."""
+        """Messages from before the node was running. It is None from then on."""
         self._soon = trio.lowlevel.current_trio_token().run_sync_soon
         blocks = BlockStore(paths.blocks(cache), cache.limit, damaged=self._damaged)
         resources.enter_context(blocks)
@@ -51,44 +58,72 @@ class Stores:
         self.disk = NodeDisk(blocks, self._records, feed, self.room.refused)
 
     async def run(self) -> None:
-        """Look after them until cancelled."""
+        """Runs until cancelled. The scheduler must have started with the `restored` records by then."""
         early, self._early = self._early or [], None
         for sentence in early:
             self._on_damage(sentence)
-        await self.room.run()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.room.run)
+            if self._origin is not Origin.THIS_MESH:
+                await self._write_origin()
+
+    def _read_origin(self) -> Origin:
+        try:
+            recorded = bytes.fromhex(self._origin_file.read_text("ascii"))
+        except (OSError, ValueError):
+            return Origin.UNKNOWN
+        if len(recorded) != len(self._fingerprint):
+            return Origin.UNKNOWN
+        return Origin.THIS_MESH if recorded == self._fingerprint else Origin.OTHER_MESH
+
+    async def _write_origin(self) -> None:
+        """Waits until the jobs have moved to this mesh. If either write fails, the next start repeats both."""
+        await self.disk.records_written()
+        if self.room.fault is None:
+            with suppress(OSError):
+                write_private(self._origin_file, f"{self._fingerprint.hex()}\n".encode())
 
     def restored(self) -> Iterator[Record]:
-        """Everything the scheduler wrote in earlier lives, but for what another version of the program wrote and this one
-        does not understand: that stays where it is."""
+        """The records that the scheduler wrote in earlier runs. Those that this release cannot read stay on disk."""
+        if self._origin is not Origin.THIS_MESH:
+            yield Record(OF_MESH, (), self._origin)
         for job in self._records.jobs():
-            found, strange = [], 0
+            found, unknown = [], 0
             for key, data in self._records.read(job):
                 try:
                     found.append(Record(job, key, decode_record(RECORDS[key[0]], data)))
                 except (BadMessage, KeyError):
-                    strange += 1
-            if strange:
+                    unknown += 1
+            if unknown:
                 self._warn(
-                    f"{strange} of {strange + len(found)} records of job {short(job)} are of another version of this "
-                    "program; other nodes are asked for what they say"
+                    f"{unknown} of {unknown + len(found)} records of job {short(job)} are of another version of this "
+                    "program. They are kept, but not used"
                 )
-            if not strange or any(record.key == ("job",) for record in found):
+            # The scheduler would take records without their job for leftovers, and delete the unknown ones with them.
+            if not unknown or job == OF_MESH or any(record.key == ("job",) for record in found):
                 yield from found
 
     def unreadable(self, news: JobUnreadable) -> None:
-        """What was written down of a job makes no sense, and would make none at the next start."""
+        """Reports a stored job that was not opened. Invalid records are set aside, since they would fail at every start."""
+        if isinstance(news, JobUnverified):
+            self._journal.warn(
+                "job-unverified",
+                f"the stored job {news.name} ({short(news.job)}) is not listed, because {news.reason}. Its records and "
+                "frames are kept, and it is checked again at every start",
+            )
+            return
         try:
             aside = self._records.set_aside(news.job)
         except DiskFault as error:
             self.room.refused(error)
             return
         self._warn(
-            f"what this node knew of job {short(news.job)} makes no sense ({news.reason}). It is kept as {aside}; the job "
-            "goes on where another node knows it"
+            f"the records of job {short(news.job)} are invalid ({news.reason}). They are kept as {aside}. The job continues "
+            "if another node has it"
         )
 
     def _damaged(self, sentence: str) -> None:
-        """From any thread."""
+        """May be called from any thread."""
         with suppress(trio.RunFinishedError):
             self._soon(self._on_damage, sentence, idempotent=True)
 
@@ -97,15 +132,17 @@ class Stores:
             self._early.append(sentence)
             return
         self._feed(DiskDamaged())
-        if sentence not in self._told:  # of a disk that rots there is much to say
+        if sentence not in self._told:  # a failing disk repeats the same message
             self._told.add(sentence)
             self._warn(sentence)
 
     def _on_room(self, fault: DiskFault | None) -> None:
         if fault is None:
-            self._journal.warn("disk-works", "the disk takes what is written again; this node goes on")
+            self._journal.warn("disk-works", "the disk accepts writes again, and this node continues")
         else:
-            self._journal.warn("disk-full", f"this node renders nothing new until its disk takes it. {fault}")
+            self._journal.warn(
+                "disk-full", f"this node starts no new frames until its disk accepts writes. {fault}"
+            )
         self._room_changed()
 
     def _warn(self, sentence: str) -> None:

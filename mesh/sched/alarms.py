@@ -19,6 +19,7 @@ class Alarms:
         core = self._core
         match alarm:
             case (Alarm.ROLL,):
+                self._components.imports.review()
                 self._components.roll_call.compare()
                 core.wake(alarm, core.now + core.config.roll_call_seconds * core.rng.uniform(0.75, 1.25))
             case (Alarm.SEEK,) | (Alarm.AHEAD,):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from mesh.sched.consequences import Consequences
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.lifecycle import Lifecycle
+from mesh.sched.recovery.imports import Imports
 from mesh.sched.recovery.migration import Migration
 from mesh.sched.recovery.restore import Recovery
 from mesh.sched.rights import Rights
@@ -70,6 +71,6 @@ class Components:
             self.audits,
             self.availability,
         )
-        self.recovery = Recovery(
-            core, self.recorder, self.copies, self.convictions, Migration(core, self.recorder, rights)
-        )
+        self.imports = Imports(core, self.recorder, self.dissemination, self.replication, rights)
+        migration = Migration(core, self.recorder, rights)
+        self.recovery = Recovery(core, self.recorder, self.copies, self.convictions, migration, self.imports)

@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterable, Sequence
 from typing import assert_never
 
-from mesh.model.ids import Boot, JobId, NodeId
+from mesh.model.ids import Boot, NodeId
 from mesh.sched import events as ev
 from mesh.sched.alarms import Alarms
 from mesh.sched.answers import Answers
@@ -171,11 +171,11 @@ class Scheduler:
             if not isinstance(effect, Notify) or isinstance(effect.event, JobUnreadable)
         ]
 
-    def _sift(self, job: JobId, records: list[object]) -> list[object]:
+    def _sift(self, records: list[ev.Record]) -> list[ev.Record]:
         """What of a job's records this scheduler does not fail at; nothing where it is the submitter's words."""
-        found = bearable(self._core.me, [ev.Record(job, (), record) for record in records], self._fails)
+        found = bearable(self._core.me, records, self._fails)
         self._core.left_out |= found.left_out
-        return [record.record for record in found.records]
+        return found.records
 
     def _fails(self, records: Sequence[ev.Record]) -> bool:
         """Whether a scheduler that begins with these raises, at once or within the next seconds."""

@@ -17,6 +17,8 @@ from mesh.wire.fields import Counter, Key, Nodes
 MAX_EDITS = 1024
 MOST_REPLACED = 32
 """Edits of a job that a node remembers for people though newer ones have taken their place."""
+UNSIGNED = b"format 1"
+"""Stands for the signature of a job or edit that this node migrated from data format 1. It is never sent or accepted."""
 
 
 class EditName(OpenEnum):

@@ -65,6 +65,16 @@ class CopyRecord:
 
 
 @dataclass(frozen=True, slots=True)
+class ImportedRecord:
+    """Another node's result from a ledger of data format 1, whose pixels this node holds (`sched/recovery/imports.py`)."""
+
+    unit: Unit
+    pixels: Digest
+    size: Size
+    seconds: Seconds
+
+
+@dataclass(frozen=True, slots=True)
 class ConvictionsRecord:
     convictions: Annotated[tuple[Conviction, ...], AtMost(MAX_CONVICTIONS)]
 
@@ -76,7 +86,8 @@ RECORDS: dict[str, type[object]] = {
     "log": LogRun,
     "stored": StoredRecord,
     "copy": CopyRecord,
+    "imported": ImportedRecord,
     "convictions": ConvictionsRecord,
 }
-"""By the first word of the key: ("job",), ("edits",), ("ended",), ("log", author, boot, first), ("stored", unit)
-and ("copy", pixels); ("convictions",) of the mesh."""
+"""By the first word of the key: ("job",), ("edits",), ("ended",), ("log", author, boot, first), ("stored", unit),
+("copy", pixels) and ("imported", unit, pixels); ("convictions",) of the mesh."""

@@ -15,7 +15,7 @@ from mesh.model.extensible import features_of
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
 from mesh.wire.codec import encode_record
-from mesh.wire.jobs import MAX_EDITS, MOST_REPLACED, Edit, EditName
+from mesh.wire.jobs import MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
 
 AHEAD_MS = 24 * 3600 * 1000
 """So far may a node's clock be ahead of another's without its writes being held back there."""
@@ -89,7 +89,7 @@ class Edits:
                     self._extended[key] = size
                 self._registers[key] = edit
                 news.append(edit)
-                if mine is not None and mine.name is not EditName.KEEPERS:
+                if mine is not None and mine.name is not EditName.KEEPERS and not _signs(edit, mine):
                     self.replaced = (*self.replaced, mine)[-MOST_REPLACED:]
         if news:
             self._brief = self._released_brief = self._digest(self._registers)
@@ -115,6 +115,8 @@ class Edits:
         digest = blake2b(digest_size=7)
         for name, subject in sorted(keys):
             edit = self._registers[name, subject]
+            if edit.proof == UNSIGNED:
+                continue  # other nodes never get it
             digest.update(
                 b"%b %d:%b %d %b" % (name.encode(), len(subject), subject, edit.counter, edit.author)
             )
@@ -130,6 +132,12 @@ def makes_sense(edit: Edit) -> bool:
         and len(edit.words) <= _WORDS.get(name, 0)
         and len(edit.nodes) <= _NODES.get(name, 0)
     )
+
+
+def _signs(edit: Edit, before: Edit) -> bool:
+    """Whether `edit` is the signed version of a migrated edit, and so no second entry in the job's history."""
+    same = (edit.number, edit.words, edit.nodes) == (before.number, before.words, before.nodes)
+    return same and before.proof == UNSIGNED
 
 
 def _age(edit: Edit) -> tuple[int, bytes, int, tuple[str, ...], tuple[NodeId, ...]]:

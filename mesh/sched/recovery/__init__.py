@@ -1,1 +1,1 @@
-"""How a scheduler begins with what is on disk: after a stop, after a mistake of ours, and in another mesh."""
+"""How a scheduler starts from its records: after a stop, after an internal error, in another mesh, and after an upgrade."""

@@ -1,24 +1,46 @@
-"""What becomes of a node's jobs when it has joined another mesh since it last ran.
+"""What happens to a node's jobs when it has joined another mesh since it last ran.
 
-Its own go along: it signs their terms anew, and what it rendered of them and holds begins their ledger here. All else in
-the old ledger is signed for the other mesh, by nodes that are not in this one, and so are the jobs of others: these stay
-with their mesh. So does a job that was over and that others had a part in, for nothing of it is left to be rendered.
+The node's own jobs move with it: it signs them again, and starts their ledgers with the results that it rendered. The rest
+of each ledger, and the jobs of other submitters, are signed for the old mesh and stay there. So does a job that has ended
+and that other nodes helped to render, because the move would lose their frames.
+
+A signature that fails is not evidence of a move. It may also mean a damaged roster, or a record of another release. Jobs
+are deleted only if their `Origin` is known to be another mesh; otherwise their records are kept and the user is notified.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from enum import Enum
 
 from mesh.model.ids import JobId, NodeId
+from mesh.sched.events import Record
 from mesh.sched.ledger.logs import read
+from mesh.sched.notifications import JobUnreadable
 from mesh.sched.rights import Rights
 from mesh.sched.state.core import Core
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.effects import Unpin
-from mesh.wire.jobs import Edit, EditName
+from mesh.wire.jobs import UNSIGNED, Edit, EditName
 from mesh.wire.ledger import Entry, LogRun, ResultFact
 from mesh.wire.records import EditsRecord, EndedRecord, JobRecord, StoredRecord
+
+
+class Origin(Enum):
+    """The mesh that the node belonged to when it wrote its records. It is restored along with them."""
+
+    THIS_MESH = "this mesh"
+    OTHER_MESH = "other mesh"
+    UNKNOWN = "unknown"
+    """Release 0.1.0 did not record it."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobUnverified(JobUnreadable):
+    """A stored job was not opened because its signature fails. Its records and blocks stay where they are."""
+
+    name: str
 
 
 class Migration:
@@ -26,20 +48,39 @@ class Migration:
         self._core = core
         self._recorder = recorder
         self._rights = rights
+        self.origin = Origin.THIS_MESH
 
     def is_of_this_mesh(self, job_id: JobId, record: JobRecord) -> bool:
+        if record.signature == UNSIGNED:
+            return self.origin is not Origin.OTHER_MESH
         return self._rights.may_submit(job_id, record)
 
-    def take_along(self, job_id: JobId, record: JobRecord, records: Sequence[object]) -> None:
-        """Opens a job of another mesh where it is to go on in this one, and forgets it where not."""
-        core = self._core
-        core.persist(job_id, (), None)
+    def resolve(self, job_id: JobId, record: JobRecord, stored: Sequence[Record]) -> None:
+        """Moves, deletes or reports a job that is not signed for this mesh."""
+        core, records = self._core, [one.record for one in stored]
         ended = next((one for one in records if isinstance(one, EndedRecord)), None)
-        if record.submitter != core.me or (ended is not None and _others_rendered(records, core.me)):
+        can_move = record.submitter == core.me and (ended is None or not _others_rendered(records, core.me))
+        moved = self.origin is Origin.OTHER_MESH
+        # A warrant of an unknown admin suggests a move. That is enough to take a job along, but not to delete one.
+        probably = self.origin is Origin.UNKNOWN and not self._rights.is_member(record.signature)
+        if can_move and (moved or probably):
+            for key in dict.fromkeys(one.key for one in stored):  # keys of other releases are not among them
+                core.persist(job_id, key, None)
+            self._move(job_id, record, records, ended)
+        elif moved:
+            core.persist(job_id, (), None)
             core.out.append(Unpin(job_id))
-            return
+        else:
+            core.notify(
+                JobUnverified(job_id, "its signature is not valid in this mesh", record.manifest.name)
+            )
+
+    def _move(
+        self, job_id: JobId, record: JobRecord, records: Sequence[object], ended: EndedRecord | None
+    ) -> None:
+        core = self._core
         signature = self._rights.sign_job(job_id, record.policy)
-        edits = (replace(edit, author=core.me) for edit in _wishes(records))
+        edits = (replace(edit, author=core.me) for edit in _user_edits(records))
         signed = (self._rights.sign_edit(job_id, edit) for edit in edits)
         job = self._recorder.open(replace(record, signature=signature), job_id, signed)
         self._recorder.write_down(job)
@@ -50,15 +91,14 @@ class Migration:
             self._recorder.append(job, Entry(result=fact))
 
 
-def _wishes(records: Sequence[object]) -> Iterator[Edit]:
-    """What people said of the job."""
+def _user_edits(records: Sequence[object]) -> Iterator[Edit]:
     for record in records:
         if isinstance(record, EditsRecord):
             yield from (edit for edit in record.edits if edit.name is not EditName.KEEPERS)
 
 
 def _rendered(records: Sequence[object], me: NodeId) -> Iterator[ResultFact]:
-    """What this node rendered by itself, published or not."""
+    """The results that this node rendered, whether or not it published them."""
     for record in records:
         facts: list[ResultFact] = []
         if isinstance(record, LogRun) and record.author == me:

@@ -1,7 +1,7 @@
-"""Taking up, after a restart, what Persist wrote in earlier lives of this node.
+"""Restores, after a restart, the records that earlier runs of this node persisted.
 
-A life writes only its own log, named by its boot; earlier logs of this node are read-only now. What a torn
-write lost of them is with the others, or was never told to anybody. Jobs of another mesh are left to `migration.py`.
+A run writes only its own log, which is named by its boot number, so this node's earlier logs are read-only. Entries that a
+torn write lost are either on other nodes or were never sent. `migration.py` handles jobs that are not signed for this mesh.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ from collections.abc import Callable
 from mesh.model.ids import JobId
 from mesh.sched.events import Record
 from mesh.sched.notifications import JobUnreadable
-from mesh.sched.recovery.migration import Migration
+from mesh.sched.recovery.imports import Imports
+from mesh.sched.recovery.migration import Migration, Origin
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -31,32 +32,38 @@ class Recovery:
         copies: Copies,
         convictions: ConvictionBook,
         migration: Migration,
+        imports: Imports,
     ) -> None:
         self._core = core
         self._recorder = recorder
         self._copies = copies
         self._convictions = convictions
         self._migration = migration
-        self._records: dict[JobId, list[object]] = {}
-        self.sift: Callable[[JobId, list[object]], list[object]] | None = None
-        """What of a job's records a scheduler can go on with, where it fails at them all; without it, it fails."""
+        self._imports = imports
+        self._records: dict[JobId, list[Record]] = {}
+        self.sift: Callable[[list[Record]], list[Record]] | None = None
+        """Selects the usable records of a job that fails to open. Without it, the error propagates."""
 
     @property
     def collected(self) -> tuple[Record, ...]:
-        """What is not in use yet."""
-        return tuple(Record(job, (), record) for job, every in self._records.items() for record in every)
+        """The records that no open job accounts for."""
+        return (*(record for every in self._records.values() for record in every), *self._imports.records)
 
     def collect(self, records: tuple[Record, ...]) -> None:
-        """Parts come in any order; nothing is used before `finish`."""
+        """Records arrive in any order, and are not used before `finish`."""
         for record in records:
             if isinstance(record.record, ConvictionsRecord):
                 self._convictions.restore(record.record)
+            elif isinstance(record.record, Origin):
+                self._migration.origin = record.record
             else:
-                self._records.setdefault(record.job, []).append(record.record)
+                self._records.setdefault(record.job, []).append(record)
 
     def finish(self) -> None:
-        """Opens every job whose own record is there; records of others are left-overs and are deleted. One whose records
-        make no sense would keep this node from all the others at every start: it begins with those that do."""
+        """Opens every job that has a `JobRecord`, and deletes the leftovers of other jobs.
+
+        A job that fails to open would stop this node at every start, so it is opened again with its usable records only.
+        """
         for job_id, records in self._records.items():
             try:
                 self._open(job_id, records)
@@ -64,14 +71,15 @@ class Recovery:
                 if self.sift is None:
                     raise
                 self._core.jobs.pop(job_id, None)
-                kept = self.sift(job_id, records)
+                kept = self.sift(records)
                 if kept:
                     self._open(job_id, kept)
                 else:
                     self._core.notify(JobUnreadable(job_id, f"{type(error).__name__}: {error}"))
         self._records.clear()
 
-    def _open(self, job_id: JobId, records: list[object]) -> None:
+    def _open(self, job_id: JobId, stored: list[Record]) -> None:
+        records = [one.record for one in stored]
         own = next((record for record in records if isinstance(record, JobRecord)), None)
         if own is None:
             match records:
@@ -80,11 +88,13 @@ class Recovery:
                 case _:
                     self._core.persist(job_id, (), None)
         elif not self._migration.is_of_this_mesh(job_id, own):
-            self._migration.take_along(job_id, own, records)
+            self._migration.resolve(job_id, own, stored)
         else:
             written = (record for record in records if isinstance(record, EditsRecord))
             edits = [edit for record in written for edit in (*record.replaced, *record.edits)]
-            self._restore(self._recorder.open(own, job_id, edits), records)
+            job = self._recorder.open(own, job_id, edits)
+            self._restore(job, records)
+            self._imports.restore(job, records)
 
     def _restore(self, job: Job, records: list[object]) -> None:
         job.restored()
@@ -106,7 +116,7 @@ class Recovery:
                 self._take_up(job, record)
 
     def _take_up(self, job: Job, record: StoredRecord) -> None:
-        """A unit that was rendered but not published when the last life ended."""
+        """Resumes publishing a unit that the last run had rendered."""
         job.work.restore(job.layout.span(record.unit))
         self._core.wake((Alarm.PUBLISH, job.id), self._core.now + self._core.config.settle_seconds)
         job.stored.take_up(record)

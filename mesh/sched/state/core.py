@@ -19,7 +19,7 @@ from mesh.sched.state.costs import Costs
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import Peers
-from mesh.sched.state.releases import without_extensions
+from mesh.sched.state.releases import without_extensions, without_unsigned
 from mesh.wire.base import Message
 from mesh.wire.effects import Attempt, Effect, Notify, Persist, Send, SetTimer
 from mesh.wire.jobs import EditName
@@ -114,7 +114,9 @@ class Core:
     # --- the way out --------------------------------------------------------------------------------
 
     def send(self, to: NodeId, message: Message) -> None:
-        readable = message if self.reads_extensions(to) else without_extensions(message, self.jobs)
+        readable = without_unsigned(message)
+        if readable is not None and not self.reads_extensions(to):
+            readable = without_extensions(readable, self.jobs)
         if readable is not None:
             self.out.append(Send(to, readable))
 

@@ -1,6 +1,6 @@
-"""What a node of 0.1.0 may be sent.
+"""What may be sent to other nodes, given the releases involved.
 
-That release drops unknown fields, which breaks signatures, and closes the connection at an unknown enum value. So it is
+Release 0.1.0 drops unknown fields, which breaks signatures, and closes the connection at an unknown enum value. So it is
 told nothing about jobs that need a feature, and only the edits and convictions that it could have written itself.
 """
 
@@ -13,7 +13,7 @@ from mesh.model.extensible import features_of
 from mesh.model.ids import JobId
 from mesh.sched.state.job import Job
 from mesh.wire.base import Message
-from mesh.wire.jobs import JobEdits, JobOffer
+from mesh.wire.jobs import UNSIGNED, JobEdits, JobOffer
 from mesh.wire.trust import Convictions
 
 
@@ -29,3 +29,12 @@ def without_extensions(message: Message, jobs: Mapping[JobId, Job]) -> Message |
             return Convictions(readable)
         case _:
             return message
+
+
+def without_unsigned(message: Message) -> Message | None:
+    """Withholds jobs and edits that were migrated from data format 1 and are not signed yet. Any node would refuse them."""
+    if isinstance(message, JobOffer) and message.signature == UNSIGNED:
+        return None
+    if isinstance(message, JobOffer | JobEdits):
+        return replace(message, edits=tuple(edit for edit in message.edits if edit.proof != UNSIGNED))
+    return message

@@ -18,7 +18,7 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.peers import node_of, rendezvous
 from mesh.sched.sync.broadcast_tree import Subtree, alone, subtrees_of
 from mesh.sched.sync.recorder import Recorder
-from mesh.wire.jobs import Edit, EditName, JobEdits, JobForgotten, JobOffer, JobWanted
+from mesh.wire.jobs import UNSIGNED, Edit, EditName, JobEdits, JobForgotten, JobOffer, JobWanted
 from mesh.wire.records import JobRecord
 
 _MAX_REFUSED = 256
@@ -86,11 +86,14 @@ class Dissemination:
         if offer.job in core.dropped and not self._revived(sender, offer):
             return None
         job = core.jobs.get(offer.job)
+        record = JobRecord(offer.manifest, offer.policy, offer.submitter, offer.signature)
         if job is not None:
+            awaited = job.signature == UNSIGNED and offer.submitter == job.submitter
+            if awaited and offer.policy.order == job.policy.order and self._rights.may_submit(job.id, record):
+                self._recorder.accept_signed(job, record)
             self.on_edits(job, sender, offer.edits)
             self._tell_subtree(job, sender, offer)
             return None
-        record = JobRecord(offer.manifest, offer.policy, offer.submitter, offer.signature)
         if not self._rights.may_submit(offer.job, record):
             core.notify(JobRefused(offer.job, offer.manifest.name, sender))
             return None

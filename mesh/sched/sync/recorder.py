@@ -91,6 +91,12 @@ class Recorder:
         if job.edits.all():
             self._write_edits(job)
 
+    def accept_signed(self, job: Job, record: JobRecord) -> None:
+        """Replaces the terms of an `UNSIGNED` job with those that its submitter signed. The caller has verified them."""
+        job.policy, job.signature = record.policy, record.signature
+        self._core.touch(job)
+        self.write_down(job)
+
     def _write_edits(self, job: Job) -> None:
         self._core.persist(job.id, ("edits",), EditsRecord(job.edits.all(), job.edits.replaced))
 
@@ -144,8 +150,7 @@ class Recorder:
         self._unwritten.clear()
 
     def _write_run(self, job: Job, run: LogRun) -> None:
-        key = ("log", run.author.hex(), f"{run.boot:016x}", f"{run.first:012d}")
-        self._core.persist(job.id, key, run)
+        self._core.persist(job.id, log_key(run), run)
 
     def sign_logs(self, job: Job) -> None:
         """Before others are told of them: they take nothing that its author has not signed."""
@@ -216,6 +221,11 @@ class Recorder:
             job.replica.fresh_logs.setdefault(name, first)
         if job.replica.watchers:
             job.replica.fresh_for_watchers.setdefault(name, first)
+
+
+def log_key(run: LogRun) -> tuple[str, ...]:
+    """The key of the run's record."""
+    return "log", run.author.hex(), f"{run.boot:016x}", f"{run.first:012d}"
 
 
 def _head(job: Job, boot: Boot, height: int, digest: Digest) -> LogHead:
