@@ -12,13 +12,19 @@ import sys
 import threading
 
 
-def _end_with_the_renderer() -> None:
-    sys.stdin.buffer.read()
-    os._exit(0)
+def end_with_parent() -> None:
+    """Exit as soon as standard input closes, which it does when the parent process ends."""
+
+    def watch() -> None:
+        while os.read(sys.stdin.fileno(), 1):
+            pass
+        os._exit(0)
+
+    threading.Thread(target=watch, daemon=True).start()
 
 
 def main() -> None:
-    threading.Thread(target=_end_with_the_renderer, daemon=True).start()
+    end_with_parent()
     # Takes a second, and no thread could end it before.
     from mesh.render.blank import compile_paths
 

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from mesh.engines.builtin.build import engine_build
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.render.camera import Pose
 from mesh.render.cryptomatte import id_of
@@ -80,7 +79,7 @@ def frame_facts(frame: int, settings: RenderSettings, camera: str, pose: Pose) -
         "mesh:samples": str(settings.samples),
         "mesh:maxDepth": str(settings.max_depth),
         "mesh:seed": str(settings.seed),
-        "mesh:engine": engine_build(),
+        "mesh:engine": settings.build,
         "mesh:cameraToWorld": _matrix(pose),
     }
     if settings.noise > 0.0:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 
 from mesh.engines.builtin.frame import BuiltinRenderer
@@ -20,7 +21,7 @@ class BuiltinSession(Session):
         """Compiled kernels are in the folder `kernels`. Raises MeshError where the scene or the settings are wrong."""
         self._kernels = kernels
         self._helper = compile_ahead(kernels, (sys.executable, "-P", "-m", "mesh.engines.builtin.compiling"))
-        settings = RenderSettings.of(scene.options, scene.picture)
+        settings = replace(RenderSettings.of(scene.options, scene.picture), build=scene.build.name)
         try:
             self._renderer = BuiltinRenderer(scene.folder, scene.entry, settings, scene.frames, scene.threads)
         except BaseException:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import Annotated
 
+from mesh.engines.builtin.pins import PINS, build_name
 from mesh.engines.options import option
 from mesh.model.bounds import Range
 from mesh.model.traits import Picture
@@ -111,6 +112,8 @@ class RenderSettings(Options):
     width: int = 960
     height: int = 540
     bucket: int = 64
+    build: str = build_name(PINS)
+    """The job's build, for the metadata of frames. A node can have several names for its renderer."""
 
     @classmethod
     def of(cls, options: Options, picture: Picture) -> RenderSettings:
