@@ -10,7 +10,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from mesh.errors import BadFrameSet, ExitCode
-from mesh.model.frames import MAX_FRAME, MAX_FRAMES, FrameSet, format_frames, from_numbers, parse_frames
+from mesh.model.frames import (
+    MAX_FRAME,
+    MAX_FRAMES,
+    FrameSet,
+    format_frames,
+    from_numbers,
+    parse_frames,
+    parse_ranges,
+)
 
 
 @pytest.mark.parametrize(
@@ -33,12 +41,41 @@ def test_a_frame_set_names_its_frames_ascending_and_once(text: str, frames: tupl
 
 
 @pytest.mark.parametrize(
+    ("text", "ours"),
+    [
+        *((text, "1-10") for text in ("1..10", "1 .. 10", "1–10", "1 — 10", "1−10")),
+        *((f"1-10{step}2", "1-9x2") for step in (":", "by", " by ", "step", "every", "X", "×")),
+        *((text, "1-3") for text in ("1;2;3", "1 2 3", "1,2,3,", "1; 2; 3; ", "001 002 003", "1\n2\n3\n")),
+        ("1..5:2 10 - 12", "1,3,5,10,11,12"),
+    ],
+)
+def test_the_notations_of_other_tools_are_accepted_from_people_only(text: str, ours: str) -> None:
+    assert parse_frames(text) == parse_frames(ours)
+    # Older nodes refuse these in a frame limit, and all nodes must agree on what a limit means.
+    with pytest.raises(BadFrameSet):
+        parse_ranges(text)
+
+
+@given(st.from_regex(r" ?\d{1,3} ?(- ?\d{1,3} ?(x ?\d ?)?)?(, ?\d{1,3})?", fullmatch=True))
+def test_our_own_notation_keeps_its_meaning(text: str) -> None:
+    try:
+        ranges = parse_ranges(text)
+    except BadFrameSet:
+        return
+    assert set(parse_frames(text)) == {frame for one in ranges for frame in one}
+
+
+@pytest.mark.parametrize(
     ("text", "reason"),
     [
         ("", "it is empty"),
         ("  ", "it is empty"),
         ("1,,2", "an empty part"),
-        ("1,", "an empty part"),
+        ("1,,", "an empty part"),
+        (",", "an empty part"),
+        ("1:10", "neither a frame nor a range"),
+        ("1...10", "neither a frame nor a range"),
+        ("1-2 000", "could be one number or two"),
         ("a", "neither a frame nor a range"),
         ("1-2-3", "neither a frame nor a range"),
         ("1x2", "neither a frame nor a range"),

@@ -1,5 +1,6 @@
-"""Frame sets as artists write them: `1-240`, `1-240x2`, `1,5,10-20`, after Blender and Netrender; and as jobs keep them,
-as ranges.
+"""Frame sets: the notations in which artists write them, and the ranges in which jobs store them.
+
+Our own notation is `1-240`, `1-240x2` and `1,5,10-20`. Those of other tools are accepted as input and never sent to a node.
 """
 
 from __future__ import annotations
@@ -16,15 +17,21 @@ from mesh.errors import BadFrameSet
 MAX_FRAMES = 1_000_000
 MAX_FRAME = 10_000_000
 MAX_RANGES = 100_000
-"""Of a job's frames: what takes more to write down is too long to be told to others."""
+"""A job with more ranges would be too large to send to other nodes."""
 MAX_APART = 1000
 
 _PART = re.compile(r"^\s*(-?\d{1,9})\s*(?:-\s*(-?\d{1,9})\s*(?:x\s*(\d{1,9})\s*)?)?$")
+_OTHER_NOTATIONS = (
+    (re.compile(r"\.\.|[\u2010-\u2015\u2212]"), "-"),
+    (re.compile(r"(?<=\d)\s*(?:[x×:]|by|step|every)\s*(?=\d)", re.IGNORECASE), "x"),
+)
+_SEPARATOR = re.compile(r"[,;，、]|(?<=\d)\s+(?=\d)")
+_GROUPED_DIGITS = re.compile(r"(?<!\d)[1-9]\d{0,2}\s0\d\d(?!\d)")
 
 
 class FrameSet(Sequence[int]):
-    """Frames, ascending and each once. A million in a row take no more room than one, in memory and on their way, and a range
-    takes twelve bytes: every node remembers those of all jobs."""
+    """Frames, ascending and each once. They are stored as ranges of twelve bytes each, because every node keeps the frames of
+    all jobs."""
 
     __slots__ = ("_firsts", "_places", "_steps")
 
@@ -50,7 +57,7 @@ class FrameSet(Sequence[int]):
 
     @property
     def apart(self) -> int:
-        """How many ranges they are."""
+        """The number of ranges."""
         return len(self._firsts)
 
     def ranges(self) -> Iterator[range]:
@@ -89,7 +96,7 @@ class FrameSet(Sequence[int]):
         return f"FrameSet({format_frames(self)!r})"
 
     def place(self, frame: int) -> int:
-        """How many frames come before `frame`. Raises KeyError where it is not one of these."""
+        """How many frames come before `frame`. Raises KeyError if it is not in the set."""
         at = self._range_of(frame)
         if at is None:
             raise KeyError(frame)
@@ -108,7 +115,7 @@ class FrameSet(Sequence[int]):
         return min(self._places[at] + gone, self._places[at + 1])
 
     def part(self, start: int, stop: int) -> Iterator[range]:
-        """Those with `start` to `stop` frames before them: a few ranges, however many frames there are."""
+        """Yield the frames at positions `start` to `stop`, as ranges."""
         at = bisect_right(self._places, start) - 1
         while start < stop:
             found = self._range(at)[start - self._places[at] : stop - self._places[at]]
@@ -117,7 +124,7 @@ class FrameSet(Sequence[int]):
             at += 1
 
     def numbers(self) -> tuple[int, ...]:
-        """As it travels: of each range how many numbers are left out before it, its length and its step."""
+        """Return the wire form: for each range the gap before it, its length and its step."""
         numbers, end = list[int](), 0
         for each in self.ranges():
             numbers += (each.start - end, len(each), each.step)
@@ -126,7 +133,7 @@ class FrameSet(Sequence[int]):
 
 
 def from_numbers(numbers: Sequence[int]) -> FrameSet:
-    """The reverse of `FrameSet.numbers`. Raises ValueError for what is none, names no frame, or too many."""
+    """The reverse of `FrameSet.numbers`. Raises ValueError if the set is malformed, empty or too large."""
     if not 0 < len(numbers) <= 3 * MAX_RANGES or len(numbers) % 3:
         raise ValueError(f"{len(numbers)} numbers are no frame set")
     ranges, end, count = list[range](), 0, 0
@@ -141,19 +148,36 @@ def from_numbers(numbers: Sequence[int]) -> FrameSet:
 
 
 def parse_frames(text: str) -> tuple[int, ...]:
-    """The frames that `text` names, ascending, each once. Raises as `parse_ranges` does."""
-    return tuple(sorted(set(chain.from_iterable(parse_ranges(text)))))
+    """Return the frames that a person has typed, ascending and each once. Raises as `parse_ranges` does.
+
+    Besides our own notation this accepts `1..10`, any dash, steps as `:2`, `by2`, `step2`, `every2` or `X2`, semicolons or spaces
+    as separators, and a trailing separator. The colon is a step, as in Deadline and Open Job Description, not fileseq's stagger.
+    """
+    if grouped := _GROUPED_DIGITS.search(text):
+        reason = f"{grouped[0]!r} could be one number or two; remove the space, or use a comma"
+        raise BadFrameSet(text=text, reason=reason)
+    ours = text
+    for pattern, replacement in _OTHER_NOTATIONS:
+        ours = pattern.sub(replacement, ours)
+    parts = _SEPARATOR.split(ours)
+    if len(parts) > 1 and not parts[-1].strip():
+        parts.pop()
+    return tuple(sorted(set(chain.from_iterable(_read_parts(text, parts)))))
 
 
 def parse_ranges(text: str) -> list[range]:
-    """What `text` names, part by part.
+    """Return the ranges of a frame set in our own notation. Nodes exchange this text, so all releases must read it alike.
 
-    Raises BadFrameSet when a part is no range, runs backwards, has a step of nothing, names a frame below 0
-    or above 10,000,000, or when the whole is empty or longer than 1,000,000 frames.
+    Raises BadFrameSet if a part is not a range, runs backwards, has a step of 0 or lies outside 0 to 10,000,000, or if the set
+    is empty or has more than 1,000,000 frames.
     """
+    return _read_parts(text, text.split(","))
+
+
+def _read_parts(text: str, written: list[str]) -> list[range]:
     parts: list[range] = []
     count = 0
-    for part in text.split(","):
+    for part in written:
         if not part.strip():
             raise BadFrameSet(text=text, reason="it has an empty part" if text.strip() else "it is empty")
         match = _PART.match(part)
@@ -176,8 +200,7 @@ def parse_ranges(text: str) -> list[range]:
 
 
 def are_few(ranges: Iterable[range]) -> bool:
-    """Whether all nodes can be told to render these alone for now: each goes through them again and again, and a hundred
-    thousand frames that stand alone would keep it busy with nothing else."""
+    """Return whether the ranges are cheap enough to be a job's frame limit, which every node scans repeatedly."""
     return sum(len(each) for each in ranges if each.step > 1) <= MAX_APART
 
 
