@@ -125,7 +125,7 @@ def test_flags_go_before_the_file_and_none_is_no_flag(tmp_path: Path) -> None:
         ("headless = 'yes'", "headless", "true or false"),
         ("log_level = 'loud'", "log_level", "one of debug, info, warning, error"),
         ("[site]\npath = '/paris/'", "site.path", "a slash path such as paris/floor2"),
-        (f"[site]\npath = '{'a' * 97}'", "site.path", "96 letters at most"),
+        (f"[site]\npath = '{'a' * 97}'", "site.path", "at most 96 characters"),
         ("[site]\nrelay = 'maybe'", "site.relay", "one of always, auto, never"),
         ("[site]\nlinks = 'paris'", "site.links", "Write [[site.links]]"),
         ("[[site.links]]\nurl = 'https://a/'", "site.links.url (number 1)", "HOST or HOST:PORT"),

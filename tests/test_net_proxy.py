@@ -72,10 +72,10 @@ def test_a_node_is_reached_through_a_proxy_that_wants_a_password(tmp_path: Path)
     [
         (
             b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n",
-            "wants a login, with 407",
+            "requires a login, with status 407",
         ),
-        (b"HTTP/1.1 403 Forbidden\r\n\r\n", "refuses to connect to 127.0.0.1:1, with 403"),
-        (b"SSH-2.0-OpenSSH\r\n\r\n", "is no HTTP proxy"),
+        (b"HTTP/1.1 403 Forbidden\r\n\r\n", "refuses to connect to 127.0.0.1:1, with status 403"),
+        (b"SSH-2.0-OpenSSH\r\n\r\n", "is not an HTTP proxy"),
     ],
 )
 def test_a_proxy_that_does_not_connect_is_named(answer: bytes, reason: str) -> None:
@@ -120,7 +120,7 @@ def test_a_node_is_dialled_back_in_the_way_that_it_would_be_dialled(tmp_path: Pa
 
 @pytest.mark.parametrize("host", ["a b", "é", "a\r\nb"])
 def test_an_address_that_is_none_is_a_way_that_fails(host: str) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as proxy, pytest.raises(Broken, match="no address"):
+    with socket.create_server(("127.0.0.1", 0)) as proxy, pytest.raises(Broken, match="not a valid address"):
         trio.run(dial, (host, 1), Proxy(*proxy.getsockname()))
 
 

@@ -176,12 +176,15 @@ def join(
     }
     with mistakes:
         _check_there(config_file)
+    warnings: list[str] = []
     with mistakes:
-        config = load_config(config_file or paths.config_file, flags, _OPTIONS)
+        config = load_config(config_file or paths.config_file, flags, _OPTIONS, warnings.append)
     mistakes.tell()
     if solo and not config.slots:
         raise RendersNothing()
     _start_logging(config, paths)
+    for warning in warnings:
+        logging.getLogger("mesh").warning("%s", warning)
     life = Life(solo=solo, ephemeral=ephemeral)
 
     def started() -> None:

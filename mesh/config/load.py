@@ -1,36 +1,47 @@
-"""A node's settings as they are in force: defaults, then `mesh.toml`, then flags, validated once.
+"""Loads and validates a node's settings: the defaults, overridden by `mesh.toml`, overridden by flags.
 
-What `load_config` returns is right; what it refuses it names, with the file, the setting and what is allowed.
+Every error names the file, the setting and the allowed values, and all errors are raised together.
 """
 
 from __future__ import annotations
 
-import re
 import socket
-import tomllib
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import MISSING, Field, fields, is_dataclass, replace
+from dataclasses import MISSING, Field, dataclass, fields, is_dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from mesh.config.names import name_from_host
 from mesh.config.settings import NodeConfig
+from mesh.config.toml_file import BadToml, parse_toml, without_passwords
+from mesh.config.unknown_keys import names_of, remedy_for
 from mesh.errors import BadConfig, BadOption, Mistakes
 
-Wrong = Callable[[str, str, str], None]
-"""Hears of a setting that is wrong: its dotted name, why, and what to do about it."""
-_LOGIN = re.compile(r"//[^/@]*@")
-"""Of an address: no error repeats a password."""
+
+@dataclass(frozen=True, slots=True)
+class _Report:
+    """Receives the problems in one source of settings."""
+
+    error: Callable[[str, str, str], None]
+    """Called with the dotted name of an invalid setting, the reason and the remedy."""
+    ignored: Callable[[str], None] | None = None
+    """Called with the dotted name of a setting that a newer release may have. If None, all unknown keys are errors."""
+
+    def numbered(self, number: int) -> _Report:
+        """Return a report for one of several tables with the same name."""
+        return replace(self, error=lambda name, *rest: self.error(f"{name} (number {number})", *rest))
 
 
 def load_config(
     file: Path | None = None,
     flags: Mapping[str, object] | None = None,
     options: Mapping[str, str] | None = None,
+    warn: Callable[[str], None] = lambda _message: None,
 ) -> NodeConfig:
-    """Defaults, then `file` where it exists, then `flags` by dotted name, such as `{"listen.port": 0}`.
+    """Read `file` if it exists, then apply `flags` by dotted name, such as `{"listen.port": 0}`.
 
-    Flags whose value is None are left out. Raises BadConfig for each wrong setting, naming the field and what is allowed;
-    and BadOption for a flag that people know by another name, by its dotted one in `options`.
+    Flags whose value is None are skipped. `options` maps dotted names to command-line options, for error messages. `warn`
+    receives a message for each part of the file that is ignored or guessed. Raises BadConfig and BadOption.
     """
     mistakes = Mistakes()
     known = options or {}
@@ -44,114 +55,91 @@ def load_config(
         else:
             mistakes.add(BadConfig(field=field, where="the command line", reason=reason, hint=hint))
 
+    def ignored(field: str) -> None:
+        warn(
+            f"{file}: {field} is ignored, because this release has no such setting. A newer release may have it"
+        )
+
     config = NodeConfig()
     if file is not None:
-        config = _read_table(config, _read_file(file, in_file), "", in_file)
+        try:
+            table = parse_toml(file.read_bytes(), lambda message: warn(f"{file}: {message}"))
+            config = _read_table(config, table, "", _Report(in_file, ignored))
+        except (FileNotFoundError, NotADirectoryError):
+            pass
+        except OSError as error:
+            in_file("file", error.strerror or str(error), "Correct or remove it.")
+        except BadToml as error:
+            in_file("file", *error.args)
     for name, value in (flags or {}).items():
         if value is None:
             continue
         *tables, key = name.split(".")
         nested: dict[str, object] = {key: value}
-        for table in reversed(tables):
-            nested = {table: nested}
-        config = _read_table(config, nested, "", in_flag)
+        for outer in reversed(tables):
+            nested = {outer: nested}
+        config = _read_table(config, nested, "", _Report(in_flag))
     mistakes.tell()
-    if not config.name:
-        config = replace(config, name=_own_name())
-    return config
+    return config if config.name else replace(config, name=name_from_host(socket.gethostname()))
 
 
-def _own_name() -> str:
-    """The host name up to its first dot, with what a name may not hold replaced."""
-    cleaned = re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname().split(".")[0]).lstrip("._-")
-    return cleaned[:63] or "node"
-
-
-def _read_file(file: Path, wrong: Wrong) -> dict[str, Any]:
-    """Nothing where it is not there, or makes no sense."""
-    try:
-        return tomllib.loads(file.read_text("utf-8"))
-    except (FileNotFoundError, NotADirectoryError):
-        return {}
-    except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as error:
-        wrong("file", getattr(error, "strerror", None) or str(error), "Correct or remove it.")
-        return {}
-
-
-def _read_table(base: Any, table: object, path: str, wrong: Wrong) -> Any:
-    """`base`, a settings dataclass, with what `table` says replaced; what is wrong is said, and stays as it was."""
+def _read_table(base: Any, table: object, path: str, report: _Report) -> Any:
+    """Return the settings dataclass `base` with the valid values of `table` applied."""
     if not isinstance(table, dict):
-        wrong(path, f"{table!r} is not a table", f"Write [{path}], and under it {_names(base)}.")
+        keys = ", ".join(names_of(base))
+        report.error(path, f"{_shown(table)} is not a table", f"Write [{path}], and under it {keys}.")
         return base
     changes: dict[str, Any] = {}
-    for key, known, value, full in _known_settings(type(base), table, path, wrong):
-        if is_dataclass(current := getattr(base, key)):
-            changes[key] = _read_table(current, value, full, wrong)
+    for known, value, name in _known_settings(type(base), table, path, report):
+        if is_dataclass(current := getattr(base, known.name)):
+            changes[known.name] = _read_table(current, value, name, report)
         elif "each" in known.metadata:
-            changes[key] = _read_each(known.metadata["each"], value, full, wrong)
+            changes[known.name] = _read_each(known.metadata["each"], value, name, report)
         else:
-            _read_setting(changes, known, value, full, wrong)
+            _read_setting(changes, known, value, name, report)
     return replace(base, **changes)
 
 
-def _read_each(kind: type, tables: object, path: str, wrong: Wrong) -> tuple[Any, ...]:
-    """A `kind` for each table of a list, such as `[[site.links]]`; those that are wrong are said and left out."""
+def _read_each(kind: type, tables: object, path: str, report: _Report) -> tuple[Any, ...]:
+    """Return a `kind` for each valid table of a list, such as `[[site.links]]`."""
     if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
-        wrong(path, f"{tables!r} is not a list of tables", f"Write [[{path}]] before each.")
+        report.error(path, f"{_shown(tables)} is not a list of tables", f"Write [[{path}]] before each.")
         return ()
     found = []
     for number, table in enumerate(tables, start=1):
-        here = _numbered(number, wrong)
+        here = report.numbered(number)
         values: dict[str, Any] = {}
-        for _, known, value, full in _known_settings(kind, table, path, here):
-            _read_setting(values, known, value, full, here)
+        for known, value, name in _known_settings(kind, table, path, here):
+            _read_setting(values, known, value, name, here)
         needed = {one.name for one in fields(kind) if one.default is MISSING}
         for name in sorted(needed - table.keys()):
-            here(f"{path}.{name}", "it is missing", f"Every [[{path}]] needs one.")
+            here.error(f"{path}.{name}", "it is missing", f"Every [[{path}]] needs one.")
         if needed <= values.keys():
             found.append(kind(**values))
     return tuple(found)
 
 
-def _numbered(number: int, wrong: Wrong) -> Wrong:
-    """Says of settings in which of several tables they are."""
-    return lambda field, reason, hint: wrong(f"{field} (number {number})", reason, hint)
-
-
 def _known_settings(
-    kind: type, table: Mapping[str, object], path: str, wrong: Wrong
-) -> Iterator[tuple[str, Field[Any], object, str]]:
-    """Name, field, value and dotted name of each setting that there is; the others are said."""
+    kind: type, table: Mapping[str, object], path: str, report: _Report
+) -> Iterator[tuple[Field[Any], object, str]]:
+    """Yield the field, the value and the dotted name of each known key, and report the other keys."""
     known = {one.name: one for one in fields(kind)}
     for key, value in table.items():
-        full = f"{path}.{key}" if path else key
+        name = f"{path}.{key}" if path else key
         if key in known:
-            yield key, known[key], value, full
+            yield known[key], value, name
+        elif (remedy := remedy_for(key, value, kind, path)) is None and report.ignored is not None:
+            report.ignored(name)
         else:
-            wrong(full, "there is no such setting", _near(key, kind, path))
+            report.error(name, "there is no such setting", remedy or f"There are: {', '.join(known)}.")
 
 
-def _read_setting(into: dict[str, Any], known: Field[Any], value: object, full: str, wrong: Wrong) -> None:
+def _read_setting(into: dict[str, Any], known: Field[Any], value: object, name: str, report: _Report) -> None:
     try:
         into[known.name] = known.metadata["read"](value)
     except ValueError as error:
-        wrong(full, f"it is {_LOGIN.sub('//…@', repr(value))}", f"Allowed: {error}.")
+        report.error(name, f"it is {_shown(value)}", f"Allowed: {error}.")
 
 
-def _near(word: str, kind: type, path: str) -> str:
-    """A hint at the setting that may have been meant, among those of a table and of the tables in it."""
-    import difflib  # only for the sentence of an error
-
-    for table in fields(kind):
-        inner = table.metadata.get("each", table.default_factory)
-        if is_dataclass(inner) and word in {one.name for one in fields(inner)}:
-            name = f"{path}.{table.name}".lstrip(".")
-            return (
-                f"It belongs under [[{name}]]." if "each" in table.metadata else f"It belongs under [{name}]."
-            )
-    close = difflib.get_close_matches(word, [one.name for one in fields(kind)], n=2)
-    return f"Did you mean {' or '.join(close)}?" if close else f"There are: {_names(kind)}."
-
-
-def _names(table: Any) -> str:
-    return ", ".join(one.name for one in fields(table))
+def _shown(value: object) -> str:
+    return without_passwords(repr(value))

@@ -1,11 +1,10 @@
-"""How a setting's value is written, in TOML and on the command line: a reader for each kind of value.
+"""Readers for the values of settings, as they are written in TOML and on the command line.
 
-A reader turns what somebody wrote into the field's type, or raises ValueError with what is allowed instead.
+A reader converts a value to the field's type, or raises ValueError with a description of the allowed values.
 """
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -32,8 +31,18 @@ def text(pattern: str, allowed: str) -> Reader:
     return read
 
 
+_DECIMAL = r"\d{1,18}(?:\.\d+|,(?!\d{3}(?!\d))\d+)?"
+"""A comma is a decimal comma, unless exactly three digits follow: 1,500 is ambiguous and is refused."""
+
+
+def _decimal(digits: str) -> float:
+    return float(digits.replace(",", "."))
+
+
 def integer(low: int, high: int) -> Reader:
     def read(value: object) -> int:
+        if isinstance(value, str) and re.fullmatch(r"\d{1,18}", value.strip()):
+            value = int(value)
         if not isinstance(value, int) or isinstance(value, bool) or not low <= value <= high:
             raise ValueError(f"a whole number from {low} to {high}")
         return value
@@ -43,6 +52,8 @@ def integer(low: int, high: int) -> Reader:
 
 def number(low: float, high: float) -> Reader:
     def read(value: object) -> float:
+        if isinstance(value, str) and re.fullmatch(_DECIMAL, value.strip()):
+            value = _decimal(value)
         if not isinstance(value, int | float) or isinstance(value, bool) or not low <= value <= high:
             raise ValueError(f"a number from {low:g} to {high:g}")
         return float(value)
@@ -52,9 +63,10 @@ def number(low: float, high: float) -> Reader:
 
 def choice(*names: str) -> Reader:
     def read(value: object) -> str:
-        if value not in names:
+        name = str(value).strip().lower()
+        if name not in names:
             raise ValueError("one of " + ", ".join(names))
-        return str(value)
+        return name
 
     return read
 
@@ -62,7 +74,7 @@ def choice(*names: str) -> Reader:
 def one_of(kind: type[StrEnum]) -> Reader:
     def read(value: object) -> StrEnum:
         try:
-            return kind(str(value))
+            return kind(str(value).strip().lower())
         except ValueError as error:
             raise ValueError("one of " + ", ".join(kind)) from error
 
@@ -83,11 +95,13 @@ def tuple_of(read_one: Reader) -> Reader:
 
 def tables(value: object) -> Mapping[str, Mapping[str, object]]:
     if not isinstance(value, dict) or not all(isinstance(table, dict) for table in value.values()):
-        raise ValueError("a table for each engine, as docs/renderers.md has them")
+        raise ValueError("a table for each engine, such as [engines.blender]")
     return value
 
 
 def flag(value: object) -> bool:
+    if isinstance(value, str):
+        value = {"true": True, "false": False}.get(value.strip().lower())
     if not isinstance(value, bool):
         raise ValueError("true or false")
     return value
@@ -95,17 +109,17 @@ def flag(value: object) -> bool:
 
 _UNITS = {"": 1, "k": 1000, "m": 1000**2, "g": 1000**3, "t": 1000**4}
 _UNITS |= {f"{letter}i": 1024**power for power, letter in enumerate("kmgt", start=1)}
-_SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kmgt]?i?)b?", re.IGNORECASE)
+_SIZE = re.compile(rf"({_DECIMAL})\s*([kmgt]?i?)b?", re.IGNORECASE)
 
 
 def size(low: int, allowed: str) -> Reader:
-    """Bytes, `low` at the least: `20 GB`, `20 GiB`, or a bare number."""
+    """Read `20 GB`, `20 GiB` or a bare number as bytes. The minimum is `low`."""
 
     def read(value: object) -> int:
         match = _SIZE.fullmatch(str(value).strip())
         if match is None or isinstance(value, bool) or match[2].lower() not in _UNITS:
             raise ValueError(allowed)
-        amount = int(float(match[1]) * _UNITS[match[2].lower()])
+        amount = int(_decimal(match[1]) * _UNITS[match[2].lower()])
         if amount < low:
             raise ValueError(allowed)
         return amount
@@ -113,15 +127,15 @@ def size(low: int, allowed: str) -> Reader:
     return read
 
 
-_RATE = re.compile(r"(\d+(?:\.\d+)?)\s*([kKmMgG]?)(?:([bB]it|bps)|(B))(?:/s)?")
+_RATE = re.compile(rf"({_DECIMAL})\s*([kKmMgG]?)(?:([bB]it|bps)|(B))(?:/s)?")
 LEAST_RATE = 8000
-"""Bytes a second: slower, a block would take minutes."""
+"""Bytes per second. At a lower rate, one block would take minutes."""
 
 
 def read_rate(value: object) -> int:
-    """Bytes a second, of `20 Mbit/s` or `2.5 MB/s`. Raises ValueError."""
+    """Read `20 Mbit/s` or `2.5 MB/s` as bytes per second. Raises ValueError."""
     match = _RATE.fullmatch(str(value).strip())
-    rate = 0 if match is None else int(float(match[1]) * _UNITS[match[2].lower()] / (8 if match[3] else 1))
+    rate = 0 if match is None else int(_decimal(match[1]) * _UNITS[match[2].lower()] / (8 if match[3] else 1))
     if rate < LEAST_RATE:
         raise ValueError("a rate such as 20 Mbit/s or 2.5 MB/s, 64 kbit/s or more")
     return rate
@@ -132,14 +146,14 @@ _DAY = 24 * 60
 
 @dataclass(frozen=True, slots=True)
 class Hours:
-    """A part of every day, by this machine's clock; where it ends before it starts, it goes on across midnight."""
+    """A daily time window in local time. If it ends before it starts, it continues past midnight."""
 
     start: int
     """Minutes after midnight, as is `stop`."""
     stop: int
 
     def seconds_until(self, now: time) -> float:
-        """How long until it starts; 0 within it."""
+        """Return the time until the window opens, or 0 while it is open."""
         minute = now.hour * 60 + now.minute
         if (minute - self.start) % _DAY < (self.stop - self.start) % _DAY:
             return 0.0
@@ -149,7 +163,7 @@ class Hours:
         return "-".join(f"{minute // 60:02}:{minute % 60:02}" for minute in (self.start, self.stop))
 
 
-_HOURS = re.compile(r"(\d\d?):(\d\d)\s*-\s*(\d\d?):(\d\d)")
+_HOURS = re.compile(r"(\d\d?):(\d\d)\s*[-–—]\s*(\d\d?):(\d\d)")
 
 
 def read_hours(value: object) -> Hours:
@@ -159,7 +173,7 @@ def read_hours(value: object) -> Hours:
         start, stop = (int(match[hour]) * 60 + int(match[hour + 1]) for hour in (1, 3))
         if max(start, stop) <= _DAY and max(int(match[2]), int(match[4])) < 60 and (stop - start) % _DAY:
             return Hours(start % _DAY, stop % _DAY)
-    raise ValueError("two times of a day, such as 19:00-07:00; without it, the link is used at all hours")
+    raise ValueError("two times of day, such as 19:00-07:00; omit the setting to use the link at any time")
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,11 +183,11 @@ class Proxy:
     host: str
     port: int
     login: str = field(default="", repr=False)
-    """`USER:PASSWORD`, where it wants one."""
+    """`USER:PASSWORD`, if the proxy requires a login."""
 
 
 Proxies = tuple[Proxy | None, ...]
-"""Through which an address is tried, in turn; None for through none."""
+"""The proxies to try, in order. None stands for a direct connection."""
 NO_PROXY: Proxies = (None,)
 
 
@@ -185,25 +199,8 @@ def read_proxy(value: object) -> Proxy:
     return Proxy(*read_endpoint(match[2]), unquote(match[1] or ""))
 
 
-def usual_proxies(address: tuple[str, int] | None) -> Proxies:
-    """Straight, and through the proxy that the environment names for all programs, unless `no_proxy` excepts the address.
-    The proxy comes first for port 443, which is the only one that most of them connect to."""
-    named = os.environ.get("https_proxy") or os.environ.get("HTTPS_PROXY")
-    if not named or address is None:
-        return NO_PROXY
-    from urllib.request import proxy_bypass  # slow to load, and few machines have a proxy
-
-    try:
-        proxy = read_proxy(named if "://" in named else f"http://{named}")
-    except ValueError:  # of another kind, and meant for other programs
-        return NO_PROXY
-    if proxy_bypass(address[0]):
-        return NO_PROXY
-    return (proxy, None) if address[1] == 443 else (None, proxy)
-
-
 def read_endpoint(value: object) -> tuple[str, int]:
-    """`HOST`, `HOST:PORT` or `[IPV6]:PORT`; the port is 7401 where none is given. Raises ValueError."""
+    """`HOST`, `HOST:PORT` or `[IPV6]:PORT`; the default port is 7401. Raises ValueError."""
     match = re.fullmatch(r"(?:\[([^\[\]]+)\]|([^:\[\]]+))(?::(\d{1,5}))?", str(value))
     host, port = (match[1] or match[2], int(match[3] or DEFAULT_PORT)) if match else ("", 0)
     with suppress(UnicodeError):
@@ -214,10 +211,10 @@ def read_endpoint(value: object) -> tuple[str, int]:
 
 
 def write_endpoint(address: tuple[str, int]) -> str:
-    """What `read_endpoint` reads."""
+    """The inverse of `read_endpoint`."""
     host, port = address
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 read_memory = size(1, "a size such as 16 GB")
-"""Bytes of `16 GB`, `512 MiB` and the like. Raises ValueError."""
+"""Read `16 GB` or `512 MiB` as bytes. Raises ValueError."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
+from mesh.config.names import composed
 from mesh.config.settings import read_site
 from mesh.control.terms import HERE, JobChange, JobTerms
 from mesh.errors import ExitCode, MeshError, Mistakes
@@ -185,6 +186,7 @@ def _limit(frames: str, own: Sequence[int]) -> tuple[str, ...]:
 
 
 def _tags(tags: tuple[str, ...]) -> tuple[str, ...]:
+    tags = tuple(map(composed, tags))
     if len(tags) > MOST_TAGS or any(not 0 < len(tag) <= 32 for tag in tags):
         raise BadTerms(reason=f"it may ask for at most {MOST_TAGS} tags of 1 to 32 characters")
     return tuple(dict.fromkeys(tags))

@@ -5,8 +5,10 @@ from __future__ import annotations
 import logging
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 
+from mesh.config.unknown_keys import similar
 from mesh.engines.confine import confinement
 from mesh.engines.contract import Build
 from mesh.engines.registry import engines
@@ -44,6 +46,11 @@ def why_withheld(names: Iterable[str], config: Path) -> str:
     )
 
 
+@cache
+def _warn_once_of(engine: str) -> None:
+    logger.warning("[engines.%s] in mesh.toml is ignored, because that engine is not installed here", engine)
+
+
 def installed_engines(
     settings: Mapping[str, Mapping[str, object]], without: Collection[str] = ()
 ) -> tuple[Installed, ...]:
@@ -51,13 +58,16 @@ def installed_engines(
     BadConfig."""
     known = [engine.name for engine in engines()]
     for name in settings:
-        if name not in known:
+        if name in known:
+            continue
+        if similar(name, known):
             raise BadConfig(
                 field=f"engines.{name}",
                 where="mesh.toml",
                 reason="there is no such engine",
                 hint=f"There are: {', '.join(known)}.",
             )
+        _warn_once_of(name)
     found: list[Installed] = []
     room = _ROOM
     for engine in engines():
