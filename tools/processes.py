@@ -68,17 +68,22 @@ def start_node(
     environment: Mapping[str, str] | None = None,
     program: str = "mesh.cli",
     within: Sequence[str] = (),
+    python: Path = Path(sys.executable),
 ) -> NodeProcess:
     """Start `mesh join` with a data folder of its own; `arguments` are more of its options, `code` an invite, `program`
-    the module that is the `mesh` command, `within` a command that becomes the one that follows it. It has the engines for
-    tests."""
+    the module that is the `mesh` command, `within` a command that becomes the one that follows it, `python` that of
+    another installation. It has the engines for tests."""
     home.mkdir(parents=True, exist_ok=True)
     variables = {**os.environ, TEST_ENGINES: "1", **(environment or {}), "MESH_HOME": str(home)}
+    if python != Path(sys.executable):
+        variables["PYTHONSAFEPATH"] = (
+            "1"  # or `python -m` would import this checkout from the working directory
+        )
     with (home / "node.out").open("ab") as log:
         process = subprocess.Popen(
             [
                 *within,
-                sys.executable,
+                python,
                 "-m",
                 program,
                 "join",

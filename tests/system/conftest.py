@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tools.processes import running_mesh
+from tools.releases.install import OLDEST_COMPATIBLE, has_history, install_release
 from tools.system_blender import set_up
 
 
@@ -25,6 +26,14 @@ def programs(request: pytest.FixtureRequest) -> None:
 def blender() -> Path:
     """The Python of a Blender 4.5."""
     return set_up()
+
+
+@pytest.fixture(scope="session")
+def old() -> Path:
+    """The Python of the oldest release that shares a farm with this one."""
+    if not has_history(OLDEST_COMPATIBLE):
+        pytest.skip(f"this checkout does not have commit {OLDEST_COMPATIBLE}: run `git fetch --unshallow`")
+    return install_release(OLDEST_COMPATIBLE)
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,54 @@
+"""The lowest versions that pyproject.toml allows are enough to run a farm and to render."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+
+from mesh.engines.builtin.pins import PINS, build_name
+from mesh.engines.builtin.self_check import SCENE
+from tests.real_nodes import wait_for
+from tests.system.test_blender import same
+from tools.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
+from tools.releases.install import install_lowest
+
+
+def run(python: Path | str, node: NodeProcess, *arguments: str | Path) -> str:
+    done = subprocess.run(
+        [python, "-m", "mesh.cli", *arguments],
+        env=node.environment,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr + node.log()
+    return done.stdout
+
+
+def test_the_lowest_versions_run_a_farm_and_render_the_same_frame(tmp_path: Path) -> None:
+    lowest = install_lowest()
+    with ExitStack() as stack:
+        ada = start_node("ada", tmp_path / "ada", "--found", *LOOPBACK, python=lowest)
+        stack.callback(ada.end)
+        with ada.connect() as client:
+            code = client.invite(2, 1.0)
+        for name, python, flags in (("grace", Path(sys.executable), ()), ("linus", lowest, ("--no-render",))):
+            node = start_node(name, tmp_path / name, *LOOPBACK, *flags, code=code, python=python)
+            stack.callback(node.end)
+        wait_for_members(ada, 3)
+        frame = (SCENE, "--frames", "9", "--samples", "4", "--resolution", "32x32")
+
+        run(lowest, ada, "submit", *frame, "--on", "ada", "-o", tmp_path / "lowest.####.exr")
+
+        # Its self-check finds the pinned pixels, so it shares jobs with a node that has the verified libraries.
+        with ada.connect() as client:
+            shared = f"builtin {build_name(PINS)}"
+            wait_for(client, lambda status: any(one.is_me and shared in one.engines for one in status.nodes))
+        run(lowest, ada, "submit", *frame, "--on", "grace", "-o", tmp_path / "pinned.####.exr")
+        assert same(tmp_path / "lowest.0009.exr", tmp_path / "pinned.0009.exr")
+        for command in (("status",), ("nodes",), ("jobs",), ("engines",), ("--help",), ("submit", "--help")):
+            assert run(lowest, ada, *command)
+        assert "Traceback" not in ada.log()
