@@ -29,6 +29,12 @@ if TYPE_CHECKING:  # brings numpy
     from mesh.engines.protocol import Story
     from mesh.render.pixels import Payload
 
+CONTRACT_VERSION = 1
+"""The version of this contract. It rises when engines get something new to rely on, and older engines keep working.
+
+Version 1 is the contract of release 03456bd.
+"""
+
 Options = TypeVar("Options")
 """An engine's own frozen dataclass, its fields made by `mesh.engines.options.option`."""
 
@@ -223,7 +229,7 @@ class NoBuild(MeshError):
 
 
 class NotInstallable(MeshError):
-    """{engine} cannot be set up by this program. Install it as its makers say; `mesh engines` lists what is found."""
+    """mesh cannot install {engine} for you. Follow its own installation instructions, then check with `mesh engines` that it is found."""
 
     kind = "NotInstallable"
 
@@ -233,6 +239,8 @@ class Engine(ABC, Generic[Options]):
 
     name: ClassVar[str]
     """What people write after `--engine`; at most 24 letters."""
+    needs_contract: ClassVar[int] = 1
+    """The lowest `CONTRACT_VERSION` that the engine works with. A release that has an older contract refuses the engine."""
     about: ClassVar[str]
     """What it renders, in a few words of help."""
     scenes: ClassVar[str] = ""
@@ -295,7 +303,7 @@ class Engine(ABC, Generic[Options]):
         """Which of the mesh's builds renders the job: those of the submitting machine come first, then those that most
         nodes have. Raises NoBuild, with what to do about it."""
         if not builds:
-            raise NoBuild(engine=self.name, which="", hint="`mesh nodes` lists what there is.")
+            raise NoBuild(engine=self.name, which="", hint="`mesh nodes` lists the renderers of each node.")
         return builds[0]
 
     def kept_whole_by(self, options: Options, build: str) -> str:  # noqa: ARG002 - most builds cut alike
@@ -309,7 +317,7 @@ class Engine(ABC, Generic[Options]):
 
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
         """What to do where no node has all that a job `needs`."""
-        return "`mesh engines` lists what each has."
+        return "`mesh engines` lists what each node offers."
 
     @abstractmethod
     def traits(self, options: Options) -> Traits:

@@ -13,7 +13,8 @@ from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 from typing import Any
 
-from mesh.engines.contract import Engine
+import mesh
+from mesh.engines.contract import CONTRACT_VERSION, Engine
 from mesh.errors import ExitCode, MeshError
 
 GROUP = "mesh.engines"
@@ -23,17 +24,23 @@ TEST_ENGINES = "MESH_TEST_ENGINES"
 
 
 class NoEngine(MeshError):
-    """There is no engine {name!r} here, but {known}. Choose one of them with --engine, or install the package that has it."""
+    """The engine {name!r} is not installed on this machine. Choose another with --engine ({known}), or install the package that provides it."""
 
     kind = "NoEngine"
     exit_code = ExitCode.USAGE
 
 
 class NoEngineFor(MeshError):
-    """{file} is not a scene file that an engine here knows: those end in {endings}. Name one with --engine: {known}."""
+    """No installed engine recognises {file} as a scene file. The known file extensions are {endings}. Choose an engine with --engine: {known}."""
 
     kind = "NoEngineFor"
     exit_code = ExitCode.USAGE
+
+
+class EngineTooNew(MeshError):
+    """The engine {name} needs version {needed} of the engine contract, but mesh {release} has version {version}. Upgrade mesh on this machine, or install an older version of the engine."""
+
+    kind = "EngineTooNew"
 
 
 @cache
@@ -44,11 +51,15 @@ def _points() -> dict[str, EntryPoint]:
 
 @cache
 def engine(name: str) -> Engine[Any]:
-    """Raises NoEngine."""
+    """Raises NoEngine, EngineTooNew."""
     point = _points().get(name)
     if point is None:
-        raise NoEngine(name=name, known=", ".join(_points()) or "none: install this program again")
-    found = point.load()()
+        raise NoEngine(name=name, known=", ".join(_points()) or "there are none; reinstall mesh")
+    make = point.load()
+    # Checked first: an engine that relies on a newer contract may not even be possible to construct.
+    if (needed := getattr(make, "needs_contract", 1)) > CONTRACT_VERSION:
+        raise EngineTooNew(name=name, needed=needed, release=mesh.__version__, version=CONTRACT_VERSION)
+    found = make()
     assert isinstance(found, Engine)
     return found
 
@@ -60,6 +71,8 @@ def engines() -> tuple[Engine[Any], ...]:
     for name in _points():
         try:
             found.append(engine(name))
+        except EngineTooNew as error:
+            sys.stderr.write(f"{error}\n")
         except Exception as error:  # noqa: BLE001 - a package that somebody installed; the others are to work all the same
             sys.stderr.write(f"the engine {name} cannot be loaded: {type(error).__name__}: {error}\n")
     return tuple(sorted(found, key=lambda one: not one.comes_along))
@@ -73,4 +86,4 @@ def engine_for(scene: Path) -> Engine[Any]:
             return one
     endings = ", ".join(sorted({ending for one in engines() for ending in one.endings}))
     known = ", ".join(one.name for one in engines())
-    raise NoEngineFor(file=scene.name, endings=endings or "nothing", known=known or "there is none")
+    raise NoEngineFor(file=scene.name, endings=endings or "none", known=known or "none is installed")
