@@ -32,6 +32,10 @@ from mesh.wire.effects import Address
 
 _LONGEST_LINE = 256
 _LOG_BYTES = 5_000_000
+_CODE_IS_VISIBLE = (
+    "Warning: other users of this machine can read an invite code on the command line. "
+    "Use `mesh join --code`, which prompts for the code or reads it from standard input."
+)
 _OPTIONS = {
     "name": "--name",
     "site.path": "--site",
@@ -71,6 +75,7 @@ class _Endpoint(click.ParamType[str]):
 
 
 @click.command(cls=MeshCommand, checks=True)
+@click.argument("code", required=False)
 @click.option(
     "--code",
     "has_code",
@@ -115,6 +120,7 @@ class _Endpoint(click.ParamType[str]):
 @click.pass_context
 def join(
     ctx: click.Context,
+    code: str | None,
     has_code: bool,
     at: str | None,
     found: bool,
@@ -175,6 +181,9 @@ def join(
         "control.port": 0 if solo else None,
     }
     with mistakes:
+        if code is not None:
+            parse_code(code)
+    with mistakes:
         _check_there(config_file)
     warnings: list[str] = []
     with mistakes:
@@ -194,12 +203,15 @@ def join(
         if not solo:
             remember(ctx, paths)
 
-    _run(config, paths, has_code, None if at is None else read_endpoint(at), found, life, started)
+    if code is not None:
+        click.echo(_CODE_IS_VISIBLE, err=True)
+    _run(config, paths, code, has_code, None if at is None else read_endpoint(at), found, life, started)
 
 
 def _run(
     config: NodeConfig,
     paths: Paths,
+    code: str | None,
     has_code: bool,
     at: tuple[str, int] | None,
     found: bool,
@@ -215,11 +227,10 @@ def _run(
             tell(Doing.NODE)
             return answer
 
-        if not (has_code or found or life.solo or paths.identity.exists()):
+        if not (code or has_code or found or life.solo or paths.identity.exists()):
             _say(config, "Listening for a mesh on this network.")
         can_ask = sys.stdin.isatty() and not config.headless
-        code = None
-        if has_code:
+        if has_code and code is None:
             code = ask("Invite code") if can_ask else sys.stdin.readline(_LONGEST_LINE).strip()
         admitted = admit(paths, config, Wanted(code, at, found, life.solo, ask if can_ask else None))
         _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)

@@ -192,7 +192,15 @@ def test_a_code_is_in_no_process_list_and_a_data_folder_open_to_nobody(tmp_path:
                 assert code.encode() not in Path(f"/proc/{bob.process.pid}/{file}").read_bytes()
         finally:
             bob.end()
-        assert "Unexpected argument: " in types(bob, "join", code).stderr
+        # when the code is given as an argument, it is visible, and the user is warned
+        code = does(nodes["ada"], "invite").strip()
+        cleo = start_node("cleo", tmp_path / "cleo", *LOOPBACK, code)
+        try:
+            wait_for_members(cleo, 2)
+            assert code.encode() in Path(f"/proc/{cleo.process.pid}/cmdline").read_bytes()
+            assert "other users of this machine can read" in cleo.log()
+        finally:
+            cleo.end()
 
 
 def test_silent_strangers_from_one_address_keep_no_other_out(tmp_path: Path) -> None:
