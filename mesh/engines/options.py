@@ -30,6 +30,8 @@ Options = TypeVar("Options")
 class BadOptions(MeshError):
     """The {engine} engine on this machine cannot read the job's options: {reason}. Submit the job from a machine with the same version."""
 
+    kind = "BadOptions"
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class How:
