@@ -43,7 +43,7 @@ def show(job: str, each: bool, as_json: bool) -> None:
         frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
         nodes = () if as_json else client.nodes()
     if as_json:
-        print_json({**to_json(detail), "frames": frames})
+        print_json({**to_json(detail), "frames": detail.frames or frames})
     elif each:
         rows = frame_rows(detail.status.job, frames, nodes)
         print_table(("frames", "state", "done", "by"), rows, right=("frames", "done"))

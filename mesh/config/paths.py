@@ -73,3 +73,8 @@ class Paths:
     def control_token(self) -> Path:
         """File of what the control API wants to be shown on loopback; there while it listens there."""
         return self.control / "token"
+
+    @property
+    def control_address(self) -> Path:
+        """File with the `host:port` of the control API's loopback port. It exists while that port is open."""
+        return self.home / "control.address"

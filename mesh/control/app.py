@@ -80,7 +80,7 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
             if name not in known:  # to leave a filter out would answer another question than was asked
                 raise BadRequest(reason=f"{name} is no parameter of {route.path}")
         query = {one.name: _query_value(one, request.query_params.get(one.name)) for one in route.query}
-        body = await _body_of(request, route.body)
+        body = await _body_of(request, route)
         answer = await route.handler(Call(service, _path_of(request), query, body))
         if route.answer is BYTES:
             chunks = cast(AsyncGenerator[bytes, None], answer)
@@ -121,14 +121,17 @@ def _query_values(name: str, kind: type[Enum], text: str) -> tuple[Enum, ...]:
         raise BadRequest(reason=f"{name}={text!r} is not made of {', '.join(known)}") from error
 
 
-async def _body_of(request: Request, kind: Any) -> Any:
-    if kind is None:
+async def _body_of(request: Request, route: Route) -> Any:
+    if route.body is None:
         return None
-    if kind is BYTES:
+    if route.body is BYTES:
         return _Chunks(request, MAX_BLOB)
     data = b"".join([chunk async for chunk in _Chunks(request, MAX_JSON)])
     try:
-        return from_json(kind, json.loads(data))
+        body = json.loads(data)
+        if route.legacy_body and isinstance(body, dict) and "settings" in body and "options" not in body:
+            return from_json(route.legacy_body, body).current()
+        return from_json(route.body, body)
     except BadValue as error:
         raise BadRequest(reason=str(error)) from error
     except (ValueError, RecursionError) as error:

@@ -8,6 +8,7 @@ from enum import StrEnum
 from mesh.control.terms import JobTerms
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId
+from mesh.model.legacy import RenderSettings
 from mesh.model.manifest import Manifest
 from mesh.model.status import FrameStatus, JobStatus, NodeStatus
 from mesh.model.traits import Picture, Traits
@@ -16,6 +17,8 @@ MAX_WAIT = 60.0
 """Longest long-poll, in seconds."""
 LONG_WAIT = 3600.0
 """The same for a blob, which may be on its way over a slow link."""
+MAX_LISTED_FRAMES = 10_000
+"""The largest job whose details list every frame."""
 
 
 class JobAction(StrEnum):
@@ -202,6 +205,8 @@ class JobDetail:
     """The frames that are, as a frame set."""
     failed: str
     failures: tuple[str, ...]
+    frames: tuple[FrameStatus, ...] | None = None
+    """An entry for each frame. None if the job has more than MAX_LISTED_FRAMES: read those page by page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,6 +224,30 @@ class JobPlan:
     job: JobId
     manifest: Manifest
     files: tuple[SceneFile, ...]
+    settings: RenderSettings | None = None
+    """The options and image size, if the engine is the built-in renderer."""
+
+    LEGACY_FIELDS = ("name", "entry", "frames", "engine", "engine_build")
+
+    @property
+    def name(self) -> str:
+        return self.manifest.name
+
+    @property
+    def entry(self) -> str:
+        return self.manifest.entry
+
+    @property
+    def frames(self) -> tuple[int, ...]:
+        return tuple(self.manifest.frames)
+
+    @property
+    def engine(self) -> str:
+        return self.manifest.engine
+
+    @property
+    def engine_build(self) -> str:
+        return self.manifest.build
 
 
 @dataclass(frozen=True, slots=True)

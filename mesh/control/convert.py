@@ -44,7 +44,16 @@ def to_json(value: object) -> Json:
 
 @cache
 def _names(kind: Hashable) -> tuple[str, ...]:
-    return tuple(one.name for one in known_fields(kind))
+    return (*(one.name for one in known_fields(kind)), *_legacy_fields(kind))
+
+
+def _legacy_fields(kind: Any) -> dict[str, Any]:
+    """The types of the properties that a record lists in `LEGACY_FIELDS`.
+
+    An earlier release had them as fields, so they are written to JSON like fields. They are ignored when JSON is read.
+    """
+    names = getattr(kind, "LEGACY_FIELDS", ())
+    return {name: get_type_hints(getattr(kind, name).fget)["return"] for name in names}
 
 
 def from_json(kind: type[T], value: Json, where: str = "body") -> T:
@@ -217,10 +226,10 @@ def _record_schema(kind: Any, components: dict[str, Json]) -> Json:
     name = kind.__name__
     if name not in components:
         components[name] = {}
-        hints = get_type_hints(kind)
+        hints = get_type_hints(kind) | _legacy_fields(kind)
         components[name] = {
             "type": "object",
-            "properties": {one.name: schema(hints[one.name], components) for one in known_fields(kind)},
+            "properties": {field: schema(hints[field], components) for field in _names(kind)},
             "required": [
                 one.name
                 for one in known_fields(kind)

@@ -35,6 +35,7 @@ from mesh.control.bodies import (
     Withdrawn,
 )
 from mesh.control.choosing import JobChoice, choose
+from mesh.control.legacy.answers import with_frames, with_settings
 from mesh.control.service import MeshService
 from mesh.model.ids import Digest
 from mesh.model.site_status import SitesCheck, SitesStatus
@@ -85,7 +86,7 @@ async def jobs(call: Call) -> JobList:
 
 
 async def job(call: Call) -> JobDetail:
-    return call.service.job(call.service.find_job(call.path["id"]))
+    return await with_frames(call.service, call.service.find_job(call.path["id"]))
 
 
 async def frames(call: Call) -> FramePage:
@@ -93,7 +94,7 @@ async def frames(call: Call) -> FramePage:
 
 
 async def plan(call: Call) -> JobPlan:
-    return await call.service.plan(call.service.find_job(call.path["id"]))
+    return with_settings(await call.service.plan(call.service.find_job(call.path["id"])))
 
 
 async def results(call: Call) -> ResultPage:

@@ -68,7 +68,8 @@ def _operation(route: Route, components: dict[str, Json]) -> Json:
         },
     }
     if route.body is not None:
-        operation["requestBody"] = {"required": True, "content": _content(route.body, components)}
+        body = route.body if route.legacy_body is None else route.body | route.legacy_body
+        operation["requestBody"] = {"required": True, "content": _content(body, components)}
     return operation
 
 

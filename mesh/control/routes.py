@@ -39,6 +39,7 @@ from mesh.control.bodies import (
     Withdrawn,
 )
 from mesh.control.handlers import Call
+from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.control.terms import JobChange
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import EventStatus, JobState, JobStatus, MeshStatus, NodeStatus
@@ -72,6 +73,8 @@ class Route:
     answer: Any
     query: tuple[Query, ...] = ()
     body: Any = None
+    legacy_body: Any = None
+    """The body's form in release b57ee70, which has `settings` in place of `options`."""
 
 
 _JOB = "a job's id, the beginning of one, or its name"
@@ -152,6 +155,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.submit,
         SubmitReceipt,
         body=SubmitRequest,
+        legacy_body=SettingsSubmitRequest,
     ),
     Route(
         "submit_pending",
@@ -161,6 +165,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.submit_pending,
         SubmitReceipt,
         body=PendingRequest,
+        legacy_body=SettingsPendingRequest,
     ),
     Route("job", "GET", "/v1/jobs/{id}", "One job; `id` is " + _JOB + ".", handlers.job, JobDetail),
     Route(

@@ -1,4 +1,7 @@
-"""Serves the control API under trio: on the Unix socket of this machine's node, and on loopback where a browser needs it."""
+"""Serves the control API under trio: on the node's Unix socket, and on a loopback port if one is set.
+
+Release b57ee70 had only the loopback port, so it is always on in a data folder that was migrated from that release.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,8 @@ import logging
 import secrets
 import socket
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
 
 import trio
 from hypercorn.app_wrappers import ASGIWrapper
@@ -24,6 +28,7 @@ from mesh.control.guard import Guard
 from mesh.control.service import MeshService
 from mesh.control.sockets import listening
 from mesh.identity.files import write_private
+from mesh.migration.formats import migrated_from_format1
 from mesh.node.home import writing_in
 
 STALLED_SECONDS = 15.0
@@ -43,21 +48,36 @@ async def serve_control(
             listener = resources.enter_context(listening(paths.control))
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_serve, listener, app)
-            if config.control.port:
+            _withdraw(paths)  # a node that was killed leaves them behind
+            if config.control.port or migrated_from_format1(paths.home):
                 await nursery.start(_serve_loopback, app, paths, config.control.port)
             task_status.started()
 
 
 async def _serve_loopback(app: ASGIApp, paths: Paths, port: int, task_status: trio.TaskStatus[None]) -> None:
-    """The same on a TCP port: since any user of this machine can call that, only for who knows the token."""
+    """Serves the API on a TCP port, or on any free one for 0. Every local user can connect to it, so it needs a token."""
     token = secrets.token_urlsafe(32)
     with _loopback(port) as listener:
-        write_private(paths.control_token, token.encode())
+        port = listener.getsockname()[1]
         try:
+            with writing_in(paths.home):
+                for file, text in zip(_published(paths), (token, token, f"127.0.0.1:{port}"), strict=True):
+                    write_private(file, text.encode())
             task_status.started()
             await _serve(listener, Guard(app, token, port, paths.control_token))
         finally:
-            paths.control_token.unlink(missing_ok=True)
+            _withdraw(paths)
+
+
+def _published(paths: Paths) -> tuple[Path, Path, Path]:
+    """The token under both of its released names, and the address, which comes last because scripts wait for it."""
+    return paths.control_token, paths.home / "control.token", paths.control_address
+
+
+def _withdraw(paths: Paths) -> None:
+    for file in reversed(_published(paths)):
+        with suppress(OSError):
+            file.unlink()
 
 
 @contextmanager

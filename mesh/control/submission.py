@@ -16,14 +16,24 @@ from mesh.control.bodies import CheckRequest, PendingRequest, SceneFile, SubmitR
 from mesh.control.choosing import this_user
 from mesh.control.client import Client
 from mesh.control.known_files import mark_of
+from mesh.control.legacy.settings import to_settings
+from mesh.control.legacy.wishes import (
+    COMPUTED_SKY,  # noqa: F401 - public in b57ee70
+    Wish,  # noqa: F401 - public in b57ee70
+    accepts_wish,
+    extra_files,  # noqa: F401 - public in b57ee70
+)
 from mesh.control.outside import check_outside
 from mesh.control.terms import JobTerms
-from mesh.engines.contract import Engine, NoBuild, Plan, Wish
+from mesh.engines import contract
+from mesh.engines.contract import Engine, NoBuild, Plan
 from mesh.engines.options import pack
 from mesh.engines.registry import engine_for
 from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.model.legacy import RenderSettings
 from mesh.model.status import MeshStatus, NodeState
 from mesh.model.traits import Picture
+from mesh.scenes.errors import NoEnvironmentFile  # noqa: F401 - public in b57ee70
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.scenes.pack import SceneNames, gather
 
@@ -54,7 +64,7 @@ class JobWish:
     """What somebody asks for."""
 
     engine: Engine[Any]
-    wish: Wish[Any]
+    wish: contract.Wish[Any]
     name: str = ""
     terms: JobTerms = field(default_factory=JobTerms)
     allow_outside: bool = False
@@ -73,6 +83,15 @@ class Prepared:
     files: tuple[LocalFile, ...]
     warnings: tuple[str, ...]
     terms: JobTerms = field(default_factory=JobTerms)
+
+    @property
+    def frames(self) -> tuple[int, ...]:
+        return self.plan.frames
+
+    @property
+    def settings(self) -> RenderSettings:
+        """The options and image size of a job for the built-in renderer, as release b57ee70 had them."""
+        return to_settings(self.plan.options, self.plan.picture)
 
     def request(self, files: tuple[SceneFile, ...], build: str, submitted_by: str) -> SubmitRequest:
         """What a node is asked for, once it has the files."""
@@ -127,6 +146,7 @@ def engine_of(scene: Path) -> Engine[Any]:
     return engine_for(scene)
 
 
+@accepts_wish
 def prepare(job: JobWish) -> Prepared:
     """Have the engine look at the scene, and find its files. Sends nothing.
 
@@ -182,6 +202,7 @@ def names_of(plan: Plan[Any]) -> SceneNames:
     )
 
 
+@accepts_wish
 def job_name(job: JobWish) -> str:
     """What the job is to be called. Raises BadJobName."""
     name = job.name or job.wish.scene.stem
@@ -257,6 +278,7 @@ def submit(
     return client.submit(request)
 
 
+@accepts_wish
 def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
     """Have the node submit it once all files of its scene are there, whether or not anybody still waits for that.
 

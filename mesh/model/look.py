@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from mesh.errors import ExitCode, MeshError
+from mesh.model.legacy import renamed_argument
 
 MOST_STOPS = 32.0
 """That a picture is brightened or darkened by."""
@@ -83,8 +84,18 @@ class Look:
     """Takes the place of `view`."""
     metering: Metering = Metering.NEEDED
 
+    @property
+    def auto_exposure(self) -> bool:
+        """Release b57ee70 had this field in place of `metering`."""
+        return self.metering is Metering.ALWAYS
+
     def metered(self, suits: float | None) -> float:
         """Stops to add to `exposure`, where `suits` stops would suit the job; None where nobody knows how many would."""
         if suits is None or self.metering is Metering.NEVER:
             return 0.0
         return suits if self.metering is Metering.ALWAYS or not _WHITE_FROM <= suits <= _BLACK_FROM else 0.0
+
+
+Look.__init__ = renamed_argument(  # type: ignore[method-assign]
+    "auto_exposure", "metering", lambda on: Metering.ALWAYS if on else Metering.NEEDED
+)(Look.__init__)

@@ -15,7 +15,16 @@ from mesh.model.extensible import Extensible, added
 from mesh.model.features import Features
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest
-from mesh.model.traits import MAX_OPTIONS, Picture, Traits
+from mesh.model.legacy import (
+    EngineName,  # noqa: F401 - public in b57ee70
+    RenderSettings,  # noqa: F401 - public in b57ee70
+)
+from mesh.model.traits import (
+    FRAME_IN_MEMORY,  # noqa: F401 - public in b57ee70
+    MAX_OPTIONS,
+    Picture,
+    Traits,
+)
 from mesh.model.units import Grid
 
 
@@ -55,6 +64,11 @@ class Manifest(Extensible):
     @property
     def grid(self) -> Grid:
         return self.picture.grid
+
+    @property
+    def engine_build(self) -> str:
+        """The name of `build` in release b57ee70."""
+        return self.build
 
     @property
     def audited(self) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 
+from mesh.model.frames import parse_ranges
 from mesh.model.words import duration
 
 
@@ -125,6 +126,12 @@ class NodeStatus:
             for one, has in zip(self.engines, offers, strict=False)
         )
 
+    LEGACY_FIELDS = ("expiring",)
+
+    @property
+    def expiring(self) -> str:
+        return self.key_trouble
+
     @property
     def at_rest(self) -> str:
         """What it is where it has no work: not every idle node takes any."""
@@ -227,6 +234,12 @@ class JobStatus:
     files: tuple[str, ...] = ()
     """Those of every frame, such as `*.png`, where the renderer writes them itself."""
 
+    LEGACY_FIELDS = ("relieved",)
+
+    @property
+    def relieved(self) -> int:
+        return self.speculated
+
 
 @dataclass(frozen=True, slots=True)
 class EventStatus:
@@ -276,3 +289,10 @@ class FrameStatus:
     nodes: tuple[str, ...]
     """Names of those who rendered parts of it."""
     fraction: float
+
+    LEGACY_FIELDS = ("frame",)
+
+    @property
+    def frame(self) -> int:
+        """The first of `frames`."""
+        return parse_ranges(self.frames)[0].start

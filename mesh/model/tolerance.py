@@ -26,3 +26,6 @@ class Tolerance(Extensible):
 
 
 EXACT = Tolerance()
+
+TOLERANCES = {"builtin": EXACT, "rounding": Tolerance(apart=2e-6, pixels=0.015, mean=1e-7)}
+"""The table of release b57ee70, kept for programs that read it. Engines now declare a tolerance in their `Traits`."""

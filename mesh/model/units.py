@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from mesh.model.legacy import SampleRange  # noqa: F401 - public in b57ee70
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class Rect:

@@ -31,3 +31,9 @@ class UnknownFormat(MeshError):
     """{file} is not a supported scene file: {reason}. Specify a .gltf or .glb file."""
 
     exit_code = ExitCode.USAGE
+
+
+class NoEnvironmentFile(MeshError):
+    """The environment image {file} does not exist. Specify an equirectangular .hdr or .exr file, or `sky` for a procedural sky."""
+
+    exit_code = ExitCode.USAGE

@@ -9,12 +9,6 @@ class CameraUnknown(MeshError):
     """The scene has no camera named {camera!r}. Its cameras: {known}. Omit --camera to use the first one."""
 
 
-class NoEnvironmentFile(MeshError):
-    """The environment image {file} does not exist. Specify an equirectangular .hdr or .exr file, or `sky` for a procedural sky."""
-
-    exit_code = ExitCode.USAGE
-
-
 class BadCombination(MeshError):
     """{reason}."""
 

@@ -8,12 +8,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from mesh.engines.builtin.advice import advice, framed_size
-from mesh.engines.builtin.errors import BadCombination, NoEnvironmentFile
+from mesh.engines.builtin.errors import BadCombination
 from mesh.engines.builtin.settings import Options, RenderSettings
 from mesh.engines.contract import Needed, Plan, Wish
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.render.layers import channels_of
+from mesh.scenes.errors import NoEnvironmentFile
 from mesh.scenes.inspection import SceneInfo, inspect
 from mesh.scenes.pack import find_names
 from mesh.scenes.panorama import check_panorama
