@@ -1,0 +1,115 @@
+"""Runs the commands that have `--json` against a real node, and describes the fields that they print."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import struct
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, chdir, contextmanager
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+from click.testing import CliRunner
+
+from mesh.cli.app import COMMANDS, program
+from mesh.cli.demo_nodes import start
+from mesh.errors import ExitCode
+
+Run = Callable[[str], str]
+"""Runs a command line, given without `mesh`, and returns its standard output."""
+
+_SUBMIT = "submit triangle.gltf --resolution 8x8 --samples 1"
+_SCENARIO = (
+    f"{_SUBMIT} --frames 1-2 --name done -o submitted",
+    "collect done -o collected",
+    "collect done -o collected --skip-existing",
+    "show done",
+    "logs done 1",
+    "logs done 1 --follow",
+    "replay done 1 4 4",
+    f"{_SUBMIT} --frames 1-3 --name paused --paused --detach",
+    "edit paused --priority 2",
+    "exclude paused one",
+    "resume paused",
+    "pause paused",
+    "include paused one",
+    "retry paused",
+    "cancel paused",
+    "resubmit done",
+    "jobs",
+    "nodes",
+    "nodes one",
+    "status",
+    "engines",
+    "sites",
+    "sites check",
+    "invite",
+    "invites",
+    "log",
+    "rotate-key",
+)
+_DEPENDS_ON_TIMING = ("activities", "eta_seconds", "events", "shares")
+"""Fields that may be empty or null in a run. The OpenAPI document has their types."""
+_RARE_EVENTS = ("log", "note", "running", "writing")
+"""Events that a short job prints only now and then."""
+
+
+@contextmanager
+def running_node(folder: Path) -> Iterator[Run]:
+    """Runs a node named `one` with its data in `folder`, which also becomes the working folder and gets a scene."""
+    (folder / "triangle.gltf").write_text(json.dumps(_triangle()))
+    home = folder / "home"
+    with chdir(folder), mock.patch.dict(os.environ, MESH_HOME=str(home)), ExitStack() as stack:
+        options = ("--found", "--loopback", "--no-discovery", "--port", "0", "--threads", "1")
+        start(stack, "one", home, *options).connect().close()
+        yield _run
+
+
+def _run(line: str) -> str:
+    result = CliRunner().invoke(program, line, catch_exceptions=False)
+    if result.exit_code > ExitCode.FRAMES_FAILED:  # which `sites check` returns if there is only one site
+        raise RuntimeError(f"`mesh {line}` exited with {result.exit_code}: {result.output}")
+    return result.stdout
+
+
+def json_outputs(run: Run) -> dict[str, Any]:
+    """The fields and types of each command's output. Streams are described event by event."""
+    found: dict[str, Any] = {}
+    for line in _SCENARIO:
+        command = line.split()[0]
+        if command not in COMMANDS or "--json" not in run(f"{command} --help"):
+            continue
+        output = run(f"{line} --json")
+        if output.startswith('{"event"'):
+            events = {event["event"]: event for event in map(json.loads, output.splitlines())}
+            found[line] = {name: _shape(events[name]) for name in events if name not in _RARE_EVENTS}
+        else:
+            found[line] = _shape(json.loads(output))
+    return found
+
+
+def _shape(value: Any) -> dict[str, Any]:
+    if isinstance(value, dict):
+        return {name: {} if name in _DEPENDS_ON_TIMING else _shape(one) for name, one in value.items()}
+    if isinstance(value, list):
+        return {"[]": _shape(value[-1])} if value else {}
+    kinds = {str: "string", bool: "boolean", int: "number", float: "number"}
+    return {} if value is None else {"type": kinds[type(value)]}
+
+
+def _triangle() -> dict[str, Any]:
+    corners = struct.pack("<9f", -1, -1, 0, 1, -1, 0, 0, 1, 0)
+    accessor = {"bufferView": 0, "componentType": 5126, "count": 3, "type": "VEC3"}
+    uri = f"data:application/octet-stream;base64,{base64.b64encode(corners).decode()}"
+    return {
+        "asset": {"version": "2.0"},
+        "scenes": [{"nodes": [0]}],
+        "nodes": [{"mesh": 0}],
+        "meshes": [{"primitives": [{"attributes": {"POSITION": 0}}]}],
+        "accessors": [{**accessor, "min": [-1, -1, 0], "max": [1, 1, 0]}],
+        "bufferViews": [{"buffer": 0, "byteLength": len(corners)}],
+        "buffers": [{"uri": uri, "byteLength": len(corners)}],
+    }
