@@ -16,7 +16,7 @@ from types import TracebackType
 
 
 class ExitCode(IntEnum):
-    """What the command line's exit status means (documented in the README)."""
+    """The command line's exit codes, as listed in docs/scripting.md."""
 
     DONE = 0
     FRAMES_FAILED = 1

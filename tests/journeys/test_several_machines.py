@@ -1,14 +1,14 @@
-"""What README and guide have people do on several machines, and what they come back to after a day, or a season."""
+"""The manual's tasks on several machines, and what people find when they return after a day or after months."""
 
 from __future__ import annotations
 
-import re
 from datetime import timedelta
 from pathlib import Path
 
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
+from tests.manual_pages import page
 from tests.real_nodes import wait_for
 
 CHEAP = "--resolution 96x64 --samples 4"
@@ -34,12 +34,9 @@ def test_three_machines_render_for_any_of_them_and_the_frames_outlive_who_asked(
         assert ada.files("renders") == frames
 
 
-def test_the_guide_s_two_nodes_on_one_machine_render_together(tmp_path: Path) -> None:
-    guide = (Path(__file__).parents[2] / "docs/guide.md").read_text()
-    found, invite, join, submit = (
-        f"MESH_HOME={tmp_path}/{line}"
-        for line in re.findall(r"^    MESH_HOME=/tmp/(.+)$", guide, re.MULTILINE)
-    )
+def test_the_manual_s_two_nodes_on_one_machine_render_together(tmp_path: Path) -> None:
+    commands = page("docs/nodes.md").section("Try two nodes on one machine").commands()
+    found, invite, join, submit = (command.replace("=/tmp/", f"={tmp_path}/") for command in commands)
     with computers(tmp_path, "ada") as (ada,):
         ada.joins(found)
         code = ada.does(invite).split()[0]

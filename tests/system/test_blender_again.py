@@ -44,7 +44,7 @@ EDITS = (
 )
 """One after the other, and what the log says of each."""
 DECLARED = Tolerance(apart=1e-4, pixels=0.01, mean=1e-5)
-"""In docs/renderers.md."""
+"""In docs/blender.md."""
 
 Job = Callable[..., Scene[Options]]
 

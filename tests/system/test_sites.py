@@ -23,6 +23,7 @@ from mesh.control.client import Client
 from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
+from tests.manual_pages import page
 from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.jobs import engine_parts
 from tools.processes import NodeProcess, start_node
@@ -34,7 +35,6 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="sites are network namespaces, which only root may make"),
     pytest.mark.needs("nft"),
 ]
-ROOT = Path(__file__).parent.parent.parent
 RTT = 0.04
 FRAMES = 60
 _ANSWER = """\
@@ -347,9 +347,9 @@ def test_a_line_is_cut_and_healed() -> None:
         does("down")
 
 
-def test_the_guide_s_chapter_on_several_sites_can_be_followed() -> None:
-    chapter = (ROOT / "docs/guide.md").read_text().split("### Several sites", 1)[1].split("\n### ", 1)[0]
-    up, *others = re.findall(r"^    \.venv/bin/python -m tools\.sites (.+)$", chapter, re.MULTILINE)
+def test_the_manual_s_page_on_several_sites_can_be_followed() -> None:
+    commands = page("docs/sites.md").section("Try it on one machine").commands()
+    up, *others = (command.removeprefix(".venv/bin/python -m tools.sites ") for command in commands)
     assert others[-1] == "down"
     try:
         said = does(*up.split())
