@@ -3,8 +3,12 @@
 # Without them those tests say what they miss.
 set -eu
 missing=
-for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap; do
+for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq; do
     command -v "${package#*:}" >/dev/null 2>&1 || missing="$missing ${package%:*}"
+done
+# What the README has people install for Blender.
+for package in libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6; do
+    dpkg --status "$package" >/dev/null 2>&1 || missing="$missing $package"
 done
 [ -z "$missing" ] && exit 0
 if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then

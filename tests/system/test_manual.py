@@ -1,0 +1,186 @@
+"""The README's commands, run as printed on two new machines: one installs from a git URL, the other from a wheel.
+
+The machines see only the system's programs, and pip sees only a folder of wheels. Their mesh.toml keeps them on loopback.
+The git URL and the wheel both have the committed code, not the working tree.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import zipfile
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from PIL import Image
+
+from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
+from tests.manual_pages import ROOT, page
+from tools import wheelhouse
+
+pytestmark = pytest.mark.needs("pipx", "git", "curl", "jq")
+
+README, INSTALLING = page("README.md"), page("docs/install.md")
+APT, FROM_GIT, GET_BLENDER, FIRST_RENDER = README.section("Render mesh").commands()
+(FROM_WHEEL,) = (code for code in README.inline_code() if code.endswith(".whl"))
+REPOSITORY_URL = f"file://localhost{ROOT}"
+"""Debian 12's pipx refuses a git URL without a host."""
+FRAMES = 24
+
+Machines = tuple[Computer, ...]
+
+
+def make_new(machine: Computer, wheels: Path) -> None:
+    """Give it a home folder of its own, and nothing from the checkout or its environment."""
+    home = machine.home
+    (home / ".config/mesh").mkdir(parents=True)
+    (home / "mesh.toml").rename(home / ".config/mesh/mesh.toml")
+    (machine.folder / "mesh.py").unlink()
+    machine.environment = {
+        "HOME": str(home),
+        "PATH": "/usr/bin:/bin",
+        "SHELL": "/bin/bash",
+        "PIP_CONFIG_FILE": "/dev/null",
+        "PIP_COMPILE": "0",  # compiling all modules would take most of the time
+        "PIP_NO_INDEX": "1",
+        "PIP_FIND_LINKS": str(wheels),
+    }
+
+
+def install(machine: Computer, commands: list[str]) -> None:
+    for command in commands:
+        machine.does(command.replace("REPOSITORY_URL", REPOSITORY_URL))
+    in_a_new_terminal = machine.does("bash --login -c 'printenv PATH'").splitlines()[-1]
+    machine.environment = {**machine.environment, "PATH": in_a_new_terminal}
+    machine.does(GET_BLENDER)
+
+
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    folder, wheels = tmp_path_factory.mktemp("manual"), wheelhouse.prepare()
+    (build,) = (command for command in INSTALLING.commands() if "--wheel" in command)
+    from_wheel = [
+        f"git clone REPOSITORY_URL clone && cd clone && {build} && mv dist/*.whl .. && rm -rf ../clone",
+        FROM_GIT.replace("pipx install git+REPOSITORY_URL", FROM_WHEEL),
+    ]
+    with computers(folder, "first", "second") as machines:
+        for machine in machines:
+            make_new(machine, wheels)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(install, machines, ([FROM_GIT], from_wheel)))
+        yield machines
+    shutil.rmtree(folder)  # several gigabytes
+
+
+@pytest.fixture
+def machines(installed: Machines) -> Iterator[Machines]:
+    """No node runs on them when a test starts."""
+    yield installed
+    for machine in installed:
+        machine.dies()
+
+
+def save_shot(blender: Path, folder: Path, frames: int) -> None:
+    folder.mkdir(exist_ok=True)
+    script = Path(__file__).with_name("blender_manual.py")
+    subprocess.run([blender, script, str(frames)], cwd=folder, check=True, capture_output=True)
+
+
+def green_frames(folder: Path) -> list[str]:
+    """The names of the frames, each of which must show the cube with its texture."""
+    frames = sorted(folder.glob("*.png"))
+    for frame in frames:
+        with Image.open(frame) as image:
+            red, green, blue, _ = image.getpixel((48, 32))
+        assert green > max(red, blue), frame
+    return [frame.name for frame in frames]
+
+
+@pytest.mark.needs("dpkg")
+def test_the_debian_packages_are_those_that_these_tests_run_with() -> None:
+    packages = APT.removeprefix("sudo apt-get install ").split()
+
+    subprocess.run(["dpkg", "--status", *packages], check=True, capture_output=True)
+
+    assert INSTALLING.commands()[:2] == [APT, FROM_GIT]
+    assert FROM_WHEEL in INSTALLING.commands()
+
+
+def test_the_readme_leads_from_installing_to_frames_from_two_machines(
+    machines: Machines, blender: Path
+) -> None:
+    first, second = machines
+    create, invite, join, submit, status = README.section("Add a second machine").commands()
+    # when one machine renders alone
+    save_shot(blender, first.folder, 1)
+    first.does(FIRST_RENDER)
+    assert green_frames(first.folder / "renders") == ["shot.0001.png"]
+
+    # and then, with a second one, a longer shot
+    first.joins(create)
+    code = first.does(invite).split()[0]
+    node = second.starts(join)
+    node.until("nvite code")
+    node.press(code + ENTER)
+    node.until("Ctrl-C")
+    save_shot(blender, first.folder, FRAMES)
+    first.does(submit)
+
+    # then both have rendered, and both show it
+    assert green_frames(first.folder / "frames") == [f"shot.{n + 1:04d}.png" for n in range(FRAMES)]
+    job = json.loads(second.does("mesh jobs --json"))[0]
+    frames = json.loads(first.does(f"mesh show {job['job']} --json"))["frames"]
+    assert {name for frame in frames for name in frame["nodes"]} == {"first", "second"}
+    view = second.starts(status)
+    view.until("first")
+    view.press(CTRL_C)
+    assert view.ended().code == 0
+    second.does(f"mesh collect {job['short']}")
+    assert second.files("renders") == first.files("frames")
+
+
+def test_both_installations_write_the_addon(machines: Machines) -> None:
+    (command,) = README.section("Render from inside Blender").commands()
+    for machine in machines:
+        machine.does(command)
+
+        with zipfile.ZipFile(machine.folder / "render_mesh.zip") as archive:
+            assert "render_mesh/panel.py" in archive.namelist()
+
+
+def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> None:
+    first, scripting = machines[0], page("docs/scripting.md")
+    script, by_socket, by_port = scripting.blocks("sh")
+    (setting,), (client,) = scripting.blocks("toml"), scripting.blocks("python")
+    home = Path(first.environment["HOME"])
+    with (home / ".config/mesh/mesh.toml").open("a") as settings:
+        settings.write(setting)
+    first.joins()
+    save_shot(blender, first.folder / "shots", 2)
+    (first.folder / "client.py").write_text(client)
+
+    assert "failed:" not in first.does(script)
+
+    assert green_frames(first.folder / "out") == ["shot.0001.png", "shot.0002.png"]
+    job = (first.folder / "jobs.txt").read_text().strip()
+    for request in (by_socket, by_port):
+        assert job in first.does(f"{request.strip()} --silent")
+    python = (home / ".local/bin/mesh").resolve().with_name("python")
+    assert "shot done 2/2" in first.does(f"{python} client.py")
+
+
+def test_the_denoiser_is_added_and_the_mesh_uninstalled_as_printed(machines: Machines) -> None:
+    second = machines[1]
+    (inject,) = INSTALLING.section("Optional denoiser").commands()
+    python = Path(second.does("command -v mesh").strip()).resolve().with_name("python")
+
+    second.does(inject)
+    second.does(f"{python} -c 'import pyoidn'")
+
+    second.joins()
+    for command in INSTALLING.section("Uninstall").commands():
+        second.does(command)
+    assert not python.exists()

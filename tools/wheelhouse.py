@@ -1,0 +1,40 @@
+"""Download everything that the manual's installation commands need, so that system tests can run them offline."""
+
+from __future__ import annotations
+
+import hashlib
+import shutil
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+import platformdirs
+
+import mesh
+from tools.system_blender import USUAL
+
+ROOT = Path(mesh.__file__).parent.parent
+_PIPX = ("pip", "setuptools", "wheel", "build")
+"""What pipx installs for itself, and the tool that builds our wheel."""
+_BLENDER = (f"bpy=={USUAL}.*", "numpy<2")
+"""What `mesh engines install blender` asks for. It has its own environment, and another numpy than ours."""
+
+
+def prepare() -> Path:
+    """Return a folder of wheels for `PIP_FIND_LINKS`. This needs the network only if the requirements have changed."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
+    constraints = ROOT / "constraints.txt"
+    ours = (*project["project"]["dependencies"], *project["project"]["optional-dependencies"]["denoise"])
+    tools = (*project["build-system"]["requires"], *_PIPX)
+    key = hashlib.sha256(repr((ours, tools, _BLENDER, constraints.read_bytes())).encode()).hexdigest()
+
+    folder = platformdirs.user_cache_path("mesh-tests") / "wheels"
+    complete = folder / f"{key}.complete"
+    if not complete.exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        download = (sys.executable, "-m", "pip", "download", "--quiet", "--dest", str(folder))
+        subprocess.run((*download, "--constraint", str(constraints), *ours, *tools), check=True)
+        subprocess.run((*download, *_BLENDER), check=True)
+        complete.touch()
+    return folder
