@@ -99,7 +99,7 @@ def test_the_written_pages_show_every_command() -> None:
 def test_make_targets_and_tools_that_are_named_exist() -> None:
     code = "\n".join(line for name in MANUAL for line in code_of(name))
     targets = set(re.findall(r"^make (?:-j\d )?([a-z-]+)", code, re.MULTILINE))
-    tools = set(re.findall(r"-m (tools[\w.]+)", code))
+    tools = set(re.findall(r"-m (tools(?:\.\w+)+)", code))
     assert "test" in targets
     assert "tools.bench" in tools
     assert targets <= set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
