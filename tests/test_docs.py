@@ -20,6 +20,7 @@ from mesh.cli.engine_options import choose_engine
 from mesh.config.load import load_config
 from mesh.engines.blender.machine_settings import read_settings
 from mesh.engines.registry import engines
+from mesh.model.frames import parse_frames
 from tests.manual_pages import MANUAL, ROOT, page
 
 WRITTEN = [name for name in MANUAL if not re.match(r"docs/reference/(commands|settings|api)", name)]
@@ -142,3 +143,10 @@ def test_the_ports_shown_are_the_defaults() -> None:
     for name in ("README.md", "docs/install.md"):
         ports = set(re.findall(r"(?:TCP|UDP) (?:port )?(\d+)", (ROOT / name).read_text("utf-8")))
         assert ports == {str(config.listen.port), str(config.discovery.port)}
+
+
+def test_frame_sets_mean_what_the_reference_says() -> None:
+    text = (ROOT / "docs/reference/frame-sets.md").read_text("utf-8")
+    rows = re.findall(r"^\| `(.+?)` \| `(.+?)` \|", text, re.MULTILINE)
+    assert len(rows) > 10
+    assert [(typed, " ".join(map(str, parse_frames(typed)))) for typed, _ in rows] == rows

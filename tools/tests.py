@@ -14,6 +14,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
+from tools import wheelhouse
 from tools.releases.install import install_all
 from tools.system_blender import NEWEST, USUAL, set_up
 
@@ -87,6 +88,7 @@ def main(arguments: Sequence[str]) -> int:
         for version in (USUAL, NEWEST):
             set_up(version)  # which a network of their own would not allow
         install_all()
+        wheelhouse.prepare()
         blender, others = system_groups()
         if not apart():
             return subprocess.run([*run, str(SYSTEM)], check=False).returncode
