@@ -25,6 +25,7 @@ from mesh.identity.errors import (
 from mesh.identity.folder import found_mesh, load
 from mesh.identity.identity import Identity, key_file
 from mesh.identity.invites import InviteCode, matches, parse_code
+from mesh.migration.upgrade import upgrade_identity
 from mesh.net.beacons import Heard, listen_for_meshes
 from mesh.net.interfaces import describe_search
 from mesh.net.join import join_mesh
@@ -79,7 +80,9 @@ def admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
 
 def _admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
     code = None if wanted.code is None else parse_code(wanted.code)
-    identity = _identity(paths.identity, replaced=code is not None or wanted.found)
+    replaced = code is not None or wanted.found
+    upgrade_identity(paths, replaceable=replaced)
+    identity = _identity(paths.identity, replaced=replaced)
     try:
         if identity is not None:
             check_member(identity)

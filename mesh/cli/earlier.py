@@ -15,6 +15,7 @@ from click.core import ParameterSource
 
 from mesh.config.paths import Paths
 from mesh.identity.files import write_private
+from mesh.migration.formats import check_formats
 
 logger = logging.getLogger(__name__)
 
@@ -38,6 +39,7 @@ _KEPT = (
 def recall(ctx: click.Context, _option: click.Parameter, reset: bool) -> None:
     """Callback of the option that is read before all others: makes their defaults of what was said earlier, unless it is
     to be forgotten."""
+    check_formats(Paths.locate().home)
     ctx.default_map = {} if reset else _read(_file(Paths.locate()))
 
 

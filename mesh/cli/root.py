@@ -13,6 +13,7 @@ from mesh.config.paths import Paths
 from mesh.errors import ExitCode, MeshError
 from mesh.identity.folder import load
 from mesh.identity.keys import bring_back, load_root_key, locked, take_away
+from mesh.migration.upgrade import require_current_identity
 
 SHORTEST = 12
 
@@ -50,7 +51,9 @@ def root(action: str, file: Path, take_off: bool) -> None:
       mesh root export /media/usb/studio-root.pem
       mesh root import /media/usb/studio-root.pem   # on any machine of the mesh
     """
-    folder = Paths.locate().identity
+    paths = Paths.locate()
+    require_current_identity(paths)
+    folder = paths.identity
     if action == "export":
         _export(folder, file, take_off)
     else:

@@ -19,7 +19,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from mesh.identity.errors import Untrusted
 from mesh.identity.roles import Role, certified
-from mesh.identity.warrants import WARRANT_OID, make_warrant
+from mesh.identity.warrants import WARRANT_OID, is_format1, make_warrant
 from mesh.model.ids import NodeId
 
 ROOT_LIFE = timedelta(days=365 * 30)
@@ -108,6 +108,8 @@ def common_name(certificate: x509.Certificate) -> str:
 
 def role_in(node: x509.Certificate) -> Role:
     """Raises Untrusted where the certificate names no role of this version."""
+    if is_format1(node):
+        return Role.ARTIST
     try:
         return Role(_attribute(node, NameOID.ORGANIZATIONAL_UNIT_NAME))
     except ValueError:

@@ -79,7 +79,7 @@ def found_mesh(folder: Path, mesh_name: str, node_name: str) -> Identity:
     public_key = certificates.raw_public(node_key.public_key())
     node = certificates.make_node(node_key, issuer, public_key, node_name, Role.ADMIN, now)
     authority = {ROOT_KEY_FILE: key_pem(root_key), ISSUER_FILE: pem(issuer)}
-    return _install(folder, authority | _membership(node, issuer, root, (make_mesh_key(node_key, 1),)))
+    return _install(folder, authority | membership_files(node, issuer, root, (make_mesh_key(node_key, 1),)))
 
 
 def complete_join(
@@ -97,7 +97,7 @@ def complete_join(
         if folder.exists():
             shutil.rmtree(folder)
         write_private(key_file(folder), key_pem(key))
-    return _install(folder, {ROSTER_FILE: roster, **_membership(node, issuer, root, gossip_keys)})
+    return _install(folder, {ROSTER_FILE: roster, **membership_files(node, issuer, root, gossip_keys)})
 
 
 def own_key(folder: Path) -> Ed25519PrivateKey:
@@ -109,7 +109,7 @@ def own_key(folder: Path) -> Ed25519PrivateKey:
     return _load_own_key(folder)
 
 
-def _membership(
+def membership_files(
     node: x509.Certificate, issuer: x509.Certificate, root: x509.Certificate, keys: tuple[MeshKey, ...]
 ) -> dict[str, bytes]:
     return {"root.crt": pem(root), "node.crt": pem(node) + pem(issuer), "gossip.json": keys_to_json(keys)}
@@ -146,7 +146,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
         raise NoMeshHere(folder=folder)
     check_private(folder, FOLDER_MODE)
     now = now or utc_now()
-    (root,) = _load_certificates(folder / "root.crt", 1)
+    (root,) = load_certificates(folder / "root.crt", 1)
     own_issuer = _load_own_issuer(folder)
     try:
         node_key, node, issuer = _load_node(folder)
@@ -162,7 +162,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
         root=root,
         issuer=issuer,
         certificate=node,
-        gossip_keys=_load_gossip_keys(folder / "gossip.json"),
+        gossip_keys=load_gossip_keys(folder / "gossip.json"),
         node_key=node_key,
         own_issuer=own_issuer,
     )
@@ -180,7 +180,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
 def _load_node(folder: Path) -> tuple[Ed25519PrivateKey, x509.Certificate, x509.Certificate]:
     """This node's key, its certificate and its issuer's. Raises KeyBroken, IdentityBroken."""
     node_key = _load_own_key(folder)
-    node, issuer = _load_certificates(folder / "node.crt", 2)
+    node, issuer = load_certificates(folder / "node.crt", 2)
     if certificates.raw_public(node_key.public_key()) != certificates.key_in(node):
         raise _broken(folder / "node.crt", f"it is not the certificate of {key_file(folder).name}")
     return node_key, node, issuer
@@ -217,7 +217,7 @@ def _load_own_issuer(folder: Path) -> x509.Certificate | None:
     if not (folder / ISSUER_FILE).exists():
         return None
     try:
-        return _load_certificates(folder / ISSUER_FILE, 1)[0]
+        return load_certificates(folder / ISSUER_FILE, 1)[0]
     except IdentityBroken as error:
         logger.warning("%s cannot be used: %s.", error.details["path"], error.details["reason"])
         return None
@@ -243,7 +243,7 @@ def _check_dates(identity: Identity, now: datetime) -> None:
         raise ClockBehind(path=path, when=when, now=f"{now:%Y-%m-%d %H:%M} UTC")
 
 
-def _load_certificates(path: Path, count: int) -> list[x509.Certificate]:
+def load_certificates(path: Path, count: int) -> list[x509.Certificate]:
     try:
         found = x509.load_pem_x509_certificates(read_private(path))
     except ValueError:
@@ -277,7 +277,7 @@ def damage(identity: Identity) -> str:
     return ""
 
 
-def _load_gossip_keys(path: Path) -> tuple[MeshKey, ...]:
+def load_gossip_keys(path: Path) -> tuple[MeshKey, ...]:
     try:
         keys = tuple(
             MeshKey(int(number), bytes.fromhex(secret), bytes.fromhex(signature))

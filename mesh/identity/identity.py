@@ -21,7 +21,7 @@ from mesh.identity.certificates import is_signed, pem, utc_now
 from mesh.identity.errors import NotIssuer, Untrusted
 from mesh.identity.files import write_private
 from mesh.identity.roles import RIGHTS, Right, Role
-from mesh.identity.warrants import warrant_in
+from mesh.identity.warrants import is_format1, warrant_in
 from mesh.model.ids import NodeId
 
 ISSUER_FILE = "issuer.crt"
@@ -84,6 +84,11 @@ class Identity:
     def warrant(self) -> bytes:
         """An issuer's word, for gossip, that this node is a member."""
         return warrant_in(self.certificate)
+
+    @property
+    def format1_issuer(self) -> bytes | None:
+        """The public key that signed this node's certificate, until a certificate of release b57ee70 is replaced."""
+        return certificates.key_in(self.issuer) if is_format1(self.certificate) else None
 
     def may(self, right: Right) -> bool:
         return right in RIGHTS[self.role]

@@ -18,7 +18,7 @@ from mesh.identity import certificates
 from mesh.identity.certificates import common_name, key_in, parse_der, role_in
 from mesh.identity.errors import Untrusted
 from mesh.identity.identity import Identity
-from mesh.identity.warrants import Warrants, warrant_in
+from mesh.identity.warrants import Warrants, is_format1, warrant_in
 from mesh.model.ids import NodeId
 
 WARN_BEFORE = timedelta(days=14)
@@ -137,7 +137,8 @@ def check_renewal(
         raise Untrusted("the new certificate has another name")
     if role_in(certificate) is not role_in(identity.certificate):
         raise Untrusted("the new certificate has another role")
-    if certificate.not_valid_after_utc <= identity.certificate.not_valid_after_utc:
+    replaces_format1 = is_format1(identity.certificate) and not is_format1(certificate)
+    if certificate.not_valid_after_utc <= identity.certificate.not_valid_after_utc and not replaces_format1:
         raise Untrusted("the new certificate expires no later")
     warrant = Warrants((key_in(issuer),)).role(identity.public_key, warrant_in(certificate), now.timestamp())
     if warrant is not role_in(certificate):

@@ -32,6 +32,8 @@ RIGHTS: Mapping[Role, frozenset[Right]] = {
 }
 
 _BYTES = {Role.WORKER: b"w", Role.ARTIST: b"a"}
+FORMAT1_MEMBER = b"m"
+"""Marks a warrant of release b57ee70. That release had no roles: every member had the rights of an artist."""
 
 
 def certified(role: Role) -> Role:
@@ -46,4 +48,6 @@ def to_byte(role: Role) -> bytes:
 
 def from_byte(byte: bytes) -> Role | None:
     """None for a role that this version does not know."""
+    if byte == FORMAT1_MEMBER:
+        return Role.ARTIST
     return next((role for role, known in _BYTES.items() if known == byte), None)

@@ -4,6 +4,9 @@ A certificate says the same and more, but is too large to travel with every rumo
 `role (1) | expires (8, seconds since 1970) | signature (64)`, Ed25519 by the issuer's key over a fixed label, what
 comes before it and the member's public key. Certificates carry it in an extension, so that it is issued, kept and renewed with
 them and needs no file of its own.
+
+Warrants of release b57ee70 (format 1) have no role byte. They are given the byte `m`, which their signature does not cover.
+The signed text is one byte shorter than that of any newer warrant, so neither kind can pass for the other.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from mesh.identity.errors import Untrusted
-from mesh.identity.roles import Role, from_byte, to_byte
+from mesh.identity.roles import FORMAT1_MEMBER, Role, from_byte, to_byte
 
 # An arc made from a UUID needs no registration (ITU-T X.667, section 8).
 WARRANT_OID = x509.ObjectIdentifier("2.25.264891640276341829403187714582960714213")
@@ -40,9 +43,22 @@ def warrant_in(certificate: x509.Certificate) -> bytes:
         found = certificate.extensions.get_extension_for_oid(WARRANT_OID).value
     except x509.ExtensionNotFound:
         raise Untrusted("the certificate carries no warrant; an earlier version made it") from None
-    if not isinstance(found, x509.UnrecognizedExtension) or len(found.value) != SIZE:
+    if not isinstance(found, x509.UnrecognizedExtension) or len(found.value) not in (SIZE, SIZE - 1):
         raise Untrusted("the certificate's warrant is not one this version reads")
-    return found.value
+    return found.value if len(found.value) == SIZE else from_format1(found.value)
+
+
+def from_format1(warrant: bytes) -> bytes:
+    """Converts a 72-byte warrant of release b57ee70 to the form in which nodes show it now."""
+    return FORMAT1_MEMBER + warrant
+
+
+def is_format1(certificate: x509.Certificate) -> bool:
+    """Whether release b57ee70 issued this node certificate."""
+    try:
+        return warrant_in(certificate).startswith(FORMAT1_MEMBER)
+    except Untrusted:
+        return False
 
 
 def expiry_of(warrant: bytes) -> datetime:
@@ -73,7 +89,7 @@ class Warrants:
         if (public_key, warrant) in self._held:
             self._held.move_to_end((public_key, warrant))
             return True
-        statement = _LABEL + warrant[:_TERMS] + public_key
+        statement = _LABEL + warrant[:_TERMS].removeprefix(FORMAT1_MEMBER) + public_key
         if not any(_signed(issuer, warrant[_TERMS:], statement) for issuer in self._issuers):
             return False
         self._held[public_key, warrant] = None

@@ -6,11 +6,12 @@ import logging
 import time
 from collections.abc import Callable, Sequence
 
-from mesh.identity.certificates import der, node_id_of, role_in
+from mesh.identity.certificates import common_name, der, key_in, node_id_of, parse_der, role_in, signed_by
 from mesh.identity.errors import InviteExpired, InviteSpent, NotInvited, Untrusted
 from mesh.identity.identity import Identity
 from mesh.identity.keys import has_root_key
 from mesh.identity.roles import Role
+from mesh.identity.warrants import is_format1
 from mesh.model.ids import NodeId, short
 from mesh.net.desk import Talk, ask_to_admit
 from mesh.net.door import judge
@@ -107,6 +108,24 @@ class Admitting:
             return JoinRefused(JoinRefusal.BUSY)
         logger.info("Node %s (%s) joined the mesh.", hello.name, short(joiner))
         return self._welcome(identity, der(certificate))
+
+    def may_renew(self, shown: bytes) -> bool:
+        """Whether the roster lists the owner of the certificate `shown` (DER), whose chain TLS has verified.
+
+        Release b57ee70 kept no list of names, so its members are entered here, under the name in their certificate.
+        """
+        certificate, identity, standing = parse_der(shown), self._identity(), self._roster.standing
+        key, name = key_in(certificate), common_name(certificate)
+        node = node_id_of(key)
+        issuer = signed_by(certificate, standing.issuers) if is_format1(certificate) else None
+        before = standing.admitted.get(node)
+        if issuer is not None and identity.can_issue and node not in standing.removed:
+            if before is None:
+                # Only a founder has no invite. The issuer's key stands in for one whose record was lost.
+                self._say(admission(identity, key, name, Role.ARTIST, issuer))
+            elif before.name == short(node) != name:
+                self._say(admission(identity, key, name, Role.ARTIST, before.invite, before.behind))
+        return node in self._roster.standing.admitted
 
     def _welcome(self, identity: Identity, certificate: bytes) -> JoinWelcome:
         assert identity.own_issuer is not None, "only admins welcome"

@@ -82,7 +82,7 @@ class Renewing:
             signs=identity.can_issue,
             issuers=tuple(admins),
             turn=self._turn,
-            void=self._is_void(),
+            void=self._is_void() or identity.format1_issuer is not None,
         )
         if isinstance(step, renewal.Wait):
             self._failures, self._warned = 0, ""

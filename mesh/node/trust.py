@@ -22,8 +22,15 @@ from mesh.wire.roster import RosterNews, Statement
 
 
 class Trust:
-    def __init__(self, root: bytes, standing: Callable[[], Standing]) -> None:
-        """`root` is the public root key; `standing` gives what follows from the roster at the moment."""
+    def __init__(
+        self, root: bytes, standing: Callable[[], Standing], format1_issuer: bytes | None = None
+    ) -> None:
+        """`root` is the public root key, and `standing` returns the current state of the roster.
+
+        `format1_issuer` is the key that signed this node's certificate under release b57ee70, which had no roster. It is
+        trusted unless the roster ends it, so that upgraded members work together before their founder is upgraded.
+        """
+        self._format1_issuers = frozenset(() if format1_issuer is None else (format1_issuer,))
         self.root = root
         self._ask = standing
         self._judged: Standing | None = None
@@ -62,7 +69,7 @@ class Trust:
         standing = self.standing
         if standing is not self._judged:
             self._judged = standing
-            self._valid, self._ended = Warrants(standing.issuers), Warrants(standing.ended)
+            self._valid, self._ended = Warrants(self._signers()), Warrants(standing.ended)
         role = self._valid.role(public_key, warrant, now)
         if role is None:
             role = self._ended.role(public_key, warrant, now)
@@ -107,4 +114,9 @@ class Trust:
         """No number counts beyond the seconds since 1970. Else a thief could make the last key that there can be, and hear on
         for good."""
         sound = key.number <= time.time() and len(key.secret) == KEY_SIZE
-        return sound and is_mesh_key(key, self.standing.issuers)
+        return sound and is_mesh_key(key, self._signers())
+
+    def _signers(self) -> tuple[bytes, ...]:
+        """The keys whose warrants and mesh keys are valid."""
+        standing = self.standing
+        return (*standing.issuers, *(self._format1_issuers - standing.ended - standing.issuers.keys()))
