@@ -61,7 +61,7 @@ def remember(ctx: click.Context, paths: Paths) -> None:
     try:
         write_private(_file(paths), json.dumps(said).encode())
     except OSError as error:
-        logger.warning("what was said at this join cannot be kept in %s: %s", paths.home, error.strerror)
+        logger.warning("The options of this join cannot be saved in %s: %s.", paths.home, error.strerror)
 
 
 def _file(paths: Paths) -> Path:

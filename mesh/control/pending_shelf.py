@@ -50,7 +50,7 @@ class PendingShelf:
                 with suppress(OSError):
                     left = set_aside(file)
                 self._warn(
-                    f"a job that waited for its files is lost; submit it again. What is left of it is {left}: {error}"
+                    f"a job that was waiting for its files is lost; submit it again. What is left of it is {left}: {error}"
                 )
 
     def keep(self, record: Record) -> None:

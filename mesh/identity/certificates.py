@@ -113,7 +113,7 @@ def role_in(node: x509.Certificate) -> Role:
     try:
         return Role(_attribute(node, NameOID.ORGANIZATIONAL_UNIT_NAME))
     except ValueError:
-        raise Untrusted("the certificate names no role we know") from None
+        raise Untrusted("the certificate has a role that this release does not know") from None
 
 
 def signed_by(certificate: x509.Certificate, keys: Iterable[bytes]) -> bytes | None:
@@ -179,7 +179,7 @@ def check_chain(
         issuer.verify_directly_issued_by(root)
         node.verify_directly_issued_by(issuer)
     except (ValueError, TypeError, InvalidSignature):
-        raise Untrusted("the chain of certificates does not hold") from None
+        raise Untrusted("the chain of certificates is not valid") from None
 
 
 def utc_now() -> datetime:

@@ -1,4 +1,4 @@
-"""What can be wrong with this machine's identity or with an invite, as a person reads it."""
+"""Errors about this machine's identity and about invites."""
 
 from __future__ import annotations
 
@@ -6,117 +6,119 @@ from mesh.errors import ExitCode, MeshError
 
 
 class NoMeshHere(MeshError):
-    """This machine is in no mesh yet: {folder} does not exist. Run `mesh join` to found or join one."""
+    """This machine is not in a mesh yet: {folder} does not exist. Run `mesh join` to create or join one."""
 
     kind = "NoMeshHere"
     exit_code = ExitCode.NO_MESH
 
 
 class AlreadyInMesh(MeshError):
-    """This machine is in the mesh {name}, and `mesh join` alone goes on in it. To run a second node here, set MESH_HOME to
-    another folder. To give that mesh up, whose other machines may need this one to let more in, remove {folder} first."""
+    """This machine is already in the mesh {name}. Run `mesh join` without options to start its node. To run a
+    second node here, set MESH_HOME to another folder. To give up this mesh, remove {folder} first. Its other
+    machines may need this one to admit new members."""
 
     kind = "AlreadyInMesh"
 
 
 class IdentityExposed(MeshError):
-    """{path} holds secrets, but other users of this machine may reach it (mode {mode}). Run
-    `chmod {wanted} {path}`; if you do not trust them, remove identity and identity.key in the data folder after that, and
-    join the mesh again with a new invite."""
+    """{path} holds secrets, but other users of this machine can access it (mode {mode}). Run `chmod {wanted}
+    {path}`. If you do not trust those users, also remove identity and identity.key from the data folder, and join
+    the mesh again with a new invite."""
 
     kind = "IdentityExposed"
 
 
 class IdentityBroken(MeshError):
-    """{path} cannot be used: {reason}. Restore it from a backup, or join the mesh again: run `mesh invite` on an admin's
-    machine, and here `mesh join --code`, which asks for what that prints."""
+    """{path} cannot be used: {reason}. Restore it from a backup, or join the mesh again: run `mesh invite` on an
+    admin's machine, then run `mesh join --code` here and enter the code."""
 
     kind = "IdentityBroken"
 
 
 class AuthorityBroken(MeshError):
-    """{path} cannot be used: {reason}. This machine founded its mesh and lets others in, so restore that file from a backup.
-    Where there is none, `mesh join --found` makes another mesh here, which the others join with new invites."""
+    """{path} cannot be used: {reason}. This machine created its mesh and admits new members, so restore that file
+    from a backup. If you have no backup, `mesh join --found` makes another mesh here, and the other machines need
+    new invites to join it."""
 
     kind = "AuthorityBroken"
 
 
 class KeyBroken(MeshError):
-    """{path}, the key of this node, cannot be used: {reason}. Restore it from a backup, or join the mesh again as a new
-    node: run `mesh invite` on an admin's machine, and here `mesh join --code`, which asks for what that prints."""
+    """{path}, the key of this node, cannot be used: {reason}. Restore it from a backup, or join the mesh again as a
+    new node: run `mesh invite` on an admin's machine, then run `mesh join --code` here and enter the code."""
 
     kind = "KeyBroken"
 
 
 class RootKeyBroken(MeshError):
-    """{path}, the root key of this mesh, cannot be used: {reason}. Without it nobody can be made an admin. Remove that file, and
-    bring the key back with `mesh root import FILE` from what `mesh root export` wrote; where there is nothing of that kind, found
-    a new mesh while this one still runs."""
+    """{path}, the root key of this mesh, cannot be used: {reason}. You cannot add admins without it. Remove that
+    file, then restore the key with `mesh root import FILE`, using the file that `mesh root export` wrote. If you
+    have no such file, create a new mesh while this one still works."""
 
     kind = "RootKeyBroken"
 
 
 class IdentityExpired(MeshError):
-    """This node's certificate in {path} expired on {when}: for the month before that it was off, or reached no node that
-    renews certificates. If this machine's clock is right, join the mesh again: run `mesh invite` on an admin's machine, and
-    here `mesh join --code`, which asks for what that prints."""
+    """This node's certificate in {path} expired on {when}. During the month before, the node was offline or could
+    not reach an admin to renew it. Check this machine's clock. If it is correct, join the mesh again: run `mesh
+    invite` on an admin's machine, then run `mesh join --code` here and enter the code."""
 
     kind = "IdentityExpired"
 
 
 class ClockBehind(MeshError):
-    """This node's certificate in {path} is valid from {when} on, and this machine's clock says {now}. Set
-    the clock."""
+    """This node's certificate in {path} is not valid before {when}, but this machine's clock shows {now}. Set the
+    clock."""
 
     kind = "ClockBehind"
 
 
 class NotIssuer(MeshError):
-    """This machine is no admin of the mesh. Run the command on one that is, as `mesh nodes` tells; or have this one made
-    an admin there, with `mesh grant NODE admin`."""
+    """This machine is not an admin of the mesh. Run the command on an admin's machine; `mesh nodes` shows which
+    those are. To make this machine an admin, run `mesh grant NODE admin` on the machine that has the root key."""
 
     kind = "NotIssuer"
 
 
 class RootKeyAway(MeshError):
-    """Only the root key makes admins, and it is not on this machine. Run the command on the machine that founded the mesh;
-    or, where the key was taken into a safe, bring it here with `mesh root import FILE`."""
+    """Adding an admin needs the root key, which is not on this machine. Run the command on the machine that created
+    the mesh. If you exported the key, import it here with `mesh root import FILE`."""
 
     kind = "RootKeyAway"
 
 
 class NotRootKey(MeshError):
-    """That is not the root key of this mesh: {reason}. Take the file that `mesh root export` wrote, and the passphrase
-    that was given there."""
+    """That file does not give the root key of this mesh: {reason}. Use the file that `mesh root export` wrote, and
+    the passphrase that you chose then."""
 
     kind = "NotRootKey"
 
 
 class BadInviteCode(MeshError):
-    """The invite code is not right: {reason}. It is nine groups of five letters and digits; copy it again
-    from where `mesh invite` printed it."""
+    """The invite code is not right: {reason}. A code has nine groups of five letters and digits. Copy it again from
+    the output of `mesh invite`."""
 
     kind = "BadInviteCode"
     exit_code = ExitCode.USAGE
 
 
 class NotInvited(MeshError):
-    """The mesh does not know this invite. Check the code, or ask for a new one (`mesh invite`)."""
+    """The mesh does not know this invite. Check the code, or ask an admin for a new one (`mesh invite`)."""
 
     kind = "NotInvited"
 
 
 class InviteExpired(MeshError):
-    """This invite has expired. Ask for a new one (`mesh invite`)."""
+    """This invite has expired. Ask an admin for a new one (`mesh invite`)."""
 
     kind = "InviteExpired"
 
 
 class InviteSpent(MeshError):
-    """This invite has been used as often as it may be. Ask for a new one (`mesh invite`)."""
+    """This invite has no uses left. Ask an admin for a new one (`mesh invite`)."""
 
     kind = "InviteSpent"
 
 
 class Untrusted(Exception):
-    """A certificate or chain that this mesh does not vouch for. Met by connections, not by people."""
+    """A certificate or chain that this mesh does not trust. Connections handle it; users do not see it."""

@@ -95,13 +95,13 @@ def warning(name: str, ends: datetime, now: datetime) -> str:
     """What people should know of the certificate of the node `name`; nothing while it has more than two weeks."""
     if now > ends:
         return (
-            f"the certificate of {name} expired on {ends:%Y-%m-%d}: no node lets it in any more; "
+            f"the certificate of {name} expired on {ends:%Y-%m-%d}: other nodes no longer accept it; "
             "stop it and join again with a new invite"
         )
     if now > ends - WARN_BEFORE:
         return (
-            f"the certificate of {name} expires on {ends:%Y-%m-%d}: it has reached no node that renews it; "
-            "start the one that founded the mesh"
+            f"the certificate of {name} expires on {ends:%Y-%m-%d}: it has not reached an admin to renew it; "
+            "start an admin's node, such as the one that created the mesh"
         )
     return ""
 

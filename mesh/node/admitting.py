@@ -71,7 +71,7 @@ class Admitting:
             try:
                 answer = await ask_to_admit(self._talk, admin, request)
             except Broken as error:
-                logger.info("The admin's node %s could not be asked to admit: %s.", short(admin), error)
+                logger.info("A join request could not be forwarded to the admin %s: %s.", short(admin), error)
                 continue
             if answer != _NOBODY:
                 return answer
@@ -104,7 +104,7 @@ class Admitting:
         if role is Role.ADMIN and hello.joiner not in standing.issuers:
             self._say(grant(identity, hello.joiner, hello.name))
         if joiner not in self._roster.standing.admitted:
-            logger.warning("%s is not let in: the roster is full.", hello.name)
+            logger.warning("%s was not admitted: the roster is full.", hello.name)
             return JoinRefused(JoinRefusal.BUSY)
         logger.info("Node %s (%s) joined the mesh.", hello.name, short(joiner))
         return self._welcome(identity, der(certificate))

@@ -29,9 +29,9 @@ _MOST_BYTES = 64 << 20
 
 
 class RemovedFromMesh(MeshError):
-    """{who} removed this machine from the mesh {mesh} on {when}, so no other node takes or gives it work. What it has
-    rendered stays with the others. To let it in again, as a new node, run `mesh invite` on an admin's machine, and
-    `mesh join --code` here."""
+    """{who} removed this machine from the mesh {mesh} on {when}, so other nodes no longer share work with it. The
+    other nodes keep what it has rendered. To join again as a new node, run `mesh invite` on an admin's machine,
+    then run `mesh join --code` here and enter the code."""
 
     kind = "RemovedFromMesh"
     exit_code = ExitCode.NO_MESH
@@ -54,7 +54,7 @@ def _read(folder: Path) -> tuple[Statement, ...] | None:
     try:
         return decode_record(RosterRecord, read_private(path), _MOST_BYTES).statements
     except (BadMessage, IdentityBroken) as error:
-        logger.warning("%s is damaged, and asked of other nodes anew: %s.", path, error)
+        logger.warning("%s is damaged and will be fetched again from other nodes: %s.", path, error)
         return None
 
 
@@ -98,7 +98,7 @@ class Belonging:
         try:
             keep_statements(identity, changed.statements)
         except OSError as error:
-            logger.warning("what admins did cannot be kept in %s: %s", identity.folder, error.strerror)
+            logger.warning("The roster cannot be saved in %s: %s.", identity.folder, error.strerror)
         self._cut(lambda node: node in changed.out)
         if changed.standing.ended - self._ended:
             # That admin may have certified some without a word. Who is only not heard of yet dials again.
@@ -125,9 +125,9 @@ class Belonging:
         try:
             self._seals.appoint(parse_der(grants[-1].certificate) if grants else None)
         except OSError as error:
-            logger.warning("this node's new right cannot be kept: %s", error.strerror)
+            logger.warning("This node's new role cannot be saved: %s.", error.strerror)
             return
-        text = "this machine is an admin's now" if grants else "this machine is no admin's any more"
+        text = "this machine is now an admin" if grants else "this machine is no longer an admin"
         self._journal.say("admin", text)
 
 

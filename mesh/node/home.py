@@ -78,4 +78,4 @@ def remember_peers(identity: Path, peers: Sequence[Address]) -> None:
     try:
         write_private(identity / "peers", "".join(f"{write_endpoint(each)}\n" for each in kept).encode())
     except OSError as error:
-        logger.warning("where other nodes are cannot be written to %s: %s", identity, error.strerror)
+        logger.warning("The addresses of other nodes cannot be saved in %s: %s.", identity, error.strerror)

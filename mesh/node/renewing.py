@@ -94,11 +94,11 @@ class Renewing:
                 case renewal.Ask(issuer=issuer):
                     await self._ask(issuer)
                 case renewal.NobodyToAsk():
-                    raise Broken("no node that renews certificates is in reach")
+                    raise Broken("no admin is reachable")
                 case renewal.Over():
                     raise Broken("it has expired")
         except (Broken, Untrusted, OSError) as error:
-            logger.info("The certificate of this node is not renewed: %s.", error)
+            logger.info("The certificate of this node could not be renewed: %s.", error)
             self._turn += 1
             self._failures += 1
             if self._failures >= PATIENCE:
@@ -111,7 +111,7 @@ class Renewing:
         try:
             self._take((certificates.parse_der(answer.node), certificates.parse_der(answer.issuer)))
         except Untrusted as error:
-            raise Broken(f"node {short(issuer)} answered falsely: {error}") from None
+            raise Broken(f"node {short(issuer)} sent an invalid certificate: {error}") from None
 
     def _take(self, renewed: tuple[x509.Certificate, x509.Certificate]) -> None:
         renewal.check_renewal(self._identity(), *renewed, self._clock())
