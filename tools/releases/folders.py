@@ -25,7 +25,8 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -79,6 +80,7 @@ class Farm:
 
     python: Path
     folder: Path
+    cwd: Path | None = None
 
     def mesh(self, node: str, *arguments: str) -> str:
         done = subprocess.run(
@@ -86,13 +88,13 @@ class Farm:
         )
         if done.returncode:
             raise RuntimeError(f"mesh {' '.join(arguments)} failed on {node}: {done.stderr}")
-        return done.stdout
+        return str(done.stdout)
 
     def ask(self, node: str, *arguments: str) -> Any:
         return json.loads(self.mesh(node, *arguments, "--json"))
 
-    def submit(self, node: str, name: str, *arguments: str, scene: str = "triangle.gltf") -> None:
-        self.mesh(node, "submit", scene, "--name", name, "--detach", *_PICTURE, *arguments)
+    def submit(self, node: str, name: str, *arguments: str) -> None:
+        self.mesh(node, "submit", "triangle.gltf", "--name", name, "--detach", *_PICTURE, *arguments)
 
     @contextmanager
     def running(self, node: str, port: int, *arguments: str, code: str | None = None) -> Iterator[None]:
@@ -119,7 +121,7 @@ class Farm:
 
     def _on(self, node: str) -> dict[str, Any]:
         variables = {**os.environ, "MESH_HOME": str(self.folder / node), "LOGNAME": "artist"}
-        return {"cwd": self.folder, "env": variables}
+        return {"cwd": self.cwd or self.folder, "env": variables}
 
 
 def _wait(what: str, happened: Callable[[], bool]) -> None:
@@ -169,9 +171,9 @@ def _play(farm: Farm) -> dict[str, Any]:
         farm.mesh(founder, "resume", "unfinished")
         farm.submit(member1, "edited", "--frames", "1-2", "--seed", "3", "--paused")
         farm.submit(member2, "cancelled", "--frames", "1-2", "--seed", "4", "--paused")
-        farm.submit(
-            founder, "waiting", "--frames", "1-2", "--turntable", "--wait-for-files", scene=MISSING_SCENE
-        )
+        # A pending job records the working directory, which must not be a folder of this machine.
+        waiting = ("--name", "waiting", "--frames", "1-2", "--turntable", "--wait-for-files", "--detach")
+        replace(farm, cwd=Path("/")).mesh(founder, "submit", MISSING_SCENE, *waiting, *_PICTURE)
         files = {}
         for job in ("finished", "finished-by-member"):
             farm.mesh(founder, "collect", job, "-o", f"out/{job}")
@@ -180,7 +182,7 @@ def _play(farm: Farm) -> dict[str, Any]:
         farm.mesh(founder, "edit", "edited", "--priority", "4")
         farm.mesh(member2, "cancel", "cancelled")
         for node in NODES:
-            _wait(f"{node} to know every job", lambda node=node: _is_settled(farm, node))  # type: ignore[misc]
+            _wait(f"{node} to know every job", partial(_is_settled, farm, node))
         return {
             "invite": invite,
             "files": files,
