@@ -150,7 +150,7 @@ def test_a_member_whose_identity_is_damaged_joins_again_with_a_code_alone(paths:
     mesh = studio(paths.home)
     admitted(paths, code_of(mesh))
     spoil(paths.identity / name)
-    with pytest.raises((IdentityBroken, KeyBroken), match="here `mesh join --code`"):
+    with pytest.raises((IdentityBroken, KeyBroken), match="`mesh join --code` here"):
         admitted(paths)
     assert admitted(paths, code_of(mesh)).fingerprint == mesh.fingerprint
 

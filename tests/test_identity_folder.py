@@ -241,7 +241,7 @@ def test_a_name_no_certificate_can_hold_is_refused(founder: Identity, name: str)
 @pytest.mark.parametrize(
     ("file", "data", "said"),
     [
-        ("root.key", b"torn", "nobody can be made an admin"),
+        ("root.key", b"torn", "cannot add admins without it"),
         ("root.key", key_pem(Ed25519PrivateKey.generate()), "it is another key"),
         ("../identity.key", b"torn", "the key of this node"),
         ("../identity.key", key_pem(Ed25519PrivateKey.generate()), "it is another key"),

@@ -45,8 +45,8 @@ def test_one_mistyped_letter_is_noticed(code: InviteCode, place: int, letter: st
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("", "it is 0 long"),
-        ("ABCDE", "it is 5 long"),
+        ("", "it has 0 letters"),
+        ("ABCDE", "it has 5 letters"),
         ("U" * 45, "'U' does not occur"),
         ("A" * 45, "mistyped"),
     ],

@@ -74,7 +74,7 @@ class ClockBehind(MeshError):
 
 
 class NotIssuer(MeshError):
-    """This machine is not an admin of the mesh. Run the command on an admin's machine; `mesh nodes` shows which
+    """This machine has no admin rights in the mesh. Run the command on an admin's machine; `mesh nodes` shows which
     those are. To make this machine an admin, run `mesh grant NODE admin` on the machine that has the root key."""
 
     kind = "NotIssuer"

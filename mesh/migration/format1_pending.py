@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from mesh.blocks.recipe import digest_of
-from mesh.engines.builtin.settings import Options
 from mesh.engines.options import pack, unpack
+from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.identity.files import make_private_folder, write_private
 from mesh.render.layers import Layer
@@ -40,7 +40,8 @@ def _converted(record: dict[str, Any]) -> dict[str, Any]:
     settings["environment"] = request.pop("environment")
     settings["turntable"] = bool(settings["turntable"])
     settings["layers"] = tuple(map(Layer, settings["layers"]))
-    options = pack(Options(**settings))
-    unpack(Options, options, request["engine"])  # proves that the node can read them
+    kind = engine(request["engine"]).options
+    options = pack(kind(**settings))
+    unpack(kind, options, request["engine"])  # proves that the node can read them
     request |= {"folder": str(Path(request["scene"]).parent), "size": size}
     return {**record, "request": {**request, "options": options.hex()}}
