@@ -47,11 +47,12 @@ class Desk:
         self,
         identity: Callable[[], Identity],
         admit: Admit,
-        is_admitted: Callable[[NodeId], bool],
+        is_admitted: Callable[[bytes], bool],
         clock: Callable[[], datetime] = utc_now,
     ) -> None:
-        """`identity` is asked at each use, for it is renewed itself; `admit` decides on joiners. Only who `is_admitted`
-        by the roster is renewed: whom an admin has certified in secret would else outlast that admin."""
+        """`identity` is asked at each use, for it is renewed itself; `admit` decides on joiners. `is_admitted`
+        takes a certificate (DER). Only nodes in the roster are renewed, so that none that an admin certified in secret
+        outlasts that admin."""
         self._identity = identity
         self._admit = admit
         self._is_admitted = is_admitted
@@ -69,7 +70,7 @@ class Desk:
                 asked: Message = await hear(websocket, RenewRequest, AdmitRequest)
                 if isinstance(asked, AdmitRequest):
                     answer = judge(self._identity(), certificate, asked, self._admit)
-                elif self._is_admitted(node):
+                elif self._is_admitted(certificate):
                     answer = self._renew(certificate)
                 else:
                     raise Broken(f"nobody is known to have let in node {short(node)}")

@@ -137,7 +137,7 @@ class Node:
             rng,
             self._features,
         )
-        self.trust = Trust(root_of(identity), lambda: self.roster.standing)
+        self.trust = Trust(root_of(identity), lambda: self.roster.standing, identity.format1_issuer)
         self.rights = NodeRights(lambda: self.identity, self.trust)
         self._keys = Keys(identity, self.trust)
         self.core = make_core(
@@ -223,7 +223,7 @@ class Node:
             endpoint,
             self.seals,
             Door(lambda: self.identity, admitting.ask),
-            Desk(lambda: self.identity, admitting.admit, lambda node: node in self.roster.standing.admitted),
+            Desk(lambda: self.identity, admitting.admit, admitting.may_renew),
             Mirror(lambda: self.identity, self.outlook.reached, routing.to),
             Gate(self.trust.belongs, self.trust.dismissal, self._dismissed),
             self.disk,
