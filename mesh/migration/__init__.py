@@ -10,7 +10,7 @@ Format 1 is what release b57ee70 wrote. Format 2 is what 03456bd and 0.2.0 write
     format1_identity.py  keys, certificates and remembered peers
     format1_roster.py    the founder's first roster: its rights, the members and open invites
     format1_pending.py   jobs that wait for their files
-    format1_jobs.py      job records and the block store
+    format1_jobs.py      job records and blocks, using format1_job_*.py and format1_blocks.py
 
 Every step recognises its old format by the files themselves, and does nothing if they are already converted. It builds
 the new files beside the old ones, reads them back, and only then renames them into place. A process that is killed at any

@@ -1,6 +1,6 @@
 """Brings a data folder to this release's formats when its node starts. The caller holds the folder's lock.
 
-The identity is migrated first. Jobs follow once the node has loaded it, because they have to be signed again.
+The identity is migrated first. Jobs follow once the node has loaded it, because their conversion needs the node id.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from mesh.config.settings import CacheConfig
 from mesh.identity.identity import Identity
 from mesh.migration.errors import NotMigrated
 from mesh.migration.format1_identity import migrate_identity, needs_migration
+from mesh.migration.format1_jobs import migrate_jobs
 from mesh.migration.format1_pending import migrate_pending
 from mesh.migration.formats import BACKUP_FOLDER, check_formats, declare_current
 
@@ -20,10 +21,11 @@ def upgrade_identity(paths: Paths, *, replaceable: bool = False) -> None:
     migrate_identity(paths.identity, paths.home / BACKUP_FOLDER, replaceable=replaceable)
 
 
-def upgrade_jobs(paths: Paths, cache: CacheConfig, identity: Identity) -> None:  # noqa: ARG001
-    """Call this before opening the stores. It completes the migration. Raises OSError."""
+def upgrade_jobs(paths: Paths, cache: CacheConfig, identity: Identity) -> None:
+    """Call this before opening the stores. It completes the migration. Raises OSError, DiskFault."""
     backup = paths.home / BACKUP_FOLDER
     migrate_pending(paths.pending, backup)
+    migrate_jobs(paths, cache, identity.node_id, backup)
     declare_current(paths.home)
 
 
