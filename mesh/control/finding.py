@@ -28,7 +28,8 @@ def find_node(node: Node, text: str) -> NodeId:
 def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
     """By short id, hex prefix, exact name, or the id that a migrated job used to have. Raises UnknownJob, AmbiguousJob."""
     jobs, waiting = node.core.scheduler.views.jobs(), pending.ids()
-    found = list(dict.fromkeys(pending.become(job) for job in (*jobs, *waiting) if _begins(job, text)))
+    matches = (pending.become(job) for job in (*jobs, *waiting) if _begins(job, text))
+    found = list(dict.fromkeys(_current_id(node, job) for job in matches))
     if not found or len(text) < _SHORT_ID:  # a short prefix that fits both kinds of id is ambiguous
         found += [job for job in jobs if job not in found and _began(node, job, text)]
     found = found or [job for job in jobs if node.directory.job_name(job) == text]
@@ -46,6 +47,14 @@ def _candidate(node: Node, job: JobId) -> str:
     view = node.core.scheduler.views.job(job)
     state = JobState.WAITING if view is None else view.state
     return f"{short(job)} ({state.value})"
+
+
+def _current_id(node: Node, job: JobId) -> JobId:
+    """A pending job that started under data format 1 refers to its job by the old id."""
+    views = node.core.scheduler.views
+    if views.manifest(job) is not None:
+        return job
+    return next((one for one in views.jobs() if _began(node, one, job.hex())), job)
 
 
 def _began(node: Node, job: JobId, text: str) -> bool:
