@@ -3,7 +3,7 @@ VENV    := .venv
 PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 
-.PHONY: help setup demo gallery test test-system lint format soak soak-simulated soak-real bench clean
+.PHONY: help setup demo gallery test test-system lint format soak soak-tests soak-simulated soak-real bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -18,7 +18,7 @@ demo: $(READY)   ## three nodes render an animation, one is killed, no frame is 
 gallery: $(READY) ## every scene at hand as a picture, and a page to look at: make gallery SCALE=0.5
 	$(PYTHON) -m tools.gallery -o gallery --scale $(or $(SCALE),1)
 
-test: $(READY)   ## all tests
+test: $(READY)   ## all tests, with a sample of their seeds
 	$(PYTHON) -m tools.tests
 
 test-system: $(READY)  ## tests that need Debian packages or root, which it installs where it may
@@ -34,7 +34,9 @@ format: $(READY) ## what ruff can mend by itself
 	$(VENV)/bin/ruff check --fix .
 	$(VENV)/bin/ruff format .
 
-soak: soak-simulated soak-real  ## many seeds, every planted bug, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-simulated soak-real  ## many seeds, every planted bug, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak-tests: $(READY)
+	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 soak-simulated: $(READY)
 	$(PYTHON) -m tools.seeds --last $(or $(SEEDS),10000)
 	$(PYTHON) -m tools.simulate all --seeds 1-20 --jobs 2

@@ -1,5 +1,7 @@
-"""Set before anything is imported: kernels compile under the product's own settings, and are kept; and no test
-fails for being slow on a busy machine."""
+"""Settings for all tests, applied before any of them is imported.
+
+Kernels are compiled with the product's own settings and cached, and no test fails for being slow on a busy machine.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +15,7 @@ from hypothesis import HealthCheck, settings
 from mesh.config.paths import Paths
 from mesh.node.mistakes import STRICT
 from mesh.render.cachekey import kernel_environment
+from tests.soak import examples
 from tools.sim.host import dealt_out
 
 # Without this numba would go on running kernels compiled before an edit of a file they inline.
@@ -23,7 +26,9 @@ os.environ[STRICT] = "1"  # a mistake that a node would survive fails the test t
 # Compilers and simulations make millions of objects that stay, which Python would look through again and again.
 gc.set_threshold(100_000, 20, 20)
 
-settings.register_profile("patient", deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile(
+    "patient", max_examples=examples(100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 settings.load_profile("patient")
 
 

@@ -18,6 +18,7 @@ from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.blocks.walk import open_recipe
 from tests.blend_builder import MESH, NEW_LAYOUT, OBJECT, OLD_LAYOUT, Written, blend, scene
+from tests.soak import examples
 from tests.store_lab import ROOMY, noise
 
 MIB = 1 << 20
@@ -55,7 +56,7 @@ blocks = st.builds(
 )
 
 
-@settings(max_examples=200)
+@settings(max_examples=examples(200))
 @given(st.lists(blocks, max_size=12), st.sampled_from([OLD_LAYOUT, NEW_LAYOUT]))
 def test_whatever_blocks_a_file_has_it_is_had_back_to_the_byte(written: list[Written], header: bytes) -> None:
     file = blend(written, header)

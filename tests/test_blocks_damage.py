@@ -13,10 +13,11 @@ from mesh.blocks.errors import BlockAbsent, BlockCorrupt
 from mesh.blocks.records import Key, RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest, JobId
+from tests.soak import few
 from tests.store_lab import ROOMY, HastyDisk, files_under, kill, noise
 from tools import damage
 
-SEEDS = range(30)
+SEEDS = few(range(30), 8)
 JOBS = [JobId(bytes([number]) * 32) for number in range(3)]
 
 

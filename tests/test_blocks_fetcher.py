@@ -31,6 +31,7 @@ from mesh.wire.effects import (
     SendFailed,
     TimerFired,
 )
+from tests.soak import few
 from tests.swarm_lab import ME, Holder, Shelf, World, blob_of, node, scene_on
 
 # --- the plain case -----------------------------------------------------------------------------------
@@ -385,7 +386,7 @@ def stormy(seed: int) -> tuple[World, list[Digest]]:
     return world, roots
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", few(range(20), 4))
 def test_one_good_holder_amid_a_storm_is_enough(seed: int) -> None:
     world, roots = stormy(seed)
     assert sorted(world.run(), key=repr) == sorted((BlobReady(root) for root in set(roots)), key=repr)

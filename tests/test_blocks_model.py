@@ -16,6 +16,7 @@ from mesh.blocks.errors import (
 )
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest
+from tests.soak import examples
 from tests.store_lab import HastyDisk, files_under, kill, noise
 
 
@@ -101,4 +102,4 @@ class StoreModel(RuleBasedStateMachine):
 
 
 TestStoreModel = StoreModel.TestCase
-TestStoreModel.settings = settings(max_examples=30, stateful_step_count=25)
+TestStoreModel.settings = settings(max_examples=examples(30), stateful_step_count=25)

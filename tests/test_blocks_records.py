@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from mesh.blocks.errors import DiskFull
 from mesh.blocks.records import Key, RecordStore
 from mesh.model.ids import JobId
+from tests.soak import examples
 from tests.store_lab import limit_pages
 
 JOBS = [JobId(bytes([number]) * 32) for number in range(3)]
@@ -21,7 +22,7 @@ keys = st.lists(parts, min_size=1, max_size=3).map(tuple)
 changes = st.lists(st.tuples(st.sampled_from(JOBS), keys, st.none() | st.binary(max_size=20)), max_size=30)
 
 
-@settings(max_examples=20)
+@settings(max_examples=examples(20))
 @given(st.lists(changes, max_size=4))
 def test_the_store_holds_what_a_dict_would(
     tmp_path_factory: pytest.TempPathFactory, batches: list[list[tuple[JobId, Key, bytes | None]]]

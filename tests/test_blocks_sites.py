@@ -9,6 +9,7 @@ import pytest
 
 from mesh.model.ids import Digest
 from tests.links_lab import MBIT, Machine, World
+from tests.soak import few
 
 ONCE = 1.05
 """What may come into a site, in sizes of the blob."""
@@ -224,7 +225,7 @@ def test_an_agent_that_does_not_answer_is_passed_over() -> None:
     assert world.share_entered("berlin", root) <= ONCE
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", few(range(5), 2))
 def test_whatever_dies_in_a_site_the_others_get_all(seed: int) -> None:
     world = World(seed)
     machines = farm(world, {"paris": 2, "berlin": 5})

@@ -20,6 +20,7 @@ from mesh.model.ids import Digest
 from mesh.model.status import JobState, JobStatus
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture, Traits
+from tests.soak import examples
 from tests.wire_strategies import instances
 
 
@@ -79,7 +80,7 @@ for record in (Picture, Traits, Tolerance):  # the fields of later releases have
 
 
 @pytest.mark.parametrize("kind", [JobStatus, SubmitRequest, SubmitReceipt])
-@settings(max_examples=20)
+@settings(max_examples=examples(20))
 @given(data=st.data())
 def test_every_message_of_the_api_survives_json(kind: type, data: st.DataObject) -> None:
     value = data.draw(st.from_type(kind))

@@ -33,6 +33,7 @@ from mesh.wire.gossip import (
 )
 from mesh.wire.messages import decode_all, encode, encode_all
 from tests.gossip_lab import ME, accusation, handle, keys_of, lab, node, record_of
+from tests.soak import examples
 from tests.wire_strategies import instances
 
 PEERS = 5
@@ -78,7 +79,7 @@ steps = st.one_of(
 )
 
 
-@settings(max_examples=60)
+@settings(max_examples=examples(60))
 @given(st.lists(steps, max_size=25))
 def test_no_sequence_of_events_breaks_an_invariant(script: list[tuple[str, object, int]]) -> None:
     """`Lab.tell` calls `check()` after every event."""
@@ -102,7 +103,7 @@ def test_no_sequence_of_events_breaks_an_invariant(script: list[tuple[str, objec
 
 @pytest.mark.parametrize("kind", list(GOSSIP_MESSAGES.values()))
 def test_every_message_survives_its_encoding(kind: type) -> None:
-    @settings(max_examples=25)
+    @settings(max_examples=examples(25))
     @given(instances(kind))
     def survives(message: object) -> None:
         assert decode_all(encode_all([message]), 1 << 20) == (message,)  # type: ignore[list-item]  # one of ours
@@ -110,7 +111,7 @@ def test_every_message_survives_its_encoding(kind: type) -> None:
     survives()
 
 
-@settings(max_examples=300)
+@settings(max_examples=examples(300))
 @given(st.binary(max_size=400), st.integers(0, 399), st.integers(0, 255))
 def test_the_datagram_decoder_refuses_noise_and_bears_damage(noise: bytes, place: int, value: int) -> None:
     with suppress(BadMessage):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from mesh.gossip.config import PLAIN_SWIM, GossipConfig
+from tests.soak import few
 from tools.sim.gossip_experiments import slow_members, traffic
 from tools.sim.gossip_scenarios import STORIES
 from tools.sim.scenarios import play
@@ -15,14 +16,14 @@ def test_the_story_ends_well(story: str) -> None:
     play(story, seed=1)
 
 
-@pytest.mark.parametrize("seed", range(2, 6))
+@pytest.mark.parametrize("seed", few(range(2, 6)))
 def test_whatever_happens_views_agree_again_afterwards(seed: int) -> None:
     play("churn", seed, nodes=7)
 
 
 @pytest.mark.parametrize("nodes", [2, 3, 5])
 def test_a_killed_node_is_noticed_within_ten_seconds_in_the_smallest_meshes(nodes: int) -> None:
-    for seed in range(5):
+    for seed in few(range(5), 2):
         assert play("crash", seed, nodes)["known"] <= 10.0
 
 

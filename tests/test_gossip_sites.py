@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.soak import few
 from tools.sim.scenarios import play
 
 
@@ -27,12 +28,12 @@ def test_a_site_comes_back_after_an_hour() -> None:
     play("cut-for-an-hour", seed=1, nodes=6, check_every=100)
 
 
-@pytest.mark.parametrize("seed", [30, 110, 115])
+@pytest.mark.parametrize("seed", few([30, 110, 115]))
 def test_all_levels_settle_on_their_relays_after_storms_of_deaths_and_returns(seed: int) -> None:
     assert play("elections-in-churn", seed=seed, check_every=100)["settled"] <= 5.0
 
 
-@pytest.mark.parametrize("seed", [2, 6])
+@pytest.mark.parametrize("seed", few([2, 6]))
 def test_a_starved_node_that_suspects_all_of_its_small_site_declares_nobody_dead(seed: int) -> None:
     assert play("starved-in-sites", seed=seed, check_every=100)["recovered"] <= 30.0
 

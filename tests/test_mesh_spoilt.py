@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+from tests.soak import few
 from tools.spoil import try_all
 
 
 def test_no_byte_on_disk_ends_a_node() -> None:
     said: list[str] = []
-    assert try_all(range(2, 5), said.append) == 0, "\n".join(said)
-    assert len(said) == 3
+    seeds = few(range(2, 5))
+    assert try_all(seeds, said.append) == 0, "\n".join(said)
+    assert len(said) == len(seeds)

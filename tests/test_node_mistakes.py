@@ -19,13 +19,14 @@ from mesh.wire.effects import Effect, MessageReceived
 from mesh.wire.jobs import JobWanted
 from mesh.wire.ledger import Entry, LedgerDelta, ResultFact
 from tests.sched_bench import A, B, Bench, log_run, on_disk, told
+from tests.soak import few
 from tools.sim.farm import job_id, manifest
 from tools.sim.scenarios import play
 
 PIXELS, UNBEARABLE = Digest(b"p" * 32), Digest(b"u" * 32)
 
 
-@pytest.mark.parametrize("seed", range(1, 6))
+@pytest.mark.parametrize("seed", few(range(1, 6)))
 def test_nothing_is_lost_or_stays_wrong_wherever_mistakes_are_made(seed: int) -> None:
     """Any method of gossip, scheduler and fetcher raises now and then, on all nodes."""
     assert play("mesh-mistakes", seed, check_every=5)["mistakes"] > 0

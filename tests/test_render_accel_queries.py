@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from mesh.render.accel import assemble, build_mesh, inverses, move, world_bounds
 from tests.ray_reference import F32, World, any_hits, brute_force, closest_hits, cloud, one_mesh
+from tests.soak import few
 from tools.ray_scenes import boulder
 
 
@@ -53,7 +54,7 @@ def test_the_nearest_triangle_of_a_cloud_is_found_bit_for_bit(count: int, size: 
     assert (expected.ids[:, 0] >= 0).any()
 
 
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", few(range(5), 2))
 def test_the_nearest_triangle_of_moved_instances_is_found_bit_for_bit(seed: int) -> None:
     world = instanced_world(seed)
     rays = random_rays(np.random.default_rng(seed + 100), 2000)

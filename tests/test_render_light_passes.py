@@ -27,6 +27,7 @@ from tests.render_scenes import (
     still_life,
     sums_of,
 )
+from tests.soak import examples
 
 DIFFUSE, GLOSSY, THROUGH = Layer.DIFFUSE_DIRECT, Layer.GLOSSY_DIRECT, Layer.TRANSMISSION_DIRECT
 DIFFUSE_LATER, GLOSSY_LATER, THROUGH_LATER = (
@@ -181,7 +182,7 @@ MATERIALS = st.builds(
     samples=st.integers(1, 40),
     noise=st.sampled_from((0.0, 0.5)),
 )
-@settings(max_examples=30)
+@settings(max_examples=examples(30))
 def test_the_passes_are_the_picture_to_the_last_bit(
     materials: tuple[Material, Material], shining: float, intensity: float, clamp: float, samples: int, noise: float
 ) -> None:  # fmt: skip

@@ -27,6 +27,7 @@ from mesh.render.pixels import (
     same_piece,
     unfold,
 )
+from tests.soak import examples
 
 NOTHING = Notes()
 
@@ -51,7 +52,7 @@ def payload(
     names=st.lists(st.text(), max_size=3),
     seed=st.integers(0, 99),
 )
-@settings(max_examples=50)
+@settings(max_examples=examples(50))
 def test_a_payload_survives_the_journey(
     width: int,
     height: int,

@@ -19,6 +19,7 @@ from mesh.roster.standing import name_of
 from mesh.wire.effects import Effect, MessageReceived, Notify, Send, SetTimer, TimerFired
 from mesh.wire.roster import Deed, RosterNews, Statement
 from tests.signed_statements import ADA, BOB, CARL, ROOT, believed, node, public, signed
+from tests.soak import few
 
 
 @dataclass
@@ -80,7 +81,7 @@ class Mesh:
 EVE_OUT = signed("ada's issuer", Deed.REMOVED, node("eve"))
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", few(range(3)))
 def test_a_thousand_nodes_know_of_a_removal_within_three_seconds(seed: int) -> None:
     mesh = Mesh(1000, seed)
     mesh.run(40)

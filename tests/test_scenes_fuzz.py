@@ -13,10 +13,13 @@ from mesh.scenes import open_scene
 from mesh.scenes.inspection import inspect
 from mesh.scenes.pack import find_files
 from tests.gltf_builder import pack_glb, rich
+from tests.soak import examples
 
 GLTF = rich()
 WHOLE = GLTF.glb()
-SHARED_FOLDER = settings(max_examples=150, suppress_health_check=[HealthCheck.function_scoped_fixture])
+SHARED_FOLDER = settings(
+    max_examples=examples(150), suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 
 leaves = st.one_of(
     st.none(),

@@ -25,6 +25,7 @@ from mesh.wire.effects import BlobFailed, BlobReady, Effect, Persist, Render
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobWanted
 from mesh.wire.ledger import AwayFact, Entry, HolderFact, LedgerDelta, LogRun, ResultFact
 from tests.sched_bench import ME, A, B, Bench, log_run, told
+from tests.soak import few
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
 
@@ -333,7 +334,7 @@ def test_retry_renders_nothing_again_that_somebody_here_holds() -> None:
 # --- stories --------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("nodes", "pairs"), [(3, 3), (4, 6), (6, 15)])
+@pytest.mark.parametrize(("nodes", "pairs"), few([(3, 3), (4, 6), (6, 15)]))
 def test_any_two_nodes_may_die_at_any_moment_and_nobody_is_needed(nodes: int, pairs: int) -> None:
     figures = [play("farm-two-killed", seed, nodes, check_every=20) for seed in range(2, 2 + pairs)]
     assert sum(one["given up"] for one in figures), (
@@ -342,5 +343,5 @@ def test_any_two_nodes_may_die_at_any_moment_and_nobody_is_needed(nodes: int, pa
 
 
 def test_who_comes_back_brings_its_copies_along() -> None:
-    figures = [play("farm-two-back", seed, check_every=20) for seed in range(1, 7)]
+    figures = [play("farm-two-back", seed, check_every=20) for seed in few(range(1, 7), 3)]
     assert any(one["again"] for one in figures), "nothing was held by the two alone: the story is too mild"

@@ -12,6 +12,7 @@ from mesh.sched.events import PeerInfo, PeerUp
 from mesh.sched.state.costs import Costs
 from mesh.wire.stealing import StealGrant
 from tests.sched_bench import A, Bench, request, sent
+from tests.soak import few
 from tools.sim.farm import ENGINE, manifest
 from tools.sim.scenarios import play
 
@@ -43,6 +44,6 @@ def test_half_a_second_of_work_goes_across_a_link_unless_that_is_very_long(
     assert bool(sent(bench.hear(A, request(job)), StealGrant)) == granted
 
 
-@pytest.mark.parametrize("seed", range(1, 5))
+@pytest.mark.parametrize("seed", few(range(1, 5)))
 def test_what_its_holder_may_not_render_is_fetched_whatever_that_costs(seed: int) -> None:
     play("farm-link-crumbs", seed)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.soak import few
 from tools.sim.farm_scenarios import STORIES
 from tools.sim.scenarios import play
 
@@ -24,9 +25,9 @@ def test_the_same_seed_gives_the_same_log() -> None:
 
 
 def test_a_calm_farm_loses_little_of_the_ideal() -> None:
-    assert min(play("farm-calm", seed, check_every=0)["efficiency"] for seed in (1, 2, 3)) >= 0.94
+    assert min(play("farm-calm", seed, check_every=0)["efficiency"] for seed in few((1, 2, 3))) >= 0.94
 
 
 def test_lost_work_runs_again_soon_after_the_death_is_known() -> None:
-    waits = [play("farm-thief-killed", seed, check_every=0)["reassigned"] for seed in (1, 2, 3)]
+    waits = [play("farm-thief-killed", seed, check_every=0)["reassigned"] for seed in few((1, 2, 3))]
     assert max(waits) <= 5.0

@@ -15,6 +15,7 @@ from tests.audit_bench import Auditor
 from tests.audit_bench import renders as audits
 from tests.last_step_frames import BACK, FRONT, LAST, OF, PIECES, C, found_false, pixels_of, result
 from tests.sched_bench import A, B, Bench, log_run, request, sent
+from tests.soak import few
 from tools.sim.audit_scenarios import ENGINE as EXACT
 from tools.sim.farm import ENGINE, manifest
 from tools.sim.scenarios import play
@@ -146,12 +147,12 @@ def test_finished_frames_are_not_compared_though_somebody_calls_one_false() -> N
 # --- many nodes -----------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("seed", range(1, 4))
+@pytest.mark.parametrize("seed", few(range(1, 4)))
 @pytest.mark.parametrize("story", ["finish-still", "finish-whole", "finish-killed", "finish-false"])
 def test_frames_are_finished_once_and_of_true_pieces(story: str, seed: int) -> None:
     play(story, seed)
 
 
 def test_nothing_is_lost_of_frames_with_a_last_step_however_bad_the_day() -> None:
-    for seed in range(1, 11):
+    for seed in few(range(1, 11), 2):
         play("farm-last-steps", seed, check_every=10)

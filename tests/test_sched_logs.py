@@ -28,6 +28,7 @@ from mesh.wire.ledger import (
     LogRun,
 )
 from tests.sched_bench import Bench, on_disk, sent, told
+from tests.soak import few
 from tools.sim.farm import manifest
 from tools.sim.members import SimMember
 from tools.sim.scenarios import play
@@ -306,7 +307,7 @@ def test_a_node_signs_once_for_all_that_it_tells_at_one_time() -> None:
     assert len(signatures) == 1
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize("seed", few([1, 2, 3]))
 def test_a_forger_among_them_keeps_nobody_from_the_job(seed: int) -> None:
     """It passes on what it hears, and whatever can be made of that, before those can who wrote it."""
     assert play("mesh-forger", seed, check_every=20)["refused"] > 0

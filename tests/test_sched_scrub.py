@@ -23,6 +23,7 @@ from mesh.wire.effects import BlobFailed, BlobReady, Effect, Fetch, Persist, Ren
 from mesh.wire.ledger import AwayFact, Entry, HolderFact, LedgerDelta, LogRun, ResultFact
 from mesh.wire.stealing import StealGrant, StealRequest
 from tests.sched_bench import ME, A, B, Bench, log_run, on_disk, sent, thief, told
+from tests.soak import few
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
 
@@ -302,7 +303,7 @@ def test_what_a_torn_write_made_a_node_forget_it_learns_from_others_and_copies(
 
 
 def test_disk_story() -> None:
-    for seed in (1, 2, 3):
+    for seed in few((1, 2, 3)):
         play("disk-lost", seed, check_every=20)
 
 

@@ -8,6 +8,7 @@ from mesh.node.slumber import Slumber
 from mesh.sched.config import SchedConfig
 from mesh.wire.effects import StopRender
 from tests.sched_bench import Bench
+from tests.soak import few
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
 
@@ -35,5 +36,5 @@ def test_a_unit_during_which_the_clock_leapt_has_not_failed() -> None:
 
 @pytest.mark.parametrize("name", ["farm-lid", "farm-leaping-clocks"])
 def test_story(name: str) -> None:
-    for seed in (1, 2):
+    for seed in few((1, 2)):
         play(name, seed, check_every=50)

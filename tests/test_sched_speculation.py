@@ -32,6 +32,7 @@ from mesh.wire.stealing import (
     WorkReturned,
 )
 from tests.sched_bench import ME, A, B, Bench, log_run, name, request, sent, told
+from tests.soak import few
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
 
@@ -325,16 +326,16 @@ def test_frames_that_cannot_be_cut_are_not_waited_for_on_a_slow_node() -> None:
     assert sum(speculated) >= 3
 
 
-@pytest.mark.parametrize("seed", range(1, 13))
+@pytest.mark.parametrize("seed", few(range(1, 13), 2))
 def test_a_renderer_that_stands_still_holds_up_nobody(seed: int) -> None:
     play("farm-stalled", seed)
 
 
-@pytest.mark.parametrize("seed", range(1, 5))
+@pytest.mark.parametrize("seed", few(range(1, 5)))
 def test_a_scene_that_takes_long_to_open_is_no_failure_and_a_renderer_that_hangs_is(seed: int) -> None:
     play("farm-long-opening", seed)
 
 
 def test_nor_in_a_mesh_where_few_know_who_does_what() -> None:
-    for seed in (1, 2):
+    for seed in few((1, 2)):
         play("farm-stalled", seed, nodes=24, check_every=50)

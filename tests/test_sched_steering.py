@@ -9,6 +9,7 @@ from mesh.sched.config import SchedConfig
 from mesh.wire.jobs import Edit, EditName, JobEdits
 from mesh.wire.ledger import ClaimSet, LedgerDelta
 from tests.sched_bench import A, Bench, sent
+from tests.soak import few
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
 
@@ -47,12 +48,12 @@ def test_in_a_large_mesh_a_keeper_tells_all_who_work_on_the_job() -> None:
 
 
 def test_all_nodes_are_free_of_a_cancelled_job_within_a_second_though_packets_are_lost() -> None:
-    for seed in range(1, 10):
+    for seed in few(range(1, 10), 2):
         play("farm-cancelled-in-rain", seed, check_every=50)
     play("farm-cancelled-in-rain", 2, nodes=40, check_every=0)
 
 
-@pytest.mark.parametrize("seed", range(1, 11))
+@pytest.mark.parametrize("seed", few(range(1, 11), 2))
 def test_what_nodes_hold_of_a_job_that_they_are_excluded_from_is_rendered_by_the_one_that_is_left(
     seed: int,
 ) -> None:

@@ -18,6 +18,7 @@ from mesh.wire.ledger import Entry, FailureFact, LedgerDelta, ResultFact
 from mesh.wire.stealing import StealGrant, WorkReturned
 from tests.audit_bench import PIXELS, Auditor, renders
 from tests.sched_bench import A, B, Bench, log_run, request, sent, told
+from tests.soak import few
 from tools.sim.audit_scenarios import ENGINE as EXACT
 from tools.sim.farm import ENGINE, manifest
 from tools.sim.scenarios import play
@@ -201,6 +202,6 @@ def test_who_has_no_room_for_its_files_leaves_the_job_to_others_until_somebody_s
     assert len(begun(bench)) == 2
 
 
-@pytest.mark.parametrize("seed", range(1, 5))
+@pytest.mark.parametrize("seed", few(range(1, 5)))
 def test_of_small_and_large_nodes_the_large_ones_render_what_is_large(seed: int) -> None:
     play("farm-too-large", seed)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.soak import few
 from tools import seeds
 from tools.seeds import Outcome, code_digest, soak, story_of, try_all, try_seed
 from tools.sim import scenarios
@@ -16,9 +17,10 @@ from tools.sim.scenarios import SCENARIOS, Scenario
 def test_nothing_is_lost_whatever_the_seed() -> None:
     """Every other one is a storm: loss, delay, words that arrive though their sender is told otherwise, half of all
     one-way links cut, half of the nodes dying again and again, torn records, pauses, a full disk, failing units."""
-    outcomes = list(try_all(range(1, 49), jobs=2))
+    wanted = few(range(1, 49), 6)
+    outcomes = list(try_all(wanted, jobs=2))
     assert [outcome.failure for outcome in outcomes if outcome.failure] == []
-    assert [outcome.seed for outcome in outcomes] == list(range(1, 49))
+    assert [outcome.seed for outcome in outcomes] == wanted
 
 
 def test_every_story_gets_its_turn() -> None:

@@ -1,4 +1,4 @@
-"""The planted bugs of tools/mutants: all still fit the code, and a few are tried each time.
+"""The planted bugs of tools/mutants: all still fit the code, and a few are tried.
 
 `python -m tools.mutants.run` tries them all.
 """
@@ -10,10 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.soak import few
 from tools.mutants.mutant import Mutant
 from tools.mutants.run import MUTANTS, ROOT, Fate, run
 
-TRIED_EACH_TIME = (
+CLASSICS = (
     # Dask's two classics: a steal answered after its time, and a worker that comes back under its name.
     "stale-steal-reply",
     "reborn-worker-unnoticed",
@@ -38,7 +39,7 @@ def test_a_mutant_still_fits_the_code(mutant: Mutant, tmp_path: Path) -> None:
     compile(copy.read_text(), mutant.file, "exec")
 
 
-@pytest.mark.parametrize("name", TRIED_EACH_TIME)
+@pytest.mark.parametrize("name", few(CLASSICS))
 def test_the_classics_are_caught(name: str) -> None:
     (mutant,) = (mutant for mutant in MUTANTS if mutant.name == name)
     assert run(mutant) is Fate.CAUGHT

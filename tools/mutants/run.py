@@ -95,14 +95,14 @@ def _holds(test: str, sites: int) -> bool:
 
 
 def _test(root: Path, sites: int, *tests: str) -> tuple[int, str]:
-    """pytest's status, and the first test that failed."""
+    """Runs `tests` with all their seeds. Returns pytest's status and the first test that failed."""
     with tempfile.TemporaryDirectory() as notes:
         command = [sys.executable, "-m", "pytest", "-x", "--tb=no", "-o", f"cache_dir={notes}", *tests]
         try:
             status = subprocess.run(
                 [*command, f"--sites={sites}"],
                 cwd=root,
-                env={**os.environ, "PYTHONPATH": str(root)},
+                env={**os.environ, "PYTHONPATH": str(root), "MESH_TEST_SOAK": "1"},
                 capture_output=True,
                 check=False,
                 timeout=_PATIENCE,

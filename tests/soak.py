@@ -1,0 +1,30 @@
+"""How much of a repetitive test runs: a sample in `make test`, and all of it in `make soak`.
+
+Only seeds, repetitions and sizes differ between the two. Every behaviour has a test in both. To run a file in full, set
+the environment variable: `MESH_TEST_SOAK=1 .venv/bin/pytest FILE`.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+from typing import TypeVar
+
+T = TypeVar("T")
+
+IS_SOAK = os.environ.get("MESH_TEST_SOAK") == "1"
+
+
+def scaled(quick: T, soak: T) -> T:
+    """A size or a count for `make test`, and the full one for `make soak`."""
+    return soak if IS_SOAK else quick
+
+
+def few(cases: Iterable[T], count: int = 1) -> list[T]:
+    """The first `count` seeds or cases in `make test`, and all of them in `make soak`."""
+    return list(cases)[: scaled(count, None)]
+
+
+def examples(count: int) -> int:
+    """Hypothesis's `max_examples`: a quarter of `count` in `make test`, and all in `make soak`."""
+    return scaled(count // 4, count)
