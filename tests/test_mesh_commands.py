@@ -17,6 +17,7 @@ from mesh.model.status import JobState
 from tests.gltf_builder import Gltf, triangle
 from tests.real_nodes import job_in, wait_for
 from tests.shared_scenes import shared_scene
+from tests.soak import few
 from tools.processes import running_mesh
 
 
@@ -72,7 +73,7 @@ def test_submit_needs_nothing_set_up(alone: tuple[Path, dict[str, bytes]]) -> No
     assert frames["spin.0001.png"] != frames["spin.0002.png"], "nothing moves"
 
 
-@pytest.mark.parametrize("names", [("ada", "grace"), ("ada", "grace", "linus")], ids=["two", "three"])
+@pytest.mark.parametrize("names", few([("ada", "grace"), ("ada", "grace", "linus")]), ids="-".join)
 def test_a_mesh_renders_the_bytes_that_one_node_renders(
     names: tuple[str, ...], alone: tuple[Path, dict[str, bytes]], tmp_path: Path
 ) -> None:
@@ -156,16 +157,20 @@ def test_frames_can_be_collected_from_another_node(
 
 @pytest.mark.parametrize(
     ("scene", "frames", "more"),
-    [
-        (
-            "FlightHelmet/FlightHelmet.gltf",
-            "1-8x4",
-            ("--turntable", "--environment", "spiaggia_di_mondello_1k.hdr"),
-        ),
-        ("Fox.glb", "1,9,17", ("--aov", "all", "--shutter", "0.5", "--motion-steps", "4")),
-        ("CesiumMilkTruck.glb", "1,13", ()),
-    ],
-    ids=["helmet", "fox", "truck"],
+    few(
+        [
+            pytest.param(
+                "Fox.glb", "1,9,17", ("--aov", "all", "--shutter", "0.5", "--motion-steps", "4"), id="fox"
+            ),
+            pytest.param(
+                "FlightHelmet/FlightHelmet.gltf",
+                "1-8x4",
+                ("--turntable", "--environment", "spiaggia_di_mondello_1k.hdr"),
+                id="helmet",
+            ),
+            pytest.param("CesiumMilkTruck.glb", "1,13", (), id="truck"),
+        ]
+    ),
 )
 def test_real_scenes_move_and_are_the_same_on_one_node_and_on_three(
     scene: str, frames: str, more: tuple[str, ...], tmp_path: Path

@@ -1,8 +1,8 @@
-"""All tests, in two runs side by side: `python -m tools.tests`, or those of the system with `python -m tools.tests system`.
+"""Runs the test suite (`python -m tools.tests`) or the system tests (`python -m tools.tests system`).
 
-Tests with real nodes mostly wait, so more of them run at once than there are cores. Where this is root on Linux, they have a
-network of their own, so that a mesh in the same office is none of theirs. Those that only compute are in the other run, which
-takes the time that is left over, and are shown when both are over.
+Two pytest runs work side by side. Tests with real nodes spend much of their time waiting, so that run has more workers than
+there are cores. As root on Linux it also gets its own network namespace, which keeps it away from any real mesh nearby. Tests
+that only compute run at a lower priority and use the remaining processor time. Their output is shown at the end.
 """
 
 from __future__ import annotations
@@ -22,19 +22,23 @@ TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
 _OF_BLENDER = ("addon", "blender")
 COMPUTE = (
-    "blocks",
     "gossip",
+    "sim",
+    "sched",
+    "roster",
+    "render",
+    "blocks",
+    "scenes",
+    "wire",
+    "tools",
     "layers",
     "owners",
-    "render",
-    "roster",
-    "scenes",
-    "sched",
-    "sim",
-    "tools",
-    "wire",
 )
-"""`test_NAME...`: what tests of them need is a processor."""
+"""The packages whose tests (`test_NAME...`) only compute, in the order in which they run.
+
+Long simulations come first, so that both workers finish at about the same time. `render` comes after them because the other
+run has compiled the kernels by then.
+"""
 
 
 _APART = (
@@ -55,8 +59,8 @@ def apart() -> tuple[str, ...]:
 
 
 def groups() -> tuple[list[str], list[str]]:
-    """Those that use the network, and those that compute: every file is in one of them."""
-    alone = sorted(str(file) for kind in COMPUTE for file in TESTS.glob(f"test_{kind}*.py"))
+    """pytest's arguments for the tests that use the network and for those that compute. Every file is in one group."""
+    alone = [str(file) for kind in COMPUTE for file in sorted(TESTS.glob(f"test_{kind}*.py"))]
     return [str(TESTS), *(f"--ignore={file}" for file in alone)], alone
 
 
@@ -83,6 +87,8 @@ def _workers(count: int) -> tuple[str, ...]:
 
 
 def main(arguments: Sequence[str]) -> int:
+    # Without cached bytecode, every worker would rewrite and compile every test module.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     run = (sys.executable, "-m", "pytest")
     if list(arguments) == ["system"]:
         for version in (USUAL, NEWEST):
