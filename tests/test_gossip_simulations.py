@@ -1,11 +1,11 @@
-"""Membership as a whole, by seed: every story of tools/sim, with `check()` after every step."""
+"""Membership as a whole, by seed: every story of tools/sim, with `check()` after every step in `make soak`."""
 
 from __future__ import annotations
 
 import pytest
 
 from mesh.gossip.config import PLAIN_SWIM, GossipConfig
-from tests.soak import few
+from tests.soak import few, scaled
 from tools.sim.gossip_experiments import slow_members, traffic
 from tools.sim.gossip_scenarios import STORIES
 from tools.sim.scenarios import play
@@ -13,7 +13,7 @@ from tools.sim.scenarios import play
 
 @pytest.mark.parametrize("story", list(STORIES))
 def test_the_story_ends_well(story: str) -> None:
-    play(story, seed=1)
+    play(story, seed=1, check_every=scaled(20, 1))
 
 
 @pytest.mark.parametrize("seed", few(range(2, 6)))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.soak import few
+from tests.soak import few, scaled
 from tools.sim.scenarios import play
 
 
@@ -21,7 +21,7 @@ from tools.sim.scenarios import play
     ],
 )
 def test_the_story_of_sites_ends_well(story: str) -> None:
-    play(story, seed=1)
+    play(story, seed=1, check_every=scaled(20, 1))
 
 
 def test_a_site_comes_back_after_an_hour() -> None:
@@ -40,4 +40,4 @@ def test_a_starved_node_that_suspects_all_of_its_small_site_declares_nobody_dead
 
 @pytest.mark.parametrize("story", ["join", "crash", "loss", "partition", "grey", "churn"])
 def test_what_holds_in_one_site_holds_across_three(story: str) -> None:
-    play(f"{story}-in-sites", seed=1)
+    play(f"{story}-in-sites", seed=1, check_every=scaled(20, 1))
