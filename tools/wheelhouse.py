@@ -30,11 +30,13 @@ def prepare() -> Path:
     key = hashlib.sha256(repr((ours, tools, _BLENDER, constraints.read_bytes())).encode()).hexdigest()
 
     folder = platformdirs.user_cache_path("mesh-tests") / "wheels"
-    complete = folder / f"{key}.complete"
-    if not complete.exists():
-        shutil.rmtree(folder, ignore_errors=True)
-        download = (sys.executable, "-m", "pip", "download", "--quiet", "--dest", str(folder))
+    stamp = f"{key}.complete"
+    if not (folder / stamp).exists():
+        fresh = folder.with_name("wheels.unfinished")  # a failed download must not cost the old wheels
+        download = (sys.executable, "-m", "pip", "download", "--quiet", "--dest", str(fresh))
         subprocess.run((*download, "--constraint", str(constraints), *ours, *tools), check=True)
         subprocess.run((*download, *_BLENDER), check=True)
-        complete.touch()
+        (fresh / stamp).touch()
+        shutil.rmtree(folder, ignore_errors=True)
+        fresh.rename(folder)
     return folder
