@@ -1,4 +1,4 @@
-"""What can go wrong with stored bytes, as sentences; and the two errors that only programs meet."""
+"""Errors of the block store and the record store."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from mesh.errors import MeshError
 
 
 class DiskFault(MeshError):
-    """{folder} cannot be used: {reason}. Make it writable, or stop the node and move its data to another disk: MESH_HOME names all of it, `folder` under `[cache]` in mesh.toml the blocks alone."""
+    """{folder} cannot be used: {reason}. Make it writable, or stop the node and move its data to another disk. Set MESH_HOME to move all data, or `folder` under `[cache]` in mesh.toml to move only the blocks."""
 
     kind = "DiskFault"
 
 
 class DiskFull(DiskFault):
-    """The disk under {folder} is full, and nothing in the cache may be evicted. Free {needed} there, or stop the node, move its blocks to a larger disk, and name their new place as `folder` under `[cache]` in mesh.toml."""
+    """The disk under {folder} is full, and everything in the cache is in use. Free {needed} there. Alternatively, stop the node, move its blocks to a larger disk, and set `folder` under `[cache]` in mesh.toml to the new location."""
 
     kind = "DiskFull"
 
@@ -30,19 +30,19 @@ class StoreTooOld(MeshError):
 
 
 class NoRoomToUnpack(MeshError):
-    """The scene takes {needed:.1f} GB of disk unpacked, and {folder} has room for {room:.1f} GB. Make room there, or leave it to nodes that have more."""
+    """The scene takes {needed:.1f} GB of disk unpacked, and {folder} has room for {room:.1f} GB. Free some space there, or let nodes with larger disks render the job."""
 
     kind = "NoRoomToUnpack"
 
 
 class BlockAbsent(MeshError):
-    """Block {digest} is not on this node's disk. Ask for the blob again; it will be fetched from another node."""
+    """Block {digest} is not on this node's disk. Try again, and it will be fetched from another node."""
 
     kind = "BlockAbsent"
 
 
 class BlockCorrupt(MeshError):
-    """Block {digest} under {folder} no longer has the bytes it was stored with, and was dropped. It will be fetched again from another node; check that disk."""
+    """Block {digest} under {folder} is corrupt and was deleted. It will be fetched again from another node. Check that disk for errors."""
 
     kind = "BlockCorrupt"
 
@@ -60,4 +60,4 @@ class BadTree(MeshError):
 
 
 class WrongBytes(Exception):
-    """Bytes from a peer that are not what their name promises: the peer's fault, never a person's."""
+    """A block does not match its digest. This is handled internally and never shown to the user."""

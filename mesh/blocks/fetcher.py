@@ -183,7 +183,7 @@ class Fetcher:
             self._swarm.forget(root)
             yield Notify(BlobReady(root))
         elif blob.looks > self._config.looks_most:
-            yield from self._fail([root], "blocks vanish from this node's disk as fast as they come")
+            yield from self._fail([root], "blocks disappear from this node's disk as soon as they are stored")
         else:
             if blob.looks == 1:
                 yield from self._trading.begin(blob)
@@ -216,9 +216,9 @@ class Fetcher:
                     self._swarm.drop(blob, want)
                     continue
                 reason = (
-                    f"block {short(want.part.digest)} of it is on none of the {len(blob.holders)} nodes that should have it"
+                    f"its block {short(want.part.digest)} is on none of the {len(blob.holders)} nodes that should have it"
                     if blob.holders
-                    else "no node in reach is known to have it"
+                    else "no reachable node is known to have it"
                 )
                 yield from self._fail([root], reason)
 

@@ -110,23 +110,23 @@ def decode_recipe(data: bytes, part: Part) -> Recipe:
         return BadRecipe(digest=part.digest.hex()[:16], reason=reason)
 
     if len(data) < _HEADER.size or len(data) > BLOCK_MAX or data[:4] != _MAGIC:
-        raise refuse("its recipe is not a recipe")
+        raise refuse("its block list is malformed")
     _, kind, level, count, size = _HEADER.unpack_from(data)
     if kind not in tuple(BlobKind) or level > LEVELS_MAX or size > SIZE_MAX:
-        raise refuse("its recipe is of a kind unknown to this version")
+        raise refuse("its block list has a type that this release does not know")
     body = data[_HEADER.size :]
     if level == 0:
         if part.level is not None or count != 0 or len(body) != size or size > INLINE_MAX:
-            raise refuse("its recipe is not as long as it says")
+            raise refuse("its block list has the wrong length")
         return Recipe(BlobKind(kind), 0, size, (), bytes(body))
     if part.level is not None and (kind != BlobKind.BYTES or level != part.level or size != part.length):
-        raise refuse("one of its recipes is not what the recipe above it says")
+        raise refuse("one of its block lists does not match its parent")
     if not 0 < count <= _ENTRIES_MAX or len(body) != count * _ENTRY.size:
-        raise refuse("its recipe is not as long as it says")
+        raise refuse("its block list has the wrong length")
     entries = tuple(Entry(Digest(digest), length) for digest, length in _ENTRY.iter_unpack(body))
     longest = BLOCK_MAX if level == 1 else SIZE_MAX
     if any(not 0 < entry.length <= longest for entry in entries) or sum(e.length for e in entries) != size:
-        raise refuse("the lengths in its recipe do not add up")
+        raise refuse("the lengths in its block list do not add up")
     return Recipe(BlobKind(kind), level, size, entries)
 
 

@@ -351,8 +351,8 @@ class BlockShelf:
 
     def _tell_of_lost(self) -> None:
         self._tell(
-            f"Blocks in {self.folder} are gone or no longer have the bytes they were stored with. They are fetched again "
-            "from other nodes, or rendered again; check that disk"
+            f"Blocks in {self.folder} are missing or corrupt. They will be fetched from other nodes or rendered again. "
+            "Check that disk for errors"
         )
 
     def _path(self, digest: Digest, form: BlockForm) -> Path:

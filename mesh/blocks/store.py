@@ -208,7 +208,7 @@ class BlockStore(BlockShelf):
                     break
                 file.write(data)
         if size != entry.size:
-            raise BadTree(reason=f"{entry.path!r} is not as long as it says")
+            raise BadTree(reason=f"{entry.path!r} does not have the listed size")
 
 
 def _write_at(file: IO[bytes], start: int, data: bytes) -> None:

@@ -52,12 +52,12 @@ def _path_fault(path: str) -> str:
     if not 0 < length <= PATH_MAX:
         return "is empty or too long"
     if any(character in '\\:"<>|?*\x7f' or character < " " for character in path):
-        return "has a character that not every system allows in a name"
+        return "contains a character that some operating systems do not allow"
     for name in path.split("/"):
         if name in {"", ".", ".."}:
-            return "does not stay inside its folder"
+            return "points outside the scene folder"
         if len(name.encode()) > NAME_MAX or name != name.rstrip(". "):
-            return "has a name that not every system allows"
+            return "has a name that some operating systems do not allow"
     return ""
 
 
@@ -97,7 +97,7 @@ def decode_tree(data: bytes) -> tuple[TreeEntry, ...]:
     try:
         magic, count = _HEADER.unpack_from(data)
         if magic != _MAGIC or count > FILES_MAX:
-            raise BadTree(reason="it is not a table of files")
+            raise BadTree(reason="it is malformed")
         at = _HEADER.size
         for _ in range(count):
             (length,) = _LENGTH.unpack_from(data, at)
@@ -108,7 +108,7 @@ def decode_tree(data: bytes) -> tuple[TreeEntry, ...]:
             at += _TAIL.size
             entries.append(TreeEntry(path, Digest(root), size))
     except (struct.error, UnicodeDecodeError) as error:
-        raise BadTree(reason="it is cut short or damaged") from error
+        raise BadTree(reason="it is truncated or damaged") from error
     if at != len(data) or check_tree(entries) != tuple(entries):
-        raise BadTree(reason="it is not in order, or followed by something else")
+        raise BadTree(reason="it is unsorted or has trailing data")
     return tuple(entries)

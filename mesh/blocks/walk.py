@@ -134,9 +134,7 @@ def read_blob(source: BlockSource, root: Digest) -> Iterator[bytes]:
     try:
         yield from put_together(lambda start: _read_from(source, root, start))
     except ValueError as error:
-        raise BadRecipe(
-            digest=root.hex()[:16], reason="it is not the Blender file it is said to be"
-        ) from error
+        raise BadRecipe(digest=root.hex()[:16], reason="it is not a valid Blender file") from error
 
 
 def _read_from(source: BlockSource, root: Digest, start: int) -> Iterator[bytes]:
@@ -150,7 +148,7 @@ def _read_from(source: BlockSource, root: Digest, start: int) -> Iterator[bytes]
         if not part.is_recipe:
             data = source.get(part.digest)
             if len(data) != part.length:
-                raise BadRecipe(digest=root.hex()[:16], reason="a block is not as long as its recipe says")
+                raise BadRecipe(digest=root.hex()[:16], reason="a block has the wrong length")
             yield data[start:]
             start = 0
             continue
@@ -164,7 +162,7 @@ def read_tree(source: BlockSource, root: Digest) -> tuple[TreeEntry, ...]:
     """The files of the scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
     recipe = open_recipe(source, Part(root))
     if recipe.kind is not BlobKind.TREE or recipe.size > TABLE_MAX:
-        raise BadTree(reason="it is not a table of files, or too long")
+        raise BadTree(reason="it is malformed or too long")
     return decode_tree(b"".join(islice(read_blob(source, root), _TABLE_BLOCKS)))
 
 
@@ -180,5 +178,5 @@ def unpack_block(part: Part, block: BlockData) -> tuple[bytes, Recipe | None]:
     if part.is_recipe:
         return data, decode_recipe(data, part)
     if part.length not in (None, len(data)):
-        raise BadRecipe(digest=part.digest.hex()[:16], reason="a block is not as long as its recipe says")
+        raise BadRecipe(digest=part.digest.hex()[:16], reason="a block has the wrong length")
     return data, None

@@ -1,4 +1,4 @@
-"""The resubmit command: the same job once more, where its renderer has changed since."""
+"""The resubmit command: submits a job again, for example after its renderer has changed."""
 
 from __future__ import annotations
 
@@ -23,15 +23,18 @@ from mesh.node.errors import NotYourJob
 
 @click.command(cls=MeshCommand)
 @click.argument("job")
-@click.option("--frames", metavar="SET", help="Other frames than before, such as 120-240.")
+@click.option(
+    "--frames", metavar="SET", help="Render these frames instead of the original ones, such as 120-240."
+)
 @json_option
 def resubmit(job: str, frames: str | None, as_json: bool) -> None:
-    """Render a whole job anew, by the renderer as it is now.
+    """Render a job again with the current renderer.
 
-    A job belongs to the exact build of the renderer that it was submitted for, so that all of its frames match. After an
-    upgrade no node may have that build any more: `mesh jobs` then says so. This submits the same scene with the same
-    settings as a new job, which takes the old one's place; what that one has rendered can still be collected.
-    JOB is an id, the beginning of one, or a name.
+    A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
+    build after an upgrade, `mesh jobs` reports it. This command submits the same scene and settings as a new job, and
+    cancels the old job if it is unfinished. You can still collect the frames that the old job has rendered.
+
+    JOB is a job ID, a prefix of one, or a job name.
 
     \b
     Examples:
@@ -41,7 +44,7 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
     with connect() as client:
         old = client.job(job).status
         new = _submit_again(client, old, frames)
-        note = _make_way(client, old)
+        note = _cancel_old(client, old)
     if as_json:
         print_json(new)
         return
@@ -50,11 +53,11 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
     if note:
         click.echo(f"Note: {note}", err=True)
     command = collect_command(new.short, None, (), Look())
-    click.echo(f"{new.name} is submitted anew as {new.short}. Fetch its frames with: {command}")
+    click.echo(f"{new.name} was resubmitted as {new.short}. Fetch its frames with: {command}")
 
 
 def _submit_again(client: Client, old: JobStatus, frames: str | None) -> JobStatus:
-    """Raises BadFrameSet, NoBuild, and what the node raises, such as BlobUnavailable where nobody has the scene."""
+    """Raises BadFrameSet, NoBuild, and the node's errors, such as BlobUnavailable if no node has the scene."""
     plan = client.plan(old.job)
     of = plan.manifest
     renderer = engine(of.engine)
@@ -81,7 +84,7 @@ def _submit_again(client: Client, old: JobStatus, frames: str | None) -> JobStat
 
 
 def _terms(old: JobStatus) -> JobTerms:
-    """How the old job is treated now."""
+    """The old job's current policy, with its edits."""
     return JobTerms(
         priority=old.priority,
         category=old.category,
@@ -95,8 +98,8 @@ def _terms(old: JobStatus) -> JobTerms:
     )
 
 
-def _make_way(client: Client, old: JobStatus) -> str:
-    """Cancels the old job where there is something left to cancel; what people should know where it goes on."""
+def _cancel_old(client: Client, old: JobStatus) -> str:
+    """Cancels the old job unless it has ended. Returns a note for the user if this node may not cancel it."""
     if old.state in ENDED:
         return ""
     try:
@@ -104,5 +107,5 @@ def _make_way(client: Client, old: JobStatus) -> str:
     except RefusedByNode as error:
         if error.details["kind"] != NotYourJob.kind:
             raise
-        return f"the old job {old.short} stays. {error}"
+        return f"the old job {old.short} was not cancelled. {error}"
     return ""

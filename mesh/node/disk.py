@@ -121,7 +121,7 @@ class NodeDisk:
         try:
             self._write_batch(batch)
         except DiskFault as error:
-            logger.warning("What was last known of jobs is not kept for the next start: %s", error)
+            logger.warning("The latest job records could not be saved: %s", error)
 
     def _write_batch(self, batch: Mapping[tuple[JobId, tuple[str, ...]], object | None]) -> None:
         self.records.write(_encoded(batch))
@@ -275,6 +275,6 @@ def _encoded(
         except Unencodable:
             if os.environ.get(STRICT):
                 raise
-            logger.exception("What is to be kept of a job cannot be written. Please report this.")
+            logger.exception("A job record cannot be encoded. Please report this bug.")
             continue
         yield job, key, data
