@@ -115,7 +115,7 @@ def test_nobody_to_ask_is_a_failure_at_once() -> None:
     world.fetch(digest_of(b"?"), ME)
     (end,) = world.run()
     assert isinstance(end, BlobFailed)
-    assert "no node in reach" in end.reason
+    assert "no reachable node" in end.reason
     assert world.now < 0.01
 
 

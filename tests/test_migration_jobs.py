@@ -27,6 +27,7 @@ from mesh.migration.format1_job_ids import former_id
 from mesh.migration.format1_jobs import CacheMissing, migrate_jobs
 from mesh.model.look import Look, Metering
 from mesh.model.units import Unit
+from mesh.render.layers import Layer
 from mesh.render.output import assemble
 from mesh.render.pixels import decode
 from mesh.render.views import middle_grey
@@ -120,9 +121,11 @@ def test_every_node_and_every_later_release_gives_a_job_the_same_new_id(farm):
 
 
 def test_the_settings_become_options_that_resubmit_can_read(farm):
-    manifest = jobs_of(farm.migrate("founder"))["finished"].record.manifest
+    jobs = jobs_of(farm.migrate("founder"))
+    manifest, layered = jobs["finished"].record.manifest, jobs["finished-by-member"].record.manifest
 
     assert unpack(Options, manifest.options, "builtin") == Options(samples=4, turntable=True, turn=3)
+    assert unpack(Options, layered.options, "builtin") == Options(samples=4, seed=1, layers=tuple(Layer))
     assert (manifest.picture.width, manifest.picture.height, tuple(manifest.frames)) == (32, 18, (1, 2, 3))
 
 

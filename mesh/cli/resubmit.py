@@ -28,7 +28,7 @@ from mesh.node.errors import NotYourJob
 )
 @json_option
 def resubmit(job: str, frames: str | None, as_json: bool) -> None:
-    """Render a job again with the current renderer.
+    """Render a whole job anew, by the renderer as it is now.
 
     A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
     build after an upgrade, `mesh jobs` reports it. This command submits the same scene and settings as a new job, and

@@ -7,9 +7,9 @@ their authors sign them again (`mesh/sched/recovery/imports.py`).
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, fields
+from typing import Any
 
-from mesh.engines import rounding, sleep
-from mesh.engines.builtin.settings import Options
 from mesh.engines.options import pack
 from mesh.migration import format1_job_records as old
 from mesh.migration.format1_blocks import planes_of
@@ -18,9 +18,8 @@ from mesh.model.frames import MAX_FRAMES
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS, FrameOrder, JobPolicy
-from mesh.model.tolerance import EXACT
+from mesh.model.tolerance import EXACT, Tolerance
 from mesh.model.traits import Picture, Traits
-from mesh.render.layers import Layer
 from mesh.sched.recovery.imports import COUNTER_STEP
 from mesh.wire.jobs import UNSIGNED, Edit, EditName
 
@@ -28,8 +27,48 @@ _DROPPED = ("keepers", "retry")
 """Keepers are appointed again. A retry has no effect left, because the failures that it forgave are not migrated."""
 
 
+# The options of the three engines in format 2. They are frozen here, so that every later release computes the same job id.
+
+
+@dataclass(frozen=True, slots=True)
+class _BuiltinOptions:
+    samples: int
+    camera: str
+    environment: str
+    environment_rotation: float
+    environment_strength: float
+    turntable: bool
+    scene: str
+    clip: str
+    variant: str
+    fps: float
+    seed: int
+    max_depth: int
+    layers: tuple[str, ...]
+    noise: float
+    clamp: float
+    f_stop: float
+    focus: float
+    shutter: float
+    motion_steps: int
+    without: tuple[str, ...]
+    turn: int
+
+
+@dataclass(frozen=True, slots=True)
+class _RoundingOptions:
+    samples: int
+    seed: int
+
+
+@dataclass(frozen=True, slots=True)
+class _SleepOptions:
+    milliseconds: int
+    seed: int
+    last_step: int = 0
+
+
 def convert_manifest(job: old.Job) -> Manifest:
-    """Raises ValueError or Unencodable if a setting is outside today's bounds."""
     was = job.record.manifest
     settings = was.settings
     size = settings.width, settings.height, settings.bucket
@@ -38,9 +77,9 @@ def convert_manifest(job: old.Job) -> Manifest:
     if was.engine == "builtin":
         options, tolerance = _builtin_options(settings), EXACT
     elif was.engine == "rounding":
-        options, tolerance = rounding.Options(settings.samples, settings.seed), rounding.TOLERANCE
+        options, tolerance = _RoundingOptions(settings.samples, settings.seed), Tolerance(2e-6, 0.015, 1e-7)
     else:
-        options, tolerance = sleep.Options(settings.samples, settings.seed), None
+        options, tolerance = _SleepOptions(settings.samples, settings.seed), None
         picture = Picture(*size, files=("*.0.txt",))
     return Manifest(
         name=was.name,
@@ -57,29 +96,11 @@ def convert_manifest(job: old.Job) -> Manifest:
     )
 
 
-def _builtin_options(settings: old.Settings) -> Options:
-    return Options(
-        samples=settings.samples,
-        camera=settings.camera,
-        environment=settings.environment,
-        environment_rotation=settings.environment_rotation,
-        environment_strength=settings.environment_strength,
-        turntable=settings.turntable > 0,
-        scene=settings.scene,
-        clip=settings.clip,
-        variant=settings.variant,
-        fps=settings.fps,
-        seed=settings.seed,
-        max_depth=settings.max_depth,
-        layers=tuple(map(Layer, settings.layers)),
-        noise=settings.noise,
-        clamp=settings.clamp,
-        f_stop=settings.f_stop,
-        focus=settings.focus,
-        shutter=settings.shutter,
-        motion_steps=settings.motion_steps,
-        turn=settings.turntable,
-    )
+def _builtin_options(settings: old.Settings) -> _BuiltinOptions:
+    changed = {"turntable": settings.turntable > 0, "without": (), "turn": settings.turntable}
+    names = (one.name for one in fields(_BuiltinOptions) if one.name not in changed)
+    values: dict[str, Any] = {name: getattr(settings, name) for name in names} | changed
+    return _BuiltinOptions(**values)
 
 
 def convert_policy(policy: old.Policy, new_ids: Mapping[JobId, JobId]) -> JobPolicy:
