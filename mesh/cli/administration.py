@@ -8,6 +8,7 @@ from datetime import datetime
 import click
 
 from mesh.cli.common import connect, json_option, print_json, print_table
+from mesh.cli.completers import complete_nodes
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.numbers import Finite, Whole
 from mesh.identity.roles import Role
@@ -94,7 +95,7 @@ def invites(withdraw: str | None, as_json: bool) -> None:
 
 
 @click.command(cls=MeshCommand)
-@click.argument("node")
+@click.argument("node", shell_complete=complete_nodes)
 @click.option(
     "--with-root-key",
     is_flag=True,
@@ -126,7 +127,7 @@ def remove(node: str, with_root_key: bool) -> None:
 
 
 @click.command(cls=MeshCommand)
-@click.argument("node")
+@click.argument("node", shell_complete=complete_nodes)
 @click.argument("role", type=click.Choice([Role.ADMIN.value]))
 def grant(node: str, role: str) -> None:
     """Give a machine admin rights.
@@ -144,7 +145,7 @@ def grant(node: str, role: str) -> None:
 
 
 @click.command(cls=MeshCommand)
-@click.argument("node")
+@click.argument("node", shell_complete=complete_nodes)
 def revoke(node: str) -> None:
     """Revoke a machine's admin rights.
 

@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 import click
 
 from mesh.cli.common import connect
+from mesh.cli.completers import complete_files, complete_jobs, list_of, one_of
 from mesh.cli.look import check_look, look_options, read_look
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.config.paths import Paths
@@ -52,6 +53,7 @@ def output_options(command: Command) -> Command:
             "formats",
             type=FormatList(),
             metavar="exr,png",
+            shell_complete=list_of(one_of(*Format)),
             default=(),
             help="The file formats to write: exr, png or both. Default: both.",
         ),
@@ -59,6 +61,7 @@ def output_options(command: Command) -> Command:
             "-o",
             "--output",
             metavar="PATH",
+            shell_complete=complete_files,
             help="Where to write the frames: a folder, or a pattern such as out/shot.####.exr, in which #### stands for the "
             "padded frame number. Default: renders.",
         ),
@@ -86,7 +89,7 @@ def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: boo
 
 
 @click.command(cls=MeshCommand, checks=True)
-@click.argument("job")
+@click.argument("job", shell_complete=complete_jobs)
 @output_options
 def collect(
     job: str,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from mesh.cli.common import connect, json_option, print_json
+from mesh.cli.completers import complete_jobs, complete_nodes, complete_tags, list_of
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.terms import AFTER, CATEGORY_HELP, NODES, PRIORITY, PRIORITY_HELP, TAGS
 from mesh.control.bodies import CheckRequest
@@ -14,16 +15,20 @@ from mesh.model.words import plural, size
 
 
 @click.command(cls=MeshCommand, checks=True)
-@click.argument("job")
+@click.argument("job", shell_complete=complete_jobs)
 @click.option("--priority", type=PRIORITY, metavar="N", help=PRIORITY_HELP)
 @click.option("--category", metavar="NAME", help=CATEGORY_HELP)
 @click.option(
-    "--tags", type=TAGS, help="Render only on nodes that have all of these tags. '' removes the restriction."
+    "--tags",
+    type=TAGS,
+    shell_complete=list_of(complete_tags),
+    help="Render only on nodes that have all of these tags. '' removes the restriction.",
 )
 @click.option(
     "--on",
     type=NODES,
     metavar=NODES.name,
+    shell_complete=list_of(complete_nodes, "any", "local"),
     help="Render only on these nodes. `local` is this machine; `any` removes the restriction.",
 )
 @click.option(
@@ -35,6 +40,7 @@ from mesh.model.words import plural, size
     "--after",
     type=AFTER,
     metavar=AFTER.name,
+    shell_complete=list_of(complete_jobs, "none"),
     help="Start only after these jobs are done. `none` removes the dependency.",
 )
 @json_option
@@ -75,8 +81,8 @@ def edit(
 
 
 @click.command(cls=MeshCommand, checks=True)
-@click.argument("job")
-@click.argument("nodes", nargs=-1, required=True, metavar="NODE...")
+@click.argument("job", shell_complete=complete_jobs)
+@click.argument("nodes", nargs=-1, required=True, metavar="NODE...", shell_complete=complete_nodes)
 @json_option
 def exclude(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
     """Stop nodes from rendering a job.
@@ -91,8 +97,8 @@ def exclude(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
 
 
 @click.command(cls=MeshCommand, checks=True)
-@click.argument("job")
-@click.argument("nodes", nargs=-1, required=True, metavar="NODE...")
+@click.argument("job", shell_complete=complete_jobs)
+@click.argument("nodes", nargs=-1, required=True, metavar="NODE...", shell_complete=complete_nodes)
 @json_option
 def include(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
     """Allow excluded or blocked nodes to render a job again.

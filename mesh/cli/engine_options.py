@@ -11,6 +11,7 @@ from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 import click
 
+from mesh.cli.completers import complete_files
 from mesh.cli.numbers import Finite, Whole
 from mesh.engines.contract import Engine
 from mesh.engines.options import How, how_of, is_for_people
@@ -80,7 +81,11 @@ def find_engine(words: Sequence[str]) -> Engine[Any]:
 
 def choose_engine(ctx: click.Context, words: Sequence[str]) -> None:
     """Make the current command accept the options of the engine that `words` select."""
-    ctx.meta[_CHOSEN] = find_engine(words)
+    try:
+        ctx.meta[_CHOSEN] = find_engine(words)
+    except click.BadParameter:
+        if not ctx.resilient_parsing:  # shell completion must stay silent
+            raise
 
 
 def chosen_engine(ctx: click.Context) -> Engine[Any]:
@@ -113,6 +118,8 @@ def _option(field: Field[Any], hint: Any, how: How) -> EngineOption:
         settings["show_default"] = True
     if how.metavar:
         settings["metavar"] = how.metavar
+    if "FILE" in how.metavar.split("|"):
+        settings["shell_complete"] = complete_files
     kind, limits = _kind(hint)
     if how.read is not None:
         settings["type"] = _Read(how.read)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from mesh.cli.common import connect, json_option, print_json, print_table, telling
+from mesh.cli.completers import complete_engines
 from mesh.cli.misuse import MeshCommand
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
@@ -62,7 +63,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
 
 
 @engines_command.command(cls=MeshCommand)
-@click.argument("name", metavar="ENGINE")
+@click.argument("name", metavar="ENGINE", shell_complete=complete_engines)
 @click.argument("version")
 def install(name: str, version: str) -> None:
     """Install a renderer on this machine.

@@ -8,6 +8,7 @@ from datetime import datetime
 import click
 
 from mesh.cli.common import connect, json_option, print_facts, print_json, print_table
+from mesh.cli.completers import complete_jobs
 from mesh.cli.edit import treatment
 from mesh.cli.misuse import MeshCommand
 from mesh.control.bodies import JobAction, JobDetail
@@ -18,7 +19,7 @@ from mesh.model.words import duration, listed, percent, picture, plural
 
 
 @click.command(cls=MeshCommand)
-@click.argument("job")
+@click.argument("job", shell_complete=complete_jobs)
 @click.option(
     "--frames",
     "each",
@@ -160,7 +161,7 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
         f"\n\n\b\nExamples:\n  mesh {action.value} still-life\n  mesh {action.value} 7f3a-91c2 0c1d-22ef"
     )
     decorate: Callable[[Callable[..., None]], Callable[..., None]] = click.argument(
-        "jobs", nargs=-1, required=True, metavar="JOB..."
+        "jobs", nargs=-1, required=True, metavar="JOB...", shell_complete=complete_jobs
     )
     return click.command(action.value, cls=MeshCommand)(decorate(json_option(act)))
 

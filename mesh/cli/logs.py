@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from mesh.cli.common import connect, json_option
+from mesh.cli.completers import complete_jobs
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.numbers import Whole
 from mesh.cli.printed import steering_command
@@ -21,7 +22,7 @@ _LOG_SECONDS = 10.0
 
 
 @click.command(cls=MeshCommand)
-@click.argument("job")
+@click.argument("job", shell_complete=complete_jobs)
 @click.argument("frame", type=Whole(0), required=False)
 @click.option(
     "--lines",

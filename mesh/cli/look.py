@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 
 import click
 
+from mesh.cli.completers import complete_files, one_of
 from mesh.cli.numbers import Finite
 from mesh.cli.printed import look_words
 from mesh.engines.writer_client import WriterClient
@@ -54,6 +55,7 @@ def look_options(command: Command) -> Command:
         click.option(
             "--ocio",
             metavar="CONFIG",
+            shell_complete=complete_files,
             help="Take --view from this OpenColorIO configuration: a file, or a built-in one such as ocio://default.",
         ),
         click.option("--denoise", is_flag=True, help="Denoise the PNGs. The EXRs stay as rendered."),
@@ -69,6 +71,7 @@ def look_options(command: Command) -> Command:
         click.option(
             "--view",
             metavar="|".join(View),
+            shell_complete=one_of(*View),
             help=f"The view transform (tone mapping) for PNGs.  [default: {View.AGX.value}]",
         ),
     ):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from mesh.cli.common import connect, json_option, print_facts, print_json, print_table
+from mesh.cli.completers import complete_nodes
 from mesh.cli.misuse import MeshCommand
 from mesh.model.status import NodeState, NodeStatus
 from mesh.model.words import duration, percent, plural
@@ -23,7 +24,7 @@ def leave() -> None:
 
 
 @click.command(cls=MeshCommand)
-@click.argument("node", required=False)
+@click.argument("node", required=False, shell_complete=complete_nodes)
 @json_option
 def nodes(node: str | None, as_json: bool) -> None:
     """List the nodes, or show the details of one.

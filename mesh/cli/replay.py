@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import click
 
 from mesh.cli.common import connect, json_option, print_json, telling
+from mesh.cli.completers import complete_jobs
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.numbers import Whole
 from mesh.control.replaying import BRIGHTEST, replay
@@ -18,7 +19,7 @@ _SUM = ("radiance", "clamp", "direct")
 
 
 @click.command("replay", cls=MeshCommand)
-@click.argument("job")
+@click.argument("job", shell_complete=complete_jobs)
 @click.argument("frame", type=Whole(0))
 @click.argument("x", type=Whole(0))
 @click.argument("y", type=Whole(0))

@@ -15,6 +15,7 @@ import click
 
 from mesh.cli.collect import existing_policy, nothing_to_write, output_options
 from mesh.cli.common import Sectioned, connect, telling
+from mesh.cli.completers import complete_engines
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of, read_options
 from mesh.cli.look import check_look, read_look
 from mesh.cli.misuse import slips
@@ -170,6 +171,7 @@ class _Submit(Sectioned):
 @click.option(
     "--engine",
     metavar="NAME",
+    shell_complete=complete_engines,
     help="The renderer to use. `mesh submit --engine NAME --help` lists its options. Default: chosen by the file extension of SCENE.",
 )
 @click.option(

@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 
 import click
 
+from mesh.cli.completers import complete_jobs, complete_nodes, complete_sites, complete_tags, list_of
 from mesh.cli.numbers import Whole
 from mesh.config.values import read_memory
 from mesh.control.terms import JobTerms
@@ -69,6 +70,7 @@ def terms_options(command: Command) -> Command:
         click.option(
             "--after",
             type=Names("JOB,..."),
+            shell_complete=list_of(complete_jobs),
             default=(),
             help="Start only after these jobs are done, with no failed frames.",
         ),
@@ -96,18 +98,24 @@ def terms_options(command: Command) -> Command:
             "--on",
             type=NODES,
             metavar=NODES.name,
+            shell_complete=list_of(complete_nodes, "any", "local"),
             default=(),
             help="Render only on these nodes. `local` is this machine. Default: any.",
         ),
         click.option(
             "--site",
             metavar="PATH",
+            shell_complete=complete_sites,
             default="",
             help="Render only on nodes at this site, such as paris/floor2. Other nodes cannot download the scene, but can collect "
             "the frames. Each node declares its own site.",
         ),
         click.option(
-            "--tags", type=TAGS, default=(), help="Render only on nodes that have all of these tags."
+            "--tags",
+            type=TAGS,
+            shell_complete=list_of(complete_tags),
+            default=(),
+            help="Render only on nodes that have all of these tags.",
         ),
         click.option("--category", default="", metavar="NAME", help=CATEGORY_HELP),
         click.option(
