@@ -216,8 +216,9 @@ def test_a_job_for_a_mistyped_site_names_those_that_there_are() -> None:
     view = bench.machine.views.job(job)
     assert view is not None
     reasons = Reasons(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
-    assert reasons.why(view).endswith("for a site that there is: berlin, paris")
-    assert sentence(bench, job).endswith("submit it anew without --site")
+    cancel = f"and cancel this job with: mesh cancel {short(job)}"
+    assert reasons.why(view).endswith(f"for an existing site (berlin, paris) {cancel}")
+    assert sentence(bench, job).endswith(f"submit it again without --site {cancel}")
 
 
 def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> None:

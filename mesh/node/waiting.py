@@ -189,9 +189,8 @@ class Reasons:
                 return f", or: {self.command(view, name, options)}"
         if Obstacle.SITE in kept_out:
             others = ", ".join(site for site in self.sites() if site != view.policy.site)
-            return f", or {self.command(view, 'cancel')} and submit it anew " + (
-                f"for a site that there is: {others}" if others else "without --site"
-            )
+            how = f"for an existing site ({others})" if others else "without --site"
+            return f", or submit it again {how} and cancel this job with: {self.command(view, 'cancel')}"
         return f", or: mesh resubmit {short(view.job)}" if Obstacle.BUILD in kept_out else ""
 
     def _obstacles(self, view: JobView) -> str:

@@ -67,3 +67,12 @@ def test_after_an_upgrade_of_the_renderer_a_job_says_how_it_is_rendered_anew(tmp
         ada.does(anew.proposed("collect"))
         assert len(ada.files("renders")) == 4
         assert "cancelled" in ada.does("mesh jobs --state cancelled")
+
+
+def test_a_job_for_a_mistyped_site_is_cancelled_by_the_command_that_it_proposes(tmp_path: Path) -> None:
+    with computers(tmp_path, "ada") as (ada,):
+        ada.joins("mesh join --found --site berlin")
+        ada.does("mesh submit scene.glb --site berlni --detach")
+        says = ada.types("mesh show scene")
+        assert "for an existing site (berlin)" in says.text
+        assert " is cancelled." in ada.does(says.proposed("cancel"))
