@@ -58,7 +58,11 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "pause": ("mesh.cli.jobs", "pause", "Pause jobs, so that no new work starts on them."),
     "resume": ("mesh.cli.jobs", "resume", "Resume paused jobs."),
     "retry": ("mesh.cli.jobs", "retry", "Render failed frames again."),
-    "resubmit": ("mesh.cli.resubmit", "resubmit", "Render a whole job anew, by the renderer as it is now."),
+    "resubmit": (
+        "mesh.cli.resubmit",
+        "resubmit",
+        "Submit a job again with the current version of its renderer.",
+    ),
     "logs": ("mesh.cli.logs", "logs", "Show a job's render attempts and the logs of failed ones."),
     "edit": ("mesh.cli.edit", "edit", "Change a job's priority, category, tags, nodes or frames."),
     "exclude": ("mesh.cli.edit", "exclude", "Stop nodes from rendering a job."),

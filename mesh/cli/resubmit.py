@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from mesh.cli.common import connect, json_option, print_json
+from mesh.cli.completers import complete_jobs
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.printed import collect_command
 from mesh.control.bodies import JobAction, SubmitRequest
@@ -22,13 +23,13 @@ from mesh.node.errors import NotYourJob
 
 
 @click.command(cls=MeshCommand)
-@click.argument("job")
+@click.argument("job", shell_complete=complete_jobs)
 @click.option(
     "--frames", metavar="SET", help="Render these frames instead of the original ones, such as 120-240."
 )
 @json_option
 def resubmit(job: str, frames: str | None, as_json: bool) -> None:
-    """Render a whole job anew, by the renderer as it is now.
+    """Submit a job again with the current version of its renderer.
 
     A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
     build after an upgrade, `mesh jobs` reports it. This command submits the same scene and settings as a new job, and
