@@ -3,7 +3,7 @@ VENV    := .venv
 PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 
-.PHONY: help setup demo gallery test test-system lint format soak soak-tests soak-simulated soak-real bench clean
+.PHONY: help setup demo gallery reference screenshots test test-system lint format soak soak-tests soak-simulated soak-real bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -17,6 +17,12 @@ demo: $(READY)   ## three nodes render an animation, one is killed, no frame is 
 
 gallery: $(READY) ## every scene at hand as a picture, and a page to look at: make gallery SCALE=0.5
 	$(PYTHON) -m tools.gallery -o gallery --scale $(or $(SCALE),1)
+
+reference: $(READY) ## regenerate the pages on commands, settings and the API in docs/reference
+	$(PYTHON) -m tools.reference
+
+screenshots: $(READY) ## take the manual's screenshots again; needs Debian's blender, xvfb and ffmpeg
+	$(PYTHON) -m tools.screenshots
 
 test: $(READY)   ## all tests, with a sample of their seeds
 	$(PYTHON) -m tools.tests
