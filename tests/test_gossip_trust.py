@@ -14,6 +14,7 @@ from mesh.model.status import NodeState
 from mesh.wire.effects import DatagramReceived
 from mesh.wire.gossip import Accusation, Claim, Meta, Ping
 from tests.gossip_lab import ME, accusation, handle, keys_of, lab, node, record_of
+from tests.soak import scaled
 from tools.sim.gossip import gossip_mesh
 from tools.sim.gossip_scenarios import Watch
 from tools.sim.host import place
@@ -228,7 +229,7 @@ def test_a_reborn_node_replaces_its_old_life_and_inherits_no_suspicion() -> None
 
 def test_in_a_mesh_one_liar_with_a_megaphone_evicts_nobody() -> None:
     """Node 0 accuses everyone, every second, truly signed, to everyone, and answers no objection."""
-    mesh = gossip_mesh(3, 12)
+    mesh = gossip_mesh(3, 12, check_every=scaled(20, 1))
     watch = Watch(mesh)
     mesh.start_warm()
     simulation = mesh.simulation
