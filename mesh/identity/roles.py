@@ -18,8 +18,8 @@ class Role(StrEnum):
 
 class Right(StrEnum):
     RENDER = "render jobs of others"
-    SUBMIT = "submit jobs and steer them"
-    STEER = "steer jobs of others"
+    SUBMIT = "submit jobs and manage them"
+    STEER = "manage jobs of others"
     ADMIT = "invite machines and renew their certificates"
     REMOVE = "remove machines from the mesh"
     ROTATE = "replace the mesh key"

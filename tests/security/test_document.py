@@ -21,7 +21,7 @@ def rows(heading: str) -> list[list[str]]:
 
 
 def test_its_rights_are_those_of_the_code() -> None:
-    head, *body = rows("Who may do what")
+    head, *body = rows("Roles and rights")
     roles = [Role(name) for name in head[1:]]
     assert roles == list(Role)
     said = {
@@ -31,7 +31,7 @@ def test_its_rights_are_those_of_the_code() -> None:
     assert said == {right: {role for role in Role if right in RIGHTS[role]} for right in Right}
 
 
-@pytest.mark.parametrize("row", rows("Who can do what to you")[1:], ids=lambda row: row[1])
+@pytest.mark.parametrize("row", rows("Threats")[1:], ids=lambda row: row[1])
 def test_each_line_names_tests_of_real_processes(row: list[str]) -> None:
     named = re.findall(r"`([^`]+)::([^`]+)`", row[-1])
     assert named
