@@ -327,6 +327,7 @@ class FakeService:
             waiting="it starts when a file is there: wood.png",
         )
         self.details[job] = JobDetail(waiting, "", "", ())
+        self.each[job] = ()
         self.begins[job] = request
         return SubmitReceipt(job, ())
 

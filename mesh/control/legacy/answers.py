@@ -8,13 +8,10 @@ from dataclasses import replace
 import trio
 
 from mesh.control.bodies import MAX_LISTED_FRAMES, JobDetail, JobPlan
-from mesh.control.legacy.settings import to_settings
+from mesh.control.legacy.settings import read_options, to_settings
 from mesh.control.service import MeshService
-from mesh.engines.options import BadOptions, unpack
-from mesh.engines.registry import engine
 from mesh.model.frames import parse_frames
 from mesh.model.ids import JobId
-from mesh.model.legacy import EngineName
 from mesh.model.status import FrameStatus
 
 
@@ -38,11 +35,5 @@ def _one_by_one(groups: Iterable[FrameStatus]) -> list[FrameStatus]:
 
 def with_settings(plan: JobPlan) -> JobPlan:
     """The plan with `settings`, if it is for the built-in renderer and this release can read its options."""
-    manifest = plan.manifest
-    if manifest.engine != EngineName.BUILTIN:
-        return plan
-    try:
-        options = unpack(engine(manifest.engine).options, manifest.options, manifest.engine)
-    except BadOptions:
-        return plan
-    return replace(plan, settings=to_settings(options, manifest.picture))
+    options = read_options(plan.manifest.engine, plan.manifest.options)
+    return plan if options is None else replace(plan, settings=to_settings(options, plan.manifest.picture))

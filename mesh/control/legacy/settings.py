@@ -6,7 +6,7 @@ from dataclasses import asdict, fields
 from typing import Any
 
 from mesh.control.errors import BadRequest
-from mesh.engines.options import pack, unpack
+from mesh.engines.options import BadOptions, pack, unpack
 from mesh.engines.registry import engine
 from mesh.model.legacy import EngineName, RenderSettings
 from mesh.model.traits import Picture
@@ -35,3 +35,15 @@ def to_options(engine_name: str, settings: RenderSettings) -> Any:
 def to_settings(options: Any, picture: Picture) -> RenderSettings:
     values = {name: getattr(options, name) for name in _OPTIONS} | {"turntable": options.turn}
     return RenderSettings(picture.width, picture.height, picture.bucket, **values)
+
+
+def read_options(engine_name: str, packed: bytes) -> Any:
+    """A job's options if it is for the built-in renderer and this release can read them, else None."""
+    try:
+        return (
+            unpack(engine(engine_name).options, packed, engine_name)
+            if engine_name == EngineName.BUILTIN
+            else None
+        )
+    except BadOptions:
+        return None
