@@ -1,10 +1,10 @@
-"""Errors a person meets. The docstring of each class is the sentence they read.
+"""Errors that are shown to users. The docstring of each class is its message.
 
-Each docstring is a format string: what is wrong, where, and what to do next. The command line prints it
-and exits with the class's code; a traceback is shown only with `--debug`. Nothing else in the project
-turns exceptions into text for people. A package adds its own errors in its own `errors.py`.
+A message is a format string that says what is wrong, where, and what to do next. The command line prints it and exits with
+the class's code, and shows a traceback only with `--debug`. Nothing else in the project turns exceptions into messages.
+Each package defines its own errors.
 
-Where several things may be wrong with what a person asked for, `Mistakes` gathers them, so that all are told at once.
+If a request can have several problems, `Mistakes` collects them so that they are reported together.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class MeshError(Exception):
 
     @property
     def each(self) -> tuple[MeshError, ...]:
-        """Itself, or all that it stands for."""
+        """The individual errors: this one, or those that it combines."""
         return (self,)
 
 
@@ -69,7 +69,7 @@ class SeveralErrors(MeshError):
 
 
 class Mistakes:
-    """What is wrong with a request: each check stands in a `with` of its own, and `tell` comes before anything is done.
+    """Collects the errors of a request. Put each check in its own `with` block, and call `tell` before acting.
 
     mistakes = Mistakes()
     with mistakes:
@@ -81,14 +81,14 @@ class Mistakes:
 
     def __init__(self) -> None:
         self._found: dict[str, MeshError] = {}
-        """By sentence: what two checks find is told once."""
+        """Keyed by message, so that an error found by two checks is reported once."""
 
     def add(self, error: MeshError) -> None:
         for one in error.each:
             self._found.setdefault(str(one), one)
 
     def __enter__(self) -> None:
-        """A check begins."""
+        """Begins a check."""
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -102,7 +102,7 @@ class Mistakes:
         return bool(self._found)
 
     def tell(self) -> None:
-        """Raises what was found: the error itself where there is one, else SeveralErrors."""
+        """Raises the collected error, or SeveralErrors if there is more than one."""
         errors = tuple(self._found.values())
         if len(errors) == 1:
             raise errors[0]
@@ -111,7 +111,7 @@ class Mistakes:
 
 
 class BadFrameSet(MeshError):
-    """The frame set {text!r} is not understood: {reason}. Write it like 1-240, 1-240x2 or 1,5,10-20."""
+    """The frame set {text!r} is not valid: {reason}. Write it like 1-240, 1-240x2 or 1,5,10-20."""
 
     kind = "BadFrameSet"
     exit_code = ExitCode.USAGE

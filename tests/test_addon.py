@@ -174,7 +174,7 @@ def test_buckets_are_had_as_they_come_and_stand_upright_in_blender(tmp_path: Pat
     with serving(service, paths):
         node, path = Node(str(paths.control)), f"/v1/blobs/{result}/pixels"
         found = list(buckets_of(node.read(path, wait=1.0, job="film")))
-        with pytest.raises(Refused, match="no plane 'Z', but R, G, B, depth"):
+        with pytest.raises(Refused, match=r"no plane 'Z'\. Its planes are R, G, B, depth"):
             node.read(path, wait=1.0, job="film", planes="R,Z")
     assert [bucket[:4] for bucket in found] == [(one.x0, one.y0, one.width, one.height) for one in rects]
     for one, (*_, shown) in zip(rects, found, strict=True):

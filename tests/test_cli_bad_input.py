@@ -61,7 +61,7 @@ def nothing() -> None:
             "environment image x.hdr does not exist",
         ),
         (html_for_light, ["triangle.gltf", "--environment", "x.hdr"], ExitCode.USAGE, "x.hdr cannot be used"),
-        (nothing, ["."], ExitCode.USAGE, "is a folder. Name the scene file in it"),
+        (nothing, ["."], ExitCode.USAGE, "is a folder. Give the path of the scene file"),
         (nothing, ["triangle.gltf", "-o", "a.####.jpg"], ExitCode.USAGE, "as EXR and PNG, not as .jpg"),
         (nothing, ["triangle.gltf", "--name", "a/b"], ExitCode.USAGE, "without slashes"),
         (
@@ -75,7 +75,7 @@ def nothing() -> None:
             nothing,
             ["triangle.gltf", "--frames", "1-2", "-o", "x.png"],
             ExitCode.USAGE,
-            "2 frames need hashes",
+            "2 frames need frame padding",
         ),
     ],
 )
@@ -119,7 +119,7 @@ def test_an_output_disk_that_is_full_is_one_sentence_and_leaves_no_part_of_a_fra
 def test_a_second_node_on_one_machine_is_refused(mesh: Mesh, node: FakeService) -> None:
     outcome = mesh("join")
     assert outcome.code == ExitCode.REFUSED
-    assert one_sentence(outcome).startswith("A node runs on this machine already")
+    assert one_sentence(outcome).startswith("A node is already running on this machine")
 
 
 def test_a_config_file_that_is_wrong_names_the_field(mesh: Mesh, home: Paths) -> None:

@@ -40,7 +40,7 @@ def joined(mesh: Mesh, monkeypatch: pytest.MonkeyPatch) -> Callable[..., tuple[N
 def test_a_later_join_goes_on_with_it_and_says_so(joined: Callable[..., tuple[NodeConfig, Outcome]]) -> None:
     config, outcome = joined()
     assert (config.name, config.tags, config.slots) == ("cat", ("gpu", "fast"), 0)
-    assert "As said earlier: --name cat --tags gpu,fast --no-render; `mesh join --reset`" in outcome.out
+    assert "Using saved options: --name cat --tags gpu,fast --no-render; `mesh join --reset`" in outcome.out
 
 
 def test_what_is_said_now_goes_before_it_and_counts_from_then_on(
@@ -60,7 +60,7 @@ def test_it_goes_before_the_settings_file_until_it_is_reset(
     joined("--reset", "--threads", "2")
     config, outcome = joined()
     assert (config.name, config.tags, config.slots, config.threads) == ("dog", ("slow",), 1, 2)
-    assert "As said earlier: --threads 2;" in outcome.out
+    assert "Using saved options: --threads 2;" in outcome.out
 
 
 def test_a_join_that_comes_to_nothing_leaves_it_as_it_was(
@@ -84,4 +84,4 @@ def test_a_command_does_not_render_by_itself_where_nothing_is_to_be_rendered(
 ) -> None:
     outcome = mesh("join", "--solo")
     assert outcome.code == ExitCode.REFUSED
-    assert "Start it with `mesh join`" in outcome.err
+    assert "Start one with `mesh join`" in outcome.err

@@ -97,8 +97,8 @@ def test_a_frame_that_has_no_room_on_the_disk_is_refused_before_it_is_rendered(
     assert len(node.requests) == fits
     if not fits:
         assert outcome.code == ExitCode.REFUSED
-        assert "A frame takes 15.0 GB on the disk of renders" in one_sentence(outcome)
-        assert "which has 15.0 GB left" in outcome.err
+        assert "Assembling a frame takes 15.0 GB on the disk of renders" in one_sentence(outcome)
+        assert "which has 15.0 GB free" in outcome.err
         assert not Path("renders").exists()
 
 

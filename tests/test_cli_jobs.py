@@ -142,8 +142,11 @@ def test_the_shell_is_told_of_the_states(home: Paths) -> None:
 @pytest.mark.parametrize(
     ("query", "reason"),
     [
-        ("state=gone", "state='gone' is not made of waiting, running, paused, done, failed, cancelled"),
-        ("status=running", "status is no parameter of /v1/jobs"),
+        (
+            "state=gone",
+            "state='gone' must be a comma-separated list of waiting, running, paused, done, failed, cancelled",
+        ),
+        ("status=running", "status is not a parameter of /v1/jobs"),
         ("last=-1", "last='-1' is not a number from 0"),
     ],
 )

@@ -38,12 +38,12 @@ def test_submit_tells_of_options_scene_output_look_and_nodes_at_once(mesh: Mesh,
     check(
         outcome,
         "--samples: 0 is not valid",
-        "The frame set '9-1' is not understood",
+        "The frame set '9-1' is not valid",
         "--focus needs --f-stop",
         "The environment image sun.hdr does not exist.",
         "There is no scene file nowhere.glb.",
         "--view: 'nice' is not one of",
-        "The output 'out.####.jpg' is not understood",
+        "The output 'out.####.jpg' is not valid",
         "No node is called 'render9'.",
     )
     assert outcome.code == ExitCode.USAGE
@@ -71,7 +71,7 @@ def test_an_option_that_there_is_not_hides_nothing_else(mesh: Mesh, node: FakeSe
     check(
         outcome,
         "There is no option --frame. Did you mean --frames",
-        "The frame set '9-1' is not understood",
+        "The frame set '9-1' is not valid",
         "There is no scene file nowhere.glb.",
     )
 

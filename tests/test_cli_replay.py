@@ -52,7 +52,7 @@ _VERTEX = ("position", "normal", "distance", "side", "throughput")
 @pytest.mark.parametrize(
     ("arguments", "words"),
     [
-        (["9", "0", "0"], "it has no frame 9, but 1"),
+        (["9", "0", "0"], "it has no frame 9 (its frames are 1)"),
         (["1", "960", "0"], "pixel 960 0 is outside its 960x540"),
         (["1", "0", "0", "64"], "a pixel has samples 0 to 63"),
         (["1", "0", "0"], "was rendered by builtin-000000000000, but this machine has builtin-"),

@@ -109,6 +109,6 @@ def test_other_commands_tell_a_node_that_starts_from_none(paths: Paths) -> None:
 
 def test_joining_beside_a_command_that_renders_by_itself_says_what_to_wait_for(paths: Paths) -> None:
     with serving(FakeService(), paths), occupied(paths.home, Doing.ONE_COMMAND):
-        with pytest.raises(CommandRendersHere, match="with a node of its own"):
+        with pytest.raises(CommandRendersHere, match="with a temporary node"):
             _refuse_second(paths)
         Client.connect(paths).close()

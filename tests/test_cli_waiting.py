@@ -34,12 +34,13 @@ def test_collect_says_what_it_cannot_have_and_ends_with_the_command_that_fetches
     outcome = mesh("collect", "triangle", "-o", "out")
     # then that is said, and not that all is done
     assert (
-        "waiting: Frame 1 cannot be had now: its holders are gone. The same goes for frame 2." in outcome.out
+        "waiting: Frame 1 cannot be had now: its holders are gone. The same applies to frame 2."
+        in outcome.out
     )
-    assert "This is tried for " in outcome.out
+    assert "Retrying for another " in outcome.out
     assert "100 % done" not in outcome.out
     (said,) = outcome.err.splitlines()
-    assert said.startswith("mesh: 2 frames of triangle could not be had")
+    assert said.startswith("mesh: 2 frames of triangle could not be fetched")
     assert said.endswith(" -o out --skip-existing")
     assert outcome.code == ExitCode.REFUSED
 

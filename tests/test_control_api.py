@@ -142,10 +142,10 @@ def test_actions_invites_and_leaving_reach_the_service(client: Client, service: 
 def test_a_node_that_has_ended_is_told_from_one_that_died(service: FakeService, paths: Paths) -> None:
     with serving(service, paths), Client.connect(paths) as client:
         client.status()
-    with pytest.raises(NodeEnded, match="has ended"):
+    with pytest.raises(NodeEnded, match="has stopped"):
         client.status()
     paths.control.joinpath("socket").touch()  # as one that was killed leaves it
-    with pytest.raises(NodeGone, match="stopped answering: it is not there any more"):
+    with pytest.raises(NodeGone, match="stopped answering: it no longer accepts connections"):
         client.status()
 
 
@@ -272,13 +272,13 @@ def test_a_request_for_another_host_name_is_refused(port: int, paths: Paths) -> 
 @pytest.mark.parametrize(
     ("method", "target", "body", "reason"),
     [
-        ("GET", "/v1/nonesuch", b"", "GET /v1/nonesuch is no endpoint"),
-        ("DELETE", "/v1/jobs", b"", "DELETE /v1/jobs is no endpoint"),
+        ("GET", "/v1/nonesuch", b"", "GET /v1/nonesuch is not an endpoint"),
+        ("DELETE", "/v1/jobs", b"", "DELETE /v1/jobs is not an endpoint"),
         ("GET", "/v1/status?wait=900", b"", "wait='900' is not a number from 0 to 60"),
         ("GET", "/v1/status?after=x", b"", "after='x' is not a number"),
         ("GET", "/v1/blobs/xyz?job=a", b"", "'xyz' in the path"),
-        ("POST", "/v1/jobs", b"{", "its body is no JSON"),
-        ("POST", "/v1/jobs", b"[" * 100_000, "its body is no JSON"),
+        ("POST", "/v1/jobs", b"{", "its body is not valid JSON"),
+        ("POST", "/v1/jobs", b"[" * 100_000, "its body is not valid JSON"),
         ("POST", "/v1/jobs", b'{"name": 3}', "body.name must be of type str"),
         ("POST", "/v1/invites", b'{"hours": NaN}', "body.hours must be finite"),
     ],

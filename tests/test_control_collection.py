@@ -141,7 +141,7 @@ def test_a_frame_that_is_none_keeps_no_other_from_disk(bench: Bench) -> None:
     assert writer.asked == 1, "it stays what it is"
 
 
-@pytest.mark.parametrize(("said", "reason"), [(3, "longer than"), (1 << 40, "more than any frame")])
+@pytest.mark.parametrize(("said", "reason"), [(3, "longer than"), (1 << 40, "larger than a frame")])
 def test_no_more_is_fetched_than_a_result_says_and_its_picture_can_have(
     bench: Bench, said: int, reason: str
 ) -> None:
@@ -228,7 +228,7 @@ def test_what_is_noted_in_a_file_is_the_same_for_every_job_and_node(bench: Bench
 def test_payloads_that_no_node_has_any_more_are_told_after_patience(bench: Bench, trouble: str) -> None:
     job = bench.submit((1, 2))
     setattr(bench.service, trouble, True)
-    with pytest.raises(PayloadsLost, match="2 frames of shot could not be had"):
+    with pytest.raises(PayloadsLost, match="2 frames of shot could not be fetched"):
         bench.collect(job, (1, 2), patience=0.0)
     assert not bench.folder.exists(), "nothing was written, so not even the folder stays"
 
@@ -304,10 +304,10 @@ def test_a_single_frame_needs_no_hashes() -> None:
 @pytest.mark.parametrize(
     ("text", "formats", "reason"),
     [
-        ("hero.png", (), "24 frames need hashes"),
-        ("out/##.##.exr", (), "more than one run of hashes"),
-        ("o#t/a.##.exr", (), "only the file's name may hold hashes"),
-        ("out/a.##.exr", (Format.PNG,), "--format leaves out"),
+        ("hero.png", (), "24 frames need frame padding"),
+        ("out/##.##.exr", (), "in more than one place"),
+        ("o#t/a.##.exr", (), "only allowed in the file name"),
+        ("out/a.##.exr", (Format.PNG,), "not among the formats of --format"),
     ],
 )
 def test_an_output_that_cannot_be_meant_is_refused(

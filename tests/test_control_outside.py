@@ -77,7 +77,9 @@ def test_a_home_is_no_project_by_another_name_either(home: Path, tmp_path: Path)
 def test_scenes_of_other_engines_have_no_project_there_either(home: Path) -> None:
     files = [SceneFile(name, home / "Downloads" / name, 1) for name in ("strangers.gltf", "bill.png")]
 
-    with pytest.raises(FilesOutside, match=r"bill\.png\. Move it into a folder of its own"):
+    with pytest.raises(
+        FilesOutside, match=r"bill\.png\. Move the scene and these files into a folder of their own"
+    ):
         check_outside(files, None, ())
 
 
@@ -88,7 +90,7 @@ def test_what_is_installed_for_everybody_goes_along(home: Path) -> None:
 def test_a_library_is_asked_about_until_its_folder_stands_in_the_settings(home: Path) -> None:
     scene, textures = home / "film" / "shot.blend", [home / "lib/a/x.png", home / "lib/b/y.png"]
     asked = asked_about(scene, textures)
-    assert f"2 files from outside of its project {home}/film: {textures[0]}, {textures[1]}" in asked
+    assert f"2 files from outside its project {home}/film: {textures[0]}, {textures[1]}" in asked
 
     # the line that the sentence names, where it says
     settings, _, line = asked.partition("at the top of ")[2].partition(": ")

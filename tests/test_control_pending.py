@@ -166,7 +166,7 @@ def test_it_says_what_it_waits_for_and_begins_by_itself(tmp_path: Path) -> None:
         assert pending.name(job) is None
         pending.check_begun(job)
         assert node.said[:2] == [
-            ("job-begun", "shot has all its files and begins as 6262-6262", BEGUN),
+            ("job-begun", "shot has all its files and starts as 6262-6262", BEGUN),
             ("scene-warning", f"shot: {NOTE}", BEGUN),
         ]
 
@@ -274,7 +274,10 @@ def test_files_that_change_while_they_are_read_are_read_again(tmp_path: Path) ->
     ("refusal", "said"),
     [
         (DiskFull(folder="/data", needed="3 GB"), "it cannot start yet: The disk under /data is full"),
-        (NothingToFollow(name="layout"), "it starts when layout is done, which waits for files itself"),
+        (
+            NothingToFollow(name="layout"),
+            "it starts when layout is done, and that job is still waiting for its files",
+        ),
         (OSError("gone away"), "it cannot start yet: gone away"),
         (KeyError("a bug of ours"), "it cannot start: KeyError: 'a bug of ours'"),
     ],

@@ -62,7 +62,7 @@ def test_each_thing_to_change_is_one_edit() -> None:
         (JobTerms(priority=0), BadTerms, "from 1 to 1000, not 0"),
         (JobTerms(category="a\nb"), BadTerms, "printable"),
         (JobTerms(tags=("x" * 33,)), BadTerms, "1 to 32 characters"),
-        (JobTerms(chunk=-1), BadTerms, "-1 frames"),
+        (JobTerms(chunk=-1), BadTerms, "frames, not -1"),
         (JobTerms(on=("nobody",)), UnknownNode, "No node is called 'nobody'"),
         (JobTerms(after=("nothing",)), UnknownJob, "No job is called 'nothing'"),
     ],
@@ -82,13 +82,13 @@ def test_a_limit_must_be_a_short_frame_set(frames: str, error: type[Exception]) 
 
 
 def test_a_limit_to_frames_that_the_job_has_not_is_refused() -> None:
-    with pytest.raises(BadTerms, match="it has no frame of 900-910, but 1-24"):
+    with pytest.raises(BadTerms, match=r"it has none of the frames 900-910 \(its frames are 1-24"):
         STEERING.edits(JOB, JobChange(frames="900-910"), OWN)
     assert STEERING.edits(JOB, JobChange(frames="20-910"), OWN) != []
 
 
 def test_a_change_of_nothing_is_refused() -> None:
-    with pytest.raises(BadTerms, match="nothing was asked"):
+    with pytest.raises(BadTerms, match="no change was requested"):
         STEERING.edits(JOB, JobChange(), OWN)
 
 

@@ -116,7 +116,7 @@ def test_links_out_of_the_folder_are_followed_where_somebody_says_so(tmp_path: P
     asked = wish(textured("wood.png"), tmp_path / "scene")
     with pytest.raises(FilesOutside) as caught:
         prepare(asked)
-    assert f"wood.png (a link to {tmp_path / 'private.png'}). Send them along with --allow-outside" in str(
+    assert f"wood.png (a link to {tmp_path / 'private.png'}). To upload them, add --allow-outside" in str(
         caught.value
     )
     assert [file.tree_path for file in prepare(replace(asked, allow_outside=True)).files] == [

@@ -167,9 +167,9 @@ def test_a_job_that_waits_for_its_files_outlives_its_node_and_starts_when_they_a
                 JobState.WAITING,
                 f"it starts when a file is there: {scene}",
             )
-            with pytest.raises(RefusedByNode, match="shot waits for its files and has not begun"):
+            with pytest.raises(RefusedByNode, match="shot is waiting for its files and has not started"):
                 client.act(waiting, JobAction.PAUSE)
-            with pytest.raises(RefusedByNode, match="no job can come after it"):
+            with pytest.raises(RefusedByNode, match="no job can be scheduled after it"):
                 submit_naps(client, tmp_path, frames=1, milliseconds=1, terms=JobTerms(after=("shot",)))
         # when its node is killed and started again, and the scene is there
         nodes["ada"].kill()

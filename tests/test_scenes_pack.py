@@ -210,7 +210,9 @@ def test_a_scene_that_not_every_node_can_open_asks_for_those_that_can(tmp_path, 
 
     prepared = prepare(wish)
     assert prepared.terms.memory_bytes == 6_000_001_500
-    assert prepared.warnings == ("it needs at least 6.0 GB of memory: only nodes with so much render it",)
+    assert prepared.warnings == (
+        "it needs at least 6.0 GB of memory, so only nodes with that much will render it",
+    )
     # and whoever asks for more gets more
     more = JobTerms(memory_bytes=64_000_000_000)
     assert prepare(replace(wish, terms=more)).terms == more

@@ -1,4 +1,4 @@
-"""How a machine comes to belong to a mesh before its node starts: it is a member, founds one, or joins one."""
+"""Makes a machine a member of a mesh before its node starts: it already is one, creates a mesh, or joins one."""
 
 from __future__ import annotations
 
@@ -43,7 +43,8 @@ _LISTEN_SECONDS = 3.0
 
 
 class CodeNeeded(MeshError):
-    """The mesh {name} was heard on this network. Join it with `mesh join --code` and what `mesh invite` prints on an admin's machine; or found another mesh with `mesh join --found`."""
+    """The mesh {name} was discovered on this network. To join it, run `mesh invite` on an admin's machine and `mesh
+    join --code` here. To create a separate mesh, run `mesh join --create`."""
 
     exit_code = ExitCode.USAGE
 
@@ -102,8 +103,10 @@ def _admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
             code = parse_code(_ask_for_code(heard[0], wanted))
     if code is None:
         identity = found_mesh(paths.identity, f"{config.name}-mesh", config.name)
-        nobody = "" if wanted.found else f" No other was heard ({describe_search(config.discovery)})."
-        news = f"Founded the mesh {identity.mesh_name}; to let another machine in, run `mesh invite` here."
+        nobody = (
+            "" if wanted.found else f" No other mesh was discovered ({describe_search(config.discovery)})."
+        )
+        news = f"Created the mesh {identity.mesh_name}. To add another machine, run `mesh invite` here."
         return Admitted(identity, news + nobody)
     trio.run(_try_port, config)
     joined = trio.run(join_mesh, paths.identity, code, config.name, wanted.at, config.discovery, config.site)

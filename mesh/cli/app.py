@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 # Command -> (module, attribute, summary). The summary is repeated here so that `mesh --help` imports no
 # command. A test compares it with the first line of the command's own help.
 COMMANDS: dict[str, tuple[str, str, str]] = {
-    "join": ("mesh.cli.join", "join", "Run a node on this machine: found a mesh, or join one."),
+    "join": ("mesh.cli.join", "join", "Run a node on this machine: create a mesh, or join one."),
     "invite": ("mesh.cli.administration", "invite", "Print an invite code that lets other machines join."),
     "invites": (
         "mesh.cli.administration",

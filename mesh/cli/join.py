@@ -46,19 +46,22 @@ _OPTIONS = {
     "listen.port": "--port",
     "listen.advertise": "--advertise",
 }
-"""By which options people give settings."""
+"""The option that corresponds to each setting."""
 
 
 class NodeRunsAlready(MeshError):
-    """A node runs on this machine already (process {pid}). Watch it with `mesh status`; to run a second one, set MESH_HOME to another folder."""
+    """A node is already running on this machine (process {pid}). Watch it with `mesh status`. To run a second one, set
+    MESH_HOME to another folder."""
 
 
 class CommandRendersHere(MeshError):
-    """A command on this machine renders by itself, with a node of its own (process {pid}). Run `mesh join` again when it has ended; or set MESH_HOME to another folder."""
+    """Another command is rendering on this machine with a temporary node (process {pid}). Run `mesh join` again when
+    it has finished, or set MESH_HOME to another folder."""
 
 
 class RendersNothing(MeshError):
-    """This machine is to render nothing (`mesh join --no-render`, or `slots = 0` in mesh.toml), and no node runs here that could give the job to others. Start it with `mesh join`, then submit again."""
+    """This machine is set not to render (`mesh join --no-render`, or `slots = 0` in mesh.toml), and no node is running
+    here that could pass the job to others. Start one with `mesh join`, then submit again."""
 
 
 class _Endpoint(click.ParamType[str]):
@@ -80,32 +83,38 @@ class _Endpoint(click.ParamType[str]):
     "--code",
     "has_code",
     is_flag=True,
-    help="Join with an invite code, which is asked for, or read from the standard input.",
+    help="Join with an invite code. Prompts for it, or reads it from standard input.",
 )
-@click.option("--at", type=_Endpoint(), help="A member to join through, where none is heard.")
-@click.option("--found", is_flag=True, help="Found a new mesh, even where another is heard.")
-@click.option("--name", help="What others call this node. Default: the host name.")
-@click.option("--site", metavar="PATH", help="Where it stands, such as paris/floor2.")
+@click.option("--at", type=_Endpoint(), help="The address of a member, if none is discovered on the network.")
+@click.option(
+    "--create", "--found", "found", is_flag=True, help="Create a new mesh, even if another is discovered."
+)
+@click.option("--name", help="The name of this node. Default: the host name.")
+@click.option("--site", metavar="PATH", help="The node's location, such as paris/floor2.")
 @click.option(
     "--relay",
     type=click.Choice([duty.value for duty in RelayDuty]),
-    help="Whether it may carry what goes between sites. Default: auto, as it measures.",
+    help="Whether this node may relay traffic between sites. Default: auto, decided by measurement.",
 )
-@click.option("--tags", metavar="A,B", help="What it is good for.")
+@click.option("--tags", metavar="A,B", help="Tags that jobs can ask for, such as gpu.")
 @click.option("--threads", type=Whole(0), help="Render threads. Default: one per core.")
-@click.option("--no-render", is_flag=True, help="Submit and collect only; render nothing here.")
+@click.option("--no-render", is_flag=True, help="Only submit and collect; do not render on this machine.")
 @click.option("--exclusive", is_flag=True, help="Render only for jobs that ask for this node or its tags.")
 @click.option("--listen", metavar="HOST", help="Address to listen on. Default: *, all.")
 @click.option("--port", type=Whole(0, 65535), help="TCP and UDP port; 0 for any. Default: 7401.")
-@click.option("--advertise", type=_Endpoint(), help="Where others reach it, if that differs.")
-@click.option("--no-discovery", is_flag=True, help="Send and hear no beacons.")
-@click.option("--loopback", is_flag=True, help="Stay on this machine: beacons and connections alike.")
-@click.option("--headless", is_flag=True, help="Log to the standard error output, and ask nothing.")
+@click.option(
+    "--advertise",
+    type=_Endpoint(),
+    help="The address at which other nodes reach this one, if it differs from the listening address.",
+)
+@click.option("--no-discovery", is_flag=True, help="Turn off discovery on the local network.")
+@click.option("--loopback", is_flag=True, help="Keep discovery and all connections on this machine.")
+@click.option("--headless", is_flag=True, help="Log to standard error and never prompt.")
 @click.option(
     "--config",
     "config_file",
     type=click.Path(path_type=Path),
-    help="Settings. Default: mesh.toml, see above.",
+    help="The settings file. Default: mesh.toml, see above.",
 )
 @click.option(
     "--reset",
@@ -113,7 +122,7 @@ class _Endpoint(click.ParamType[str]):
     is_eager=True,
     expose_value=False,
     callback=recall,
-    help="Forget what earlier joins said of this node.",
+    help="Forget the options saved from earlier runs of this command.",
 )
 @click.option("--solo", is_flag=True, hidden=True)
 @click.option("--ephemeral", is_flag=True, hidden=True)
@@ -141,24 +150,24 @@ def join(
     solo: bool,
     ephemeral: bool,
 ) -> None:
-    """Run a node on this machine: found a mesh, or join one.
+    """Run a node on this machine: create a mesh, or join one.
 
-    A machine that is in a mesh goes on in it, unless it is given the code of another one; its own jobs then go along. Any
-    other looks for one on the network: where it hears one, it asks for an invite code; else it founds one. The node runs
-    until Ctrl-C or `mesh leave`.
+    A machine that is already a member rejoins its mesh. If you give it the invite code of another mesh, it moves there
+    with its own jobs. A new machine looks for a mesh on the local network and prompts for an invite code if it finds
+    one. Otherwise it creates a mesh. The node runs until you press Ctrl-C or run `mesh leave`.
 
-    No code is ever an argument, since every user of a machine can read those.
+    Prefer --code to the argument CODE, which other users of this machine can read in the process list.
 
-    Settings are read from mesh.toml in the user's configuration folder, or in MESH_HOME. What options say of this node
-    goes before them, and counts at later joins too until others say something else: --tags '' for no tags any more,
-    --reset for mesh.toml alone.
+    Settings are read from mesh.toml in your configuration folder, or in MESH_HOME. Options that describe this node
+    override that file, and are saved for later runs until you change them. Use --tags '' to clear the tags, or --reset
+    to use only mesh.toml.
 
     \b
     Examples:
-      mesh join                                    # found one, or go on
-      mesh join --code                             # asks for what `mesh invite` prints
+      mesh join                                    # create a mesh, or rejoin
+      mesh join --code                             # prompts for the code from `mesh invite`
       mesh join --code < code.txt                  # in scripts and services
-      mesh join --code --at render.example:7401    # a mesh elsewhere
+      mesh join --code --at render.example:7401    # a mesh on another network
       mesh join --site paris/floor2 --tags gpu,fast --threads 8
     """
     paths = Paths.locate()
@@ -199,7 +208,7 @@ def join(
     def started() -> None:
         earlier = recalled(ctx)
         if earlier:
-            _say(config, f"As said earlier: {earlier}; `mesh join --reset` forgets it.")
+            _say(config, f"Using saved options: {earlier}; `mesh join --reset` forgets them.")
         if not solo:
             remember(ctx, paths)
 
@@ -218,7 +227,7 @@ def _run(
     life: Life,
     started: Callable[[], None],
 ) -> None:
-    """Become a member, then be a node until told to stop."""
+    """Becomes a member of a mesh, then runs the node until it is stopped."""
     with occupied(paths.home, Doing.ONE_COMMAND if life.ephemeral and life.solo else Doing.NODE) as tell:
 
         def ask(question: str) -> str:
@@ -237,7 +246,7 @@ def _run(
 
 
 def typed_code(question: str) -> str:
-    """Asks until it is one: what is pasted after a slip would else be a command of the shell, and stay in its history."""
+    """Prompts until the code is valid. Otherwise a code pasted after a mistake would reach the shell and its history."""
     while True:
         answer = str(click.prompt(question, hide_input=True))
         try:
@@ -267,7 +276,7 @@ def _serve(
     run_node(config, paths, admitted.identity, peers, life, say_ready)
     if sys.stdout.isatty() and not config.headless:
         click.echo("\r", nl=False)  # over the ^C that the terminal has written
-    _say(config, f"{config.name} has stopped; `mesh join` brings it back.")
+    _say(config, f"{config.name} has stopped; `mesh join` starts it again.")
 
 
 def _say(config: NodeConfig, sentence: str) -> None:

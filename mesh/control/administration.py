@@ -26,40 +26,41 @@ from mesh.wire.roster import Deed
 
 
 class LastAdmin(MeshError):
-    """{name} is the only admin of this mesh: without it nobody could let in, renew or remove machines. Make another one
+    """{name} is the only admin of this mesh, and only admins can admit, renew or remove machines. Make another admin
     first, with `mesh grant NODE admin`."""
 
     kind = "LastAdmin"
 
 
 class RemovesItself(MeshError):
-    """{name} is this very machine. Remove it on another admin's; or run `mesh leave` to stop its node."""
+    """{name} is this machine, and a machine cannot remove itself. Run the command on another admin's machine, or run
+    `mesh leave` to stop this node."""
 
     kind = "RemovesItself"
 
 
 class TakesRootKey(MeshError):
-    """{name} has the only root key that this mesh knows of, and without one nobody is ever made an admin again. Bring it here
-    first: run `mesh root export FILE` there, and `mesh root import FILE` here. Where it lies in a safe already, or that
-    machine is lost: `mesh remove {name} --with-root-key`."""
+    """{name} has the only known copy of the root key, which is needed to make new admins. Copy it first: run `mesh
+    root export FILE` there, and `mesh root import FILE` here. If you already have a backup, or that machine is
+    lost, run `mesh remove {name} --with-root-key`."""
 
     kind = "TakesRootKey"
 
 
 class IsAdmin(MeshError):
-    """{name} is an admin already."""
+    """{name} is already an admin."""
 
     kind = "IsAdmin"
 
 
 class IsNoAdmin(MeshError):
-    """{name} is no admin."""
+    """{name} is not an admin."""
 
     kind = "IsNoAdmin"
 
 
 class UnknownInvite(MeshError):
-    """No open invite is called {text!r}. `mesh invites` lists those there are."""
+    """No open invite is called {text!r}. `mesh invites` lists the open invites."""
 
     kind = "UnknownInvite"
     exit_code = ExitCode.USAGE

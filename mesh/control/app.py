@@ -64,7 +64,7 @@ async def _on_error(_request: Request, error: Exception) -> Response:
 
 
 async def _on_http(request: Request, error: Exception) -> Response:
-    reason = f"{request.method} {request.url.path} is no endpoint"
+    reason = f"{request.method} {request.url.path} is not an endpoint"
     return answer_error(BadRequest(reason=reason), cast(HTTPException, error).status_code)
 
 
@@ -78,7 +78,7 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
     async def endpoint(request: Request) -> Response:
         for name in request.query_params:
             if name not in known:  # to leave a filter out would answer another question than was asked
-                raise BadRequest(reason=f"{name} is no parameter of {route.path}")
+                raise BadRequest(reason=f"{name} is not a parameter of {route.path}")
         query = {one.name: _query_value(one, request.query_params.get(one.name)) for one in route.query}
         body = await _body_of(request, route)
         answer = await route.handler(Call(service, _path_of(request), query, body))
@@ -93,7 +93,7 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
 def _path_of(request: Request) -> dict[str, str]:
     for name, value in request.path_params.items():
         if name in PATH_PATTERNS and re.fullmatch(PATH_PATTERNS[name], value) is None:
-            raise BadRequest(reason=f"{value!r} in the path is not {PATH_PATTERNS[name]}")
+            raise BadRequest(reason=f"{value!r} in the path does not match {PATH_PATTERNS[name]}")
     return dict(request.path_params)
 
 
@@ -118,7 +118,9 @@ def _query_values(name: str, kind: type[Enum], text: str) -> tuple[Enum, ...]:
     try:
         return tuple(known[part] for part in text.split(","))
     except KeyError as error:
-        raise BadRequest(reason=f"{name}={text!r} is not made of {', '.join(known)}") from error
+        raise BadRequest(
+            reason=f"{name}={text!r} must be a comma-separated list of {', '.join(known)}"
+        ) from error
 
 
 async def _body_of(request: Request, route: Route) -> Any:
@@ -135,7 +137,7 @@ async def _body_of(request: Request, route: Route) -> Any:
     except BadValue as error:
         raise BadRequest(reason=str(error)) from error
     except (ValueError, RecursionError) as error:
-        raise BadRequest(reason="its body is no JSON") from error
+        raise BadRequest(reason="its body is not valid JSON") from error
 
 
 class _Chunks:

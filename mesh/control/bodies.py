@@ -1,4 +1,4 @@
-"""What requests to the control API hold, and what it answers, beside the records of `model/status.py`."""
+"""The request and response bodies of the control API, besides the records in `mesh/model/status.py`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from mesh.model.traits import Picture, Traits
 MAX_WAIT = 60.0
 """Longest long-poll, in seconds."""
 LONG_WAIT = 3600.0
-"""The same for a blob, which may be on its way over a slow link."""
+"""Longest wait for a blob, which may have to cross a slow link."""
 MAX_LISTED_FRAMES = 10_000
 """The largest job whose details list every frame."""
 
@@ -30,7 +30,7 @@ class JobAction(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class SceneFile:
-    """One file of a scene: its path inside the tree, and the blob that `put_blob` answered."""
+    """One file of a scene: its path in the scene's folder, and the blob that `put_blob` returned."""
 
     path: str
     blob: Digest
@@ -56,21 +56,20 @@ class SubmitRequest:
 
 @dataclass(frozen=True, slots=True)
 class CheckRequest:
-    """What a node can tell of a job before its files are there."""
+    """The parts of a job that a node can validate before the files are uploaded."""
 
     terms: JobTerms = JobTerms()  # noqa: RUF009 - frozen
 
 
 @dataclass(frozen=True, slots=True)
 class PendingRequest:
-    """A job to be submitted once all files of its scene are there. `scene` and `folder` are whole paths on the node's
-    machine, read by the node."""
+    """A job to submit once all files of its scene exist. `scene` and `folder` are absolute paths on the node's machine."""
 
     name: str
     submitter: str
     scene: str
     folder: str
-    """Where relative paths among the options begin."""
+    """The folder that relative paths in the options start from."""
     frames: tuple[int, ...]
     size: tuple[int, int] | None
     """Width and height; None for the scene's own."""
@@ -78,22 +77,22 @@ class PendingRequest:
     options: bytes
     terms: JobTerms = JobTerms()  # noqa: RUF009 - frozen
     allow_missing: bool = False
-    """Go on without images that cannot be read."""
+    """Continue without images that cannot be read."""
     allow_outside: bool = False
-    """Send along whatever the scene names, wherever it lies."""
+    """Upload every file that the scene refers to, even from outside its project."""
 
 
 @dataclass(frozen=True, slots=True)
 class SubmitReceipt:
     job: JobId
-    """Of one that waits for its files an id of its own, which goes on meaning the job once that has begun."""
+    """A job that waits for its files gets a provisional ID, which still refers to it after it has started."""
     durable_on: tuple[str, ...]
     """Names of the other nodes that already hold the manifest and the scene; grows later, see JobStatus."""
 
 
 @dataclass(frozen=True, slots=True)
 class InviteEntry:
-    """An invite that still lets somebody in. The code itself is known only to who has it."""
+    """An invite that can still be used. The node does not know the code itself."""
 
     short: str
     role: str
@@ -106,7 +105,7 @@ class InviteEntry:
 
 @dataclass(frozen=True, slots=True)
 class LogEntry:
-    """Something that somebody did to the mesh or to a job of another."""
+    """A change that was made to the mesh's membership or to a job."""
 
     at_ms: int
     """By the clock of the machine where it was done."""
@@ -118,9 +117,9 @@ class LogEntry:
 class RotatedKey:
     number: int
     nodes: int
-    """How many are to seal under it, this one among them."""
+    """How many nodes will use the new key, including this one."""
     seconds: float
-    """Until they begin to."""
+    """The time until they start using it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,61 +134,63 @@ class ResultEntry:
     node: str
     """Name of the node that rendered it."""
     finished: bool = False
-    """It is the files of the whole frame, whatever was rendered of it in pieces."""
+    """The payload holds the files of the whole frame, even if it was rendered in pieces."""
 
 
 @dataclass(frozen=True, slots=True)
 class ResultPage:
-    """Results in the order this node learned of them; ask again after `cursor`."""
+    """Results in the order in which this node learned of them. Pass `cursor` to get the next page."""
 
     cursor: int
     entries: tuple[ResultEntry, ...]
     status: JobStatus
     false: tuple[Digest, ...] = ()
-    """Pixels given out before that were found false since: frames made of them must be made again."""
+    """Results returned earlier that have since been found incorrect. Frames made from them must be written again."""
     lost: tuple[Digest, ...] = ()
-    """Pixels given out before that no node has at the moment: frames made of them are good, and others cannot be."""
+    """Results returned earlier that no node has at the moment. Frames already made from them are still correct."""
     picture: Picture | None = None
-    """What the job's manifest says of every frame, whatever a payload does; None while the job waits for its files."""
+    """The frame format from the job's manifest, which overrules any payload. None while the job waits for its files."""
 
 
 @dataclass(frozen=True, slots=True)
 class AttemptEntry:
-    """One try at buckets `start <= b < stop` of `frame`."""
+    """One attempt to render buckets `start <= b < stop` of `frame`."""
 
     frame: int
     start: int
     stop: int
     of_buckets: int
-    """Of the whole frame."""
+    """The number of buckets in the whole frame."""
     node: str
     seconds: float
-    """0 where it failed."""
+    """The render time, or 0 if the attempt failed."""
     failure: str | None
-    """Why it failed; None where it did not."""
+    """Why the attempt failed, or None."""
     log: Digest | None
-    """The renderer's last words, a blob of the job."""
+    """The end of the renderer's log, as a blob of the job."""
     forgiven: bool
-    """It failed before somebody said retry."""
+    """The attempt failed before the job was retried."""
     last_step: bool = False
-    """Frames have one, which comes after their buckets."""
+    """The job's frames have a post-processing step after their buckets."""
 
 
 @dataclass(frozen=True, slots=True)
 class RunningEntry:
-    """A try at buckets `start <= b < stop` of `frame` that is under way."""
+    """A running attempt to render buckets `start <= b < stop` of `frame`."""
 
     frame: int
     start: int
     stop: int
     of_buckets: int
-    """Of the whole frame."""
+    """The number of buckets in the whole frame."""
     node: str
     fraction: float
     preparing: str
-    """Why it has no pixels yet, such as `opening the scene`; empty where it has."""
+    """Why it has no pixels yet, such as `opening the scene`. Empty once it renders."""
     words: str
-    """The end of what the renderer's process has written so far, where it is this node's; of others only failed tries tell."""
+    """The end of the renderer's log so far, if the attempt runs on this node. Other nodes only send the logs of
+    failures.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,7 +203,7 @@ class AttemptList:
 class JobDetail:
     status: JobStatus
     done: str
-    """The frames that are, as a frame set."""
+    """The finished frames, as a frame set."""
     failed: str
     failures: tuple[str, ...]
     frames: tuple[FrameStatus, ...] | None = None
@@ -211,7 +212,7 @@ class JobDetail:
 
 @dataclass(frozen=True, slots=True)
 class FramePage:
-    """Some of a job's frames, ascending; ask again after as many as are `seen` by now, until these are all."""
+    """Some of a job's frames, in ascending order. Pass `seen` to get the next page, until it stops growing."""
 
     frames: tuple[FrameStatus, ...]
     seen: int
@@ -219,7 +220,7 @@ class FramePage:
 
 @dataclass(frozen=True, slots=True)
 class JobPlan:
-    """What a job renders and how: enough to render a part of it again. `files` are blobs to be had of this job."""
+    """What a job renders and how, which is enough to render a part of it again. `files` are blobs of this job."""
 
     job: JobId
     manifest: Manifest
@@ -279,7 +280,7 @@ class FileMarks:
 
 @dataclass(frozen=True, slots=True)
 class KnownBlobs:
-    """Of each mark, in their order; null for a file that is not here any more, or never was."""
+    """One entry for each mark, in order. It is null if the node does not have that file."""
 
     blobs: tuple[StoredBlob | None, ...]
 
@@ -303,7 +304,7 @@ class InviteList:
 
 @dataclass(frozen=True, slots=True)
 class Withdrawal:
-    """`invite` is the beginning of its short name; all open ones where it is empty."""
+    """`invite` is a prefix of the invite's short name. If it is empty, all open invites are withdrawn."""
 
     invite: str = ""
 
@@ -312,12 +313,12 @@ class Withdrawal:
 class Removed:
     name: str
     final: bool
-    """False for an admin's machine that the root key has not removed: SECURITY.md says how that could be answered."""
+    """False if an admin was removed without the root key. SECURITY.md explains how that can be overruled."""
 
 
 @dataclass(frozen=True, slots=True)
 class Removal:
-    """`with_root_key`: also where the node has the only root key that is known of."""
+    """`with_root_key` allows removing the node that has the only known copy of the root key."""
 
     with_root_key: bool = False
 
@@ -329,7 +330,7 @@ class Withdrawn:
 
 @dataclass(frozen=True, slots=True)
 class Named:
-    """The node that was meant, by its name."""
+    """The name of the node that the request referred to."""
 
     name: str
 
@@ -341,22 +342,22 @@ class MeshLog:
 
 @dataclass(frozen=True, slots=True)
 class Nothing:
-    """Done, and there is nothing to say about it."""
+    """The response to a request that succeeded and has no result."""
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
     error: str
-    """For people: a sentence, or several."""
+    """The message for users."""
     kind: str
-    """The error's class."""
+    """A stable name for programs to match on: see `MeshError.kind`."""
     exit_code: int
-    """What a command exits with on it."""
+    """The exit code of a command that fails with this error."""
 
 
 @dataclass(frozen=True, slots=True)
 class ErrorAnswer(Refusal):
-    """What every refusal looks like."""
+    """The body of every error response."""
 
     each: tuple[Refusal, ...] = ()
-    """Where several things are wrong: each by itself."""
+    """The individual errors, if there are several."""

@@ -44,7 +44,7 @@ class Writer(Protocol):
 
 
 class PayloadsLost(MeshError):
-    """{count} of {name} could not be had for {seconds:.0f} s. {reason}"""
+    """{count} of {name} could not be fetched for {seconds:.0f} s. {reason}"""
 
     kind = "PayloadsLost"
 

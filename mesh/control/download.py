@@ -24,7 +24,7 @@ def downloaded(
     be had for now, PayloadUseless, OSError."""
     # Results may overlap, but no bucket is in more than two of a cover. How long files are only their renderer knows.
     if not picture.files and sum(entry.size for entry in entries) > 2 * picture.payload_bytes:
-        raise _useless(entries[0], "more than any frame of this job has")
+        raise _useless(entries[0], "larger than a frame of this job can be")
     files = [work / f"{entry.frame}-{number}" for number, entry in enumerate(entries)]
     try:
         for entry, file in zip(entries, files, strict=True):
@@ -32,7 +32,7 @@ def downloaded(
                 for chunk in client.get_blob(entry.pixels, job, _SOON):
                     if stream.tell() + len(chunk) > entry.size:
                         client.close()  # the rest would be taken for the next answer
-                        raise _useless(entry, "longer than its renderer has said")
+                        raise _useless(entry, "longer than the size that its node announced")
                     stream.write(chunk)
         yield files
     finally:
@@ -41,5 +41,5 @@ def downloaded(
 
 
 def _useless(entry: ResultEntry, what: str) -> PayloadUseless:
-    reason = f"What is sent of frame {entry.frame} is {what}. It must be rendered again."
+    reason = f"The data of frame {entry.frame} is {what}. The frame must be rendered again."
     return PayloadUseless(reason=reason, code=ExitCode.REFUSED)

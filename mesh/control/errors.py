@@ -1,4 +1,4 @@
-"""What can go wrong between a command and the node of this machine, as sentences."""
+"""Errors between a command and the node on this machine."""
 
 from __future__ import annotations
 
@@ -6,26 +6,28 @@ from mesh.errors import ExitCode, MeshError
 
 
 class BadRequest(MeshError):
-    """The control API does not understand the request: {reason}. Its document is at /v1/openapi.json."""
+    """The request to the control API is not valid: {reason}. The API is described at /v1/openapi.json."""
 
     kind = "BadRequest"
     exit_code = ExitCode.USAGE
 
 
 class NotAuthorised(MeshError):
-    """The control API refuses the request: {reason}. Send the token in {token} as `Authorization: Bearer`."""
+    """The control API refused the request: {reason}. Send the token from {token} in the header `Authorization: Bearer
+    TOKEN`."""
 
     kind = "NotAuthorised"
 
 
 class TooLarge(MeshError):
-    """The control API refuses a body of more than {limit} bytes. Send less at a time."""
+    """The control API does not accept a request body of more than {limit} bytes. Send less data in each request."""
 
     kind = "TooLarge"
 
 
 class ControlPortInUse(MeshError):
-    """The control API cannot listen on 127.0.0.1:{port}: {reason}. Choose another one with `port` under [control] in mesh.toml; only browsers need it."""
+    """The control API cannot listen on 127.0.0.1:{port}: {reason}. Set another `port` under [control] in mesh.toml, or
+    remove it: the `mesh` command does not need it."""
 
     kind = "ControlPortInUse"
 
@@ -38,32 +40,34 @@ class NoNode(MeshError):
 
 
 class NodeGone(MeshError):
-    """The mesh node of this machine stopped answering: {reason}. See its log in {logs}, then start it again with `mesh join`."""
+    """The mesh node of this machine stopped answering: {reason}. See its log in {logs}, then start it again with `mesh
+    join`."""
 
     kind = "NodeGone"
     exit_code = ExitCode.NO_MESH
 
 
 class NodeEnded(NodeGone):
-    """The mesh node of this machine has ended. `mesh join` starts it again."""
+    """The mesh node of this machine has stopped. Start it again with `mesh join`."""
 
     kind = "NodeEnded"
 
 
 class SomebodyElses(MeshError):
-    """The node of this machine is somebody else's: {folder} cannot be entered. Run the command as the user who runs the node."""
+    """The node on this machine belongs to another user: you have no access to {folder}. Run the command as the user
+    who runs the node."""
 
     kind = "SomebodyElses"
 
 
 class DownloadBroken(MeshError):
-    """The node stopped sending the payload of frame data {blob} midway: {reason}."""
+    """The download of frame data {blob} from the node was interrupted: {reason}."""
 
     kind = "DownloadBroken"
 
 
 class UnreadableSceneFile(MeshError):
-    """{file} cannot be read: {reason}. Check that it exists and that you may read it."""
+    """{file} cannot be read: {reason}. Check that it exists and that you have permission to read it."""
 
     kind = "UnreadableSceneFile"
 
@@ -75,7 +79,7 @@ class RefusedByNode(MeshError):
 
 
 def from_node(sentence: str, kind: str, exit_code: int) -> RefusedByNode:
-    """The error a node answered with, with its own sentence and exit code; `details["kind"]` is its class."""
+    """Rebuilds the error that a node returned, with its message and exit code. `details["kind"]` is its kind."""
     error = RefusedByNode(sentence=sentence, kind=kind)
     error.exit_code = ExitCode(exit_code)
     return error

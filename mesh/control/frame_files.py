@@ -10,19 +10,19 @@ from mesh.errors import ExitCode, MeshError
 
 
 class FrameNotRendered(MeshError):
-    """Frame {frame} of {name} is not rendered yet."""
+    """Frame {frame} of {name} has not been rendered yet."""
 
     kind = "FrameNotRendered"
 
 
 class FramesArePixels(MeshError):
-    """Frames of {name} are pixels, of which `mesh collect` makes files."""
+    """The frames of {name} are stored as pixels, not as files. Use `mesh collect` to write them to files."""
 
     kind = "FramesArePixels"
 
 
 class UnknownFile(MeshError):
-    """The frame has no file {name!r}, but {files}."""
+    """The frame has no file {name!r}. Its files are {files}."""
 
     kind = "UnknownFile"
     exit_code = ExitCode.USAGE
@@ -76,7 +76,7 @@ class _Source:
             try:
                 self._held = await anext(self._chunks)
             except StopAsyncIteration:
-                raise BadFiles(reason="it is cut short") from None
+                raise BadFiles(reason="it is truncated") from None
         taken, self._held = self._held[:most], self._held[most:]
         self.at += len(taken)
         return taken

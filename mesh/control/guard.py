@@ -1,4 +1,4 @@
-"""Who may speak to the control API on loopback, where every user and every web page of this machine can call. Plain ASGI."""
+"""Authenticates requests on the loopback port, which every local user and every web page can reach. Plain ASGI."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Guard:
         if headers.get(b"host", b"") not in self._hosts:
             await self._refuse("its Host header names another server", scope, receive, send)
         elif not hmac.compare_digest(headers.get(b"authorization", b""), self._secret):
-            await self._refuse("it carries no valid token", scope, receive, send)
+            await self._refuse("it has no valid token", scope, receive, send)
         else:
             await self._app(scope, receive, send)
 

@@ -1,4 +1,4 @@
-"""The OpenAPI 3.1 document of the control API, drawn from the table of routes."""
+"""The OpenAPI 3.1 document of the control API, generated from the table of routes."""
 
 from __future__ import annotations
 
@@ -19,6 +19,13 @@ from mesh.control.routes import (
     Route,
 )
 
+_DESCRIPTION = (
+    "A running node serves this API on the Unix socket `control/socket` in its data folder. Only the node's user can open "
+    "the socket, and it needs no token. The API is also served on 127.0.0.1 if `port` is set under `[control]` in mesh.toml, "
+    "or if the data folder was migrated from release b57ee70. The data folder then has the address in `control.address` and "
+    "the bearer token in `control.token` and `control/token`. Every request to that port must carry the token."
+)
+
 
 def document() -> Json:
     """The whole document as JSON values. Pure: the same for every node of one version."""
@@ -26,7 +33,7 @@ def document() -> Json:
     paths: dict[str, dict[str, Json]] = {}
     for route in ROUTES:
         paths.setdefault(route.path, {})[route.method.lower()] = _operation(route, components)
-    after = Query("after", int, 0, "the number of the last event seen")
+    after = Query("after", int, 0, "The number of the last event that you have seen.")
     paths[EVENTS_PATH] = {
         "get": {
             "summary": EVENTS_ABOUT,
@@ -44,8 +51,7 @@ def document() -> Json:
         "info": {
             "title": "Render mesh control API",
             "version": mesh.__version__,
-            "description": "Loopback only. The token is in control.token, the address in control.address, "
-            "both in the node's data folder and there while it runs.",
+            "description": _DESCRIPTION,
         },
         "security": [{"token": []}],
         "paths": paths,
@@ -63,8 +69,11 @@ def _operation(route: Route, components: dict[str, Json]) -> Json:
         "parameters": [_path(name) for name in re.findall(r"\{(\w+)\}", route.path)]
         + [_query(query) for query in route.query],
         "responses": {
-            "200": {"description": "Done.", "content": _content(route.answer, components)},
-            "default": {"description": "Refused.", "content": _content(ErrorAnswer, components)},
+            "200": {"description": "The request succeeded.", "content": _content(route.answer, components)},
+            "default": {
+                "description": "The request was refused.",
+                "content": _content(ErrorAnswer, components),
+            },
         },
     }
     if route.body is not None:

@@ -34,7 +34,7 @@ _OWN_FORMATS = " (`mesh submit SCENE --help` lists the renderer's own options, s
 
 
 class BadOutput(MeshError):
-    """The output {text!r} is not understood: {reason}. Give a folder, or a pattern such as renders/shot.#### for the files."""
+    """The output {text!r} is not valid: {reason}. Give a folder, or a file name pattern such as renders/shot.####."""
 
     kind = "BadOutput"
     exit_code = ExitCode.USAGE
@@ -59,14 +59,14 @@ class OutputDiskFull(MeshError):
 
 
 class FolderLost(MeshError):
-    """Frames cannot be written to {folder} any more: {reason}."""
+    """Frames can no longer be written to {folder}: {reason}."""
 
     kind = "FolderLost"
 
 
 class NoRoomForFrame(MeshError):
-    """A frame takes {need:.1f} GB on the disk of {folder} while it is put together, which has {free:.1f} GB left. Make
-    room, choose another disk with -o, or ask for a smaller --resolution or fewer layers."""
+    """Assembling a frame takes {need:.1f} GB on the disk of {folder}, which has {free:.1f} GB free. Free some space,
+    choose another disk with -o, or use a smaller --resolution or fewer layers."""
 
     kind = "NoRoomForFrame"
 
@@ -138,7 +138,7 @@ def parse_output(
     if own and formats:
         raise BadOutput(
             text=str(path),
-            reason=f"the renderer writes {' and '.join(own)} itself, so --format does nothing{_OWN_FORMATS}",
+            reason=f"the renderer writes {' and '.join(own)} itself, so --format has no effect{_OWN_FORMATS}",
         )
     chosen = own or tuple(f".{form.value}" for form in formats or Format)
     is_image = ending in (own or [f".{form.value}" for form in Format])
@@ -150,14 +150,14 @@ def parse_output(
     if "#" not in path.name and not is_image:
         return OutputPattern(path, f"{_file_name(name)}.####", chosen)
     if "#" in str(path.parent):
-        raise BadOutput(text=text, reason="only the file's name may hold hashes")
+        raise BadOutput(text=text, reason="frame padding (####) is only allowed in the file name")
     stem = path.name[: -len(path.suffix)] if is_image else path.name
     if len(re.findall("#+", stem)) > 1:
-        raise BadOutput(text=text, reason="it holds more than one run of hashes")
+        raise BadOutput(text=text, reason="it has frame padding (####) in more than one place")
     if "#" not in stem and frames > 1:
-        raise BadOutput(text=text, reason=f"{frames} frames need hashes to be numbered by")
+        raise BadOutput(text=text, reason=f"{frames} frames need frame padding (####) in the file name")
     if is_image and ending not in chosen:
-        raise BadOutput(text=text, reason=f"it ends in {ending}, which --format leaves out")
+        raise BadOutput(text=text, reason=f"it ends in {ending}, which is not among the formats of --format")
     return OutputPattern(path.parent, stem, (ending,) if is_image and not (own or formats) else chosen)
 
 

@@ -20,13 +20,15 @@ _INSTALLED = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
 
 
 class FilesOutside(MeshError):
-    """{file} uses {count} from outside of its project {project}: {names}. Send them along with --allow-outside{always}"""
+    """{file} uses {count} from outside its project {project}: {names}. To upload them, add --allow-outside{always}"""
 
     kind = "FilesOutside"
 
 
 class NoProject(FilesOutside):
-    """{file} lies in {folder} among things of all kinds, so that nothing there counts as its own, and it uses {count}: {names}. Move it into a folder of its own with them, or send them along with --allow-outside{always}"""
+    """{file} is in {folder}, a general-purpose folder that does not count as a project, and it uses {count}: {names}.
+    Move the scene and these files into a folder of their own. To upload them from where they are, add
+    --allow-outside{always}"""
 
     kind = "NoProject"
 
@@ -77,7 +79,7 @@ def _for_always(files: Iterable[Path], scene: Path) -> str:
         return "."
     line = "libraries = [" + ", ".join(f'"{folder}"' for folder in folders) + "]"
     return (
-        f"; or with every scene from now on, by this line at the top of {Paths.locate().config_file}: {line}"
+        f". To allow them for every scene, add this line at the top of {Paths.locate().config_file}: {line}"
     )
 
 

@@ -66,6 +66,6 @@ class Outstanding:
             waiting = self.off_hours[min(self.off_hours)] if self.off_hours else ""
             return str(next(iter(self.coming.values()), waiting))
         (_, reason), *others = self.held.items()
-        same = f" The same goes for {frames_in_words(frame for frame, _ in others)}." if others else ""
-        until = "" if left is None else f" This is tried for {max(0.0, left):.0f} s more."
+        same = f" The same applies to {frames_in_words(frame for frame, _ in others)}." if others else ""
+        until = "" if left is None else f" Retrying for another {max(0.0, left):.0f} s."
         return f"{reason}{same}{until}"

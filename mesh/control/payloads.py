@@ -65,7 +65,7 @@ class Payloads:
             )
         if reason is not None:
             retry = reasons(self._node).command(view, "retry")
-            hint = f"Bring one back that has it, or render it again with: {retry}"
+            hint = f"Bring a node that has it back online, or render it again with: {retry}"
             raise BlobUnavailable(what, self._where(others) or reason, hint)
         begun = False
         try:
@@ -92,7 +92,7 @@ class Payloads:
     def _where(self, holders: tuple[NodeId, ...]) -> str:
         """`it is on ada, away for 1:35, and grace, which does not send it`; empty where nobody is known to have it."""
         found = listed(
-            f"{self._node.directory.node_name(node)}, {self._node.directory.absence(node) or 'which does not send it'}"
+            f"{self._node.directory.node_name(node)}, {self._node.directory.absence(node) or 'which is not sending it'}"
             for node in holders
         )
         return found and f"it is on {found}"
@@ -104,7 +104,7 @@ class Payloads:
         except (BlockAbsent, BlockCorrupt):
             files = ()
         if root not in (file.root for file in files):
-            raise BlobUnavailable(f"Blob {short(root)}", "it is no part of this job")
+            raise BlobUnavailable(f"Blob {short(root)}", "it does not belong to this job")
 
     async def _scene_files(self, manifest: Manifest) -> tuple[TreeEntry, ...]:
         return await self._node.disk.tree(manifest.scene_root)

@@ -17,6 +17,7 @@ import trio
 
 from mesh.config.settings import NodeConfig
 from mesh.control.bodies import FramePage, JobDetail, PendingRequest, ResultPage, SceneFile, SubmitRequest
+from mesh.control.legacy.settings import read_options
 from mesh.control.pending_shelf import PendingShelf, Record
 from mesh.control.submission import JobWish, Prepared, prepare
 from mesh.engines.contract import Wish
@@ -34,13 +35,14 @@ logger = logging.getLogger(__name__)
 
 
 class NothingToFollow(MeshError):
-    """{name} waits for its files and is no job of the mesh yet, so that no job can come after it. Submit this one with --wait-for-files too, or once {name} has begun."""
+    """{name} is still waiting for its files, so no job can be scheduled after it yet. Submit this job with
+    --wait-for-files too, or submit it once {name} has started."""
 
     kind = "NothingToFollow"
 
 
 class NotBegun(MeshError):
-    """{name} waits for its files and has not begun. Until it does it can only be looked at, collected and cancelled."""
+    """{name} is waiting for its files and has not started. Until then you can only inspect, collect or cancel it."""
 
     kind = "NotBegun"
 
@@ -117,6 +119,7 @@ class PendingJobs:
         record = self._records[job]
         request = record.request
         width, height = request.size or (0, 0)
+        options = read_options(request.engine, request.options)
         return JobStatus(
             job=job.hex(),
             short=short(job),
@@ -138,7 +141,7 @@ class PendingJobs:
             shares=(),
             width=width,
             height=height,
-            samples=0,
+            samples=0 if options is None else options.samples,
             failures=(),
             priority=request.terms.priority,
             category=request.terms.category,
@@ -186,7 +189,7 @@ class PendingJobs:
             raise JobHasEnded(name=record.request.name, state=JobState.CANCELLED, action="cancel")
         self._keep(replace(record, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
-        self._host.say("job-cancelled", f"{record.request.name} is cancelled before it began", job)
+        self._host.say("job-cancelled", f"{record.request.name} was cancelled before it started", job)
         self._host.touch()
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -214,7 +217,7 @@ class PendingJobs:
                 lacking = await self._look(job, wish, arrival)
                 reason = f"it starts when {lacking}" if lacking else ""
             except NothingToFollow as error:
-                reason = f"it starts when {error.details['name']} is done, which waits for files itself"
+                reason = f"it starts when {error.details['name']} is done, and that job is still waiting for its files"
             except (MeshError, OSError) as error:
                 reason = f"it cannot start yet: {str(error).rstrip('.')}"
                 pause = self._pauses.again
@@ -250,7 +253,7 @@ class PendingJobs:
             files.append(SceneFile(file.tree_path, root, size))
         lacking, now = await look()
         if lacking or now != marks:
-            return lacking or "its files have not changed while they are read"
+            return lacking or "its files have stopped changing"
         if self._records[job].ended_ms:
             return ""  # cancelled meanwhile
         started = await self._host.submit(
@@ -259,7 +262,7 @@ class PendingJobs:
         self._keep(replace(record, started=started, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
         self._host.say(
-            "job-begun", f"{prepared.name} has all its files and begins as {short(started)}", started
+            "job-begun", f"{prepared.name} has all its files and starts as {short(started)}", started
         )
         for warning in (*prepared.warnings, *prepared.warnings_of(build)):
             self._host.say("scene-warning", f"{prepared.name}: {warning}", started)

@@ -12,7 +12,7 @@ _BUCKET = struct.Struct("<4I")
 
 
 class UnknownPlane(MeshError):
-    """The result has no plane {name!r}, but {planes}."""
+    """The result has no plane {name!r}. Its planes are {planes}."""
 
     kind = "UnknownPlane"
     exit_code = ExitCode.USAGE
@@ -29,7 +29,7 @@ def plain(payload: bytes, picture: Picture, names: tuple[str, ...]) -> Iterator[
 
     result, buckets = unfold(payload)
     if (result.grid, result.planes) != (picture.grid, picture.planes):
-        raise BadPixels(reason="they are of another picture than their job's")
+        raise BadPixels(reason="they belong to another picture than the one that the job specifies")
     for name in names:
         if name not in result.planes:
             raise UnknownPlane(name=name, planes=", ".join(result.planes))

@@ -24,15 +24,15 @@ from mesh.model.words import listed
 
 
 class NothingToReplay(MeshError):
-    """{job} cannot be replayed so: {reason}."""
+    """This sample of {job} cannot be replayed: {reason}."""
 
     kind = "NothingToReplay"
     exit_code = ExitCode.USAGE
 
 
 class OtherBuild(MeshError):
-    """{job} was rendered by {theirs}, but this machine has {ours}, whose paths may differ. Run the command where that
-    version is installed."""
+    """{job} was rendered by {theirs}, but this machine has {ours}, which may trace different paths. Run the command on
+    a machine that has the job's version."""
 
     kind = "OtherBuild"
 
@@ -44,8 +44,8 @@ class ReplayRefused(MeshError):
 
 
 class ReplayerDied(MeshError):
-    """The process that replays the sample ended by itself (status {status}). Run the command with --debug to see its
-    messages, and report them."""
+    """The process that replays the sample exited unexpectedly (status {status}). Run the command with --debug to see
+    its messages, and report them."""
 
     kind = "ReplayerDied"
 
@@ -74,11 +74,11 @@ def _check(plan: JobPlan, frame_number: int, x: int, y: int, sample: int) -> str
     renderer = engine(manifest.engine)
     reason = ""
     if not renderer.retraces:
-        reason = f"its engine is {renderer.name}, which does not tell of paths"
+        reason = f"its engine is {renderer.name}, which does not support replay"
     elif frame_number not in manifest.frames:
-        reason = f"it has no frame {frame_number}, but {format_frames(manifest.frames)}"
+        reason = f"it has no frame {frame_number} (its frames are {format_frames(manifest.frames)})"
     elif not (0 <= x < picture.width and 0 <= y < picture.height):
-        reason = f"pixel {x} {y} is outside its {picture.width}x{picture.height}"
+        reason = f"pixel {x} {y} is outside its {picture.width}x{picture.height} image"
     elif not BRIGHTEST <= sample < samples:
         reason = f"a pixel has samples 0 to {samples - 1}"
     if reason:
@@ -94,7 +94,7 @@ def _fetch(client: Client, plan: JobPlan, folder: Path) -> None:
     """Raises NothingToReplay where the scene, which may be somebody else's, would fill the disk."""
     size, room = sum(file.size for file in plan.files), shutil.disk_usage(folder).free
     if size > room:
-        reason = f"its scene takes {size / 1e9:.1f} GB, and {folder.parent} has room for {room / 1e9:.1f} GB"
+        reason = f"its scene takes {size / 1e9:.1f} GB, and {folder.parent} has {room / 1e9:.1f} GB free"
         raise NothingToReplay(job=plan.manifest.name, reason=reason)
     for file in plan.files:
         check_path(file.path)
@@ -106,7 +106,8 @@ def _fetch(client: Client, plan: JobPlan, folder: Path) -> None:
                 left -= len(chunk)
                 if left < 0:
                     raise NothingToReplay(
-                        job=plan.manifest.name, reason=f"{file.path} is longer than its scene says"
+                        job=plan.manifest.name,
+                        reason=f"{file.path} is longer than the size recorded in the scene",
                     )
                 stream.write(chunk)
 

@@ -1,4 +1,4 @@
-"""The control API's endpoints: one table that the server routes by and the OpenAPI document is drawn from."""
+"""The control API's endpoints. The server and the OpenAPI document are both built from this table."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Any
 from mesh.control import handlers
 from mesh.control.bodies import (
     LONG_WAIT,
+    MAX_LISTED_FRAMES,
     MAX_WAIT,
     AttemptList,
     CheckRequest,
@@ -51,8 +52,7 @@ BYTES = AsyncIterator[bytes]
 
 @dataclass(frozen=True, slots=True)
 class Query:
-    """One query parameter, between `low` and `high` where it is a number. Where `kind` is an enum, it is any number of its
-    values, with commas between them."""
+    """A query parameter. A number must be from `low` to `high`. An enum takes a comma-separated list of its values."""
 
     name: str
     kind: type
@@ -77,14 +77,15 @@ class Route:
     """The body's form in release b57ee70, which has `settings` in place of `options`."""
 
 
-_JOB = "a job's id, the beginning of one, or its name"
+_JOB = "a job's ID, a prefix of it, or the job's name"
+_WAIT = Query("wait", float, LONG_WAIT, "How long to wait for the data, in seconds.", high=LONG_WAIT)
 
 ROUTES: tuple[Route, ...] = (
     Route(
         "program",
         "GET",
         "/v1/program",
-        "The version and process of this node.",
+        "Get this node's version and process ID.",
         handlers.program,
         ProgramInfo,
     ),
@@ -92,20 +93,20 @@ ROUTES: tuple[Route, ...] = (
         "status",
         "GET",
         "/v1/status",
-        "Everything at one moment; with `wait`, as soon as the revision differs from `after`.",
+        "Get a snapshot of all nodes, jobs and recent events. With `wait`, respond when the revision differs from `after`.",
         handlers.status,
         MeshStatus,
         query=(
-            Query("after", int, 0, "the revision already seen"),
-            Query("wait", float, 0.0, "seconds to wait for a change at most", high=MAX_WAIT),
+            Query("after", int, 0, "The last revision that you have seen."),
+            Query("wait", float, 0.0, "How long to wait for a change, in seconds.", high=MAX_WAIT),
         ),
     ),
-    Route("nodes", "GET", "/v1/nodes", "Every node known.", handlers.nodes, NodeList),
+    Route("nodes", "GET", "/v1/nodes", "List all known nodes.", handlers.nodes, NodeList),
     Route(
         "node",
         "GET",
         "/v1/nodes/{id}",
-        "One node, by name, short id or the beginning of its id.",
+        "Get one node. `id` is its name, its short ID or a prefix of its ID.",
         handlers.node,
         NodeStatus,
     ),
@@ -113,7 +114,7 @@ ROUTES: tuple[Route, ...] = (
         "sites",
         "GET",
         "/v1/sites",
-        "The sites, who speaks for each, and how others reach it.",
+        "List the sites with their relays and the routes to them.",
         handlers.sites,
         SitesStatus,
     ),
@@ -121,7 +122,7 @@ ROUTES: tuple[Route, ...] = (
         "check_sites",
         "POST",
         "/v1/sites/check",
-        "Try whether this node and those of other sites reach each other.",
+        "Test whether this node and the nodes of other sites can reach each other.",
         handlers.check_sites,
         SitesCheck,
     ),
@@ -129,20 +130,20 @@ ROUTES: tuple[Route, ...] = (
         "jobs",
         "GET",
         "/v1/jobs",
-        "The jobs known, newest first: those that all of the parameters leave.",
+        "List jobs, newest first, optionally filtered. A job must match every filter.",
         handlers.jobs,
         JobList,
         query=(
-            Query("state", JobState, (), "the states of those that are wanted; any where it is missing"),
-            Query("user", str, "", "who submitted them: `ada` from anywhere, or `ada@studio`"),
-            Query("last", int, 0, "the newest so many; 0 for all"),
+            Query("state", JobState, (), "Only jobs in one of these states."),
+            Query("user", str, "", "Only jobs of this user: `ada` on any machine, or `ada@studio`."),
+            Query("last", int, 0, "Only this many of the newest jobs. 0 lists all."),
         ),
     ),
     Route(
         "check",
         "POST",
         "/v1/checks",
-        "Say what is wrong with a job before its files are stored; done where nothing is.",
+        "Validate a job's terms before you upload its files. The response is an error if they are not valid.",
         handlers.check,
         Nothing,
         body=CheckRequest,
@@ -151,7 +152,7 @@ ROUTES: tuple[Route, ...] = (
         "submit",
         "POST",
         "/v1/jobs",
-        "Submit a job whose files were stored before.",
+        "Submit a job whose files you have uploaded with `POST /v1/blobs`.",
         handlers.submit,
         SubmitReceipt,
         body=SubmitRequest,
@@ -161,39 +162,46 @@ ROUTES: tuple[Route, ...] = (
         "submit_pending",
         "POST",
         "/v1/pending-jobs",
-        "Submit a job as soon as all files of its scene are there, read by the node from where they are said to be.",
+        "Submit a job that starts when all files of its scene exist. The node reads them from the given path.",
         handlers.submit_pending,
         SubmitReceipt,
         body=PendingRequest,
         legacy_body=SettingsPendingRequest,
     ),
-    Route("job", "GET", "/v1/jobs/{id}", "One job; `id` is " + _JOB + ".", handlers.job, JobDetail),
+    Route(
+        "job",
+        "GET",
+        "/v1/jobs/{id}",
+        f"Get one job. `id` is {_JOB}. `frames` is null if the job has more than {MAX_LISTED_FRAMES:,} frames.",
+        handlers.job,
+        JobDetail,
+    ),
     Route(
         "frames",
         "GET",
         "/v1/jobs/{id}/frames",
-        "A job frame by frame, a thousand at a time.",
+        "List the state of a job's frames, one page at a time. Frames in the same state may share an entry.",
         handlers.frames,
         FramePage,
-        query=(Query("after", int, 0, "how many frames were seen already"),),
+        query=(Query("after", int, 0, "The value of `seen` on the previous page."),),
     ),
     Route(
         "frame_file",
         "GET",
         "/v1/jobs/{id}/frames/{frame}/file",
-        "A file of a frame as its renderer wrote it, fetched from other nodes where this one lacks it.",
+        "Download a file of a frame as its renderer wrote it. The node fetches it from other nodes if necessary.",
         handlers.frame_file,
         BYTES,
         query=(
-            Query("name", str, "", "which, as the job's `files` name them; the first where it is missing"),
-            Query("wait", float, LONG_WAIT, "seconds to wait for it at most", high=LONG_WAIT),
+            Query("name", str, "", "One of the names in the job's `files`. The default is the first."),
+            _WAIT,
         ),
     ),
     Route(
         "plan",
         "GET",
         "/v1/jobs/{id}/plan",
-        "What a job renders and how; its scene's files are blobs of the job.",
+        "Get a job's manifest and the list of its scene files, which you can download as blobs.",
         handlers.plan,
         JobPlan,
     ),
@@ -201,19 +209,19 @@ ROUTES: tuple[Route, ...] = (
         "results",
         "GET",
         "/v1/jobs/{id}/results",
-        "What was rendered, in the order this node learned of it.",
+        "List a job's results in the order in which this node learned of them.",
         handlers.results,
         ResultPage,
-        query=(Query("after", int, 0, "the cursor of the page before"),),
+        query=(Query("after", int, 0, "The value of `cursor` on the previous page."),),
     ),
     Route(
         "attempts",
         "GET",
         "/v1/jobs/{id}/attempts",
-        "All tries at one frame, failed ones first; without `frame`, every failed try of the job. And those under way.",
+        "List the attempts at one frame, failed ones first, or every failed attempt of the job. Running attempts are included.",
         handlers.attempts,
         AttemptList,
-        query=(Query("frame", int, -1, "the frame's number", low=-1),),
+        query=(Query("frame", int, -1, "The frame number. Omit it for the whole job.", low=-1),),
     ),
     Route(
         "change",
@@ -236,12 +244,17 @@ ROUTES: tuple[Route, ...] = (
         "put_blob",
         "POST",
         "/v1/blobs",
-        "Store bytes; answers with the name to submit them under.",
+        "Upload a file. The response has the digest to use when you submit a job.",
         handlers.put_blob,
         StoredBlob,
         query=(
-            Query("name", str, "", "the file's name, a hint at its format"),
-            Query("mark", str, "", "by which it is to be known again: another one whenever it has changed"),
+            Query("name", str, "", "The file's name, as a hint at its format."),
+            Query(
+                "mark",
+                str,
+                "",
+                "A key for finding this upload again. It must change whenever the file changes.",
+            ),
         ),
         body=BYTES,
     ),
@@ -249,7 +262,7 @@ ROUTES: tuple[Route, ...] = (
         "known_blobs",
         "POST",
         "/v1/blobs/known",
-        "Which files need not be stored again, by the marks that they were stored with.",
+        "Look up earlier uploads by their `mark`, to avoid uploading a file again.",
         handlers.known_blobs,
         KnownBlobs,
         body=FileMarks,
@@ -258,33 +271,33 @@ ROUTES: tuple[Route, ...] = (
         "get_blob",
         "GET",
         "/v1/blobs/{digest}",
-        "A blob's bytes, fetched from other nodes where this one lacks them.",
+        "Download a blob. The node fetches it from other nodes if necessary.",
         handlers.get_blob,
         BYTES,
         query=(
-            Query("job", str, "", _JOB + " that the blob belongs to"),
-            Query("wait", float, LONG_WAIT, "seconds to wait for it at most", high=LONG_WAIT),
+            Query("job", str, "", f"The job that the blob belongs to: {_JOB}."),
+            _WAIT,
         ),
     ),
     Route(
         "pixels",
         "GET",
         "/v1/blobs/{digest}/pixels",
-        "Pixels of a result, one bucket after the other: left, top, width and height (uint32), then the planes of each pixel "
-        "(float32), row by row from the top; all little-endian.",
+        "Download the pixels of a result. Each bucket has its left, top, width and height (uint32), then the planes of each pixel "
+        "(float32), row by row from the top. All numbers are little-endian.",
         handlers.pixels,
         BYTES,
         query=(
-            Query("job", str, "", _JOB + " that the result belongs to"),
-            Query("planes", str, "R,G,B,A", "which, with commas between"),
-            Query("wait", float, LONG_WAIT, "seconds to wait for it at most", high=LONG_WAIT),
+            Query("job", str, "", f"The job that the result belongs to: {_JOB}."),
+            Query("planes", str, "R,G,B,A", "A comma-separated list of planes."),
+            _WAIT,
         ),
     ),
     Route(
         "invite",
         "POST",
         "/v1/invites",
-        "Make a code that lets other machines join.",
+        "Create an invite code with which other machines can join.",
         handlers.invite,
         InviteCode,
         body=InviteRequest,
@@ -293,7 +306,7 @@ ROUTES: tuple[Route, ...] = (
         "invites",
         "GET",
         "/v1/invites",
-        "The invites that still let somebody in.",
+        "List the invites that can still be used.",
         handlers.invites,
         InviteList,
     ),
@@ -301,7 +314,7 @@ ROUTES: tuple[Route, ...] = (
         "withdraw",
         "POST",
         "/v1/invites/withdraw",
-        "Take back invites.",
+        "Withdraw one invite, or all of them.",
         handlers.withdraw,
         Withdrawn,
         body=Withdrawal,
@@ -310,30 +323,33 @@ ROUTES: tuple[Route, ...] = (
         "remove",
         "POST",
         "/v1/nodes/{id}/remove",
-        "Put a node out of the mesh for good.",
+        "Remove a node from the mesh permanently.",
         handlers.remove,
         Removed,
         body=Removal,
     ),
-    Route(
-        "grant", "POST", "/v1/nodes/{id}/grant", "Make a node's machine an admin's.", handlers.grant, Named
-    ),
+    Route("grant", "POST", "/v1/nodes/{id}/grant", "Make a node an admin.", handlers.grant, Named),
     Route(
         "revoke",
         "POST",
         "/v1/nodes/{id}/revoke",
-        "Take an admin's right from a node.",
+        "Revoke a node's admin rights.",
         handlers.revoke,
         Named,
     ),
     Route(
-        "log", "GET", "/v1/log", "Who did what to the mesh and to jobs, oldest first.", handlers.log, MeshLog
+        "log",
+        "GET",
+        "/v1/log",
+        "Get the log of changes to membership and jobs, oldest first.",
+        handlers.log,
+        MeshLog,
     ),
     Route(
         "rotate_key",
         "POST",
         "/v1/rotate-key",
-        "Replace the key that seals gossip, without a pause.",
+        "Replace the key that encrypts gossip, without interrupting the mesh.",
         handlers.rotate_key,
         RotatedKey,
     ),
@@ -341,14 +357,14 @@ ROUTES: tuple[Route, ...] = (
         "leave",
         "POST",
         "/v1/leave",
-        "Hand back work, tell the others, and stop this node.",
+        "Hand back this node's work, notify the other nodes and stop it.",
         handlers.leave,
         Nothing,
     ),
 )
 
 EVENTS_PATH = "/v1/events"
-EVENTS_ABOUT = "A WebSocket that sends every event after number `after` as one JSON object each."
+EVENTS_ABOUT = "Open a WebSocket that sends each event after number `after` as a JSON object."
 EVENTS_ANSWER = EventStatus
 DOCUMENT_PATH = "/v1/openapi.json"
 
@@ -357,4 +373,4 @@ PATH_PATTERNS = {
     "frame": "[0-9]{1,9}",
     "action": "|".join(action.value for action in JobAction),
 }
-"""What a path parameter may be; anything without slashes where none is given."""
+"""The pattern of each path parameter. Those not listed accept any text without slashes."""

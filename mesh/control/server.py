@@ -122,4 +122,4 @@ class _Impatient:
         with trio.move_on_after(STALLED_SECONDS) as limit:
             await self._stream.send_all(data)
         if limit.cancelled_caught:
-            raise trio.BrokenResourceError(f"the client took nothing for {STALLED_SECONDS:g} s")
+            raise trio.BrokenResourceError(f"the client read nothing for {STALLED_SECONDS:g} s")

@@ -22,7 +22,7 @@ MOST_LIMIT = 1000
 
 
 class BadTerms(MeshError):
-    """The job cannot be treated like that: {reason}. See `mesh submit --help` and `mesh edit --help` for what is allowed."""
+    """The job's settings are not valid: {reason}. See `mesh submit --help` and `mesh edit --help` for what is allowed."""
 
     kind = "BadTerms"
     exit_code = ExitCode.USAGE
@@ -105,12 +105,12 @@ class Steering:
                 ]
         mistakes.tell()
         if not edits:
-            raise BadTerms(reason="nothing was asked to be changed")
+            raise BadTerms(reason="no change was requested")
         return edits
 
     def _jobs(self, names: tuple[str, ...]) -> tuple[JobId, ...]:
         if len(names) > MOST_JOBS:
-            raise BadTerms(reason=f"it may come after at most {MOST_JOBS} jobs")
+            raise BadTerms(reason=f"it can wait for at most {MOST_JOBS} jobs")
         return _each(self._find_job, names)
 
     def _leads_to(self, job: JobId, others: tuple[JobId, ...]) -> bool:
@@ -124,7 +124,7 @@ class Steering:
 
     def _nodes(self, names: tuple[str, ...]) -> tuple[NodeId, ...]:
         if len(names) > MOST_NODES:
-            raise BadTerms(reason=f"more than {MOST_NODES} nodes are named; use tags for so many")
+            raise BadTerms(reason=f"more than {MOST_NODES} nodes are named; use tags instead")
         return _each(lambda name: self._me if name == HERE else self._find_node(name), names)
 
 
@@ -141,7 +141,7 @@ def _each(find: Callable[[str], T], names: tuple[str, ...]) -> tuple[T, ...]:
 
 def _chunk(frames: int) -> int:
     if not 0 <= frames <= 1_000_000:
-        raise BadTerms(reason=f"a chunk of {frames} frames")
+        raise BadTerms(reason=f"its chunk must be from 0 to 1000000 frames, not {frames}")
     return frames
 
 
@@ -149,12 +149,12 @@ def _site(path: str) -> str:
     try:
         return str(read_site(path))
     except ValueError as error:
-        raise BadTerms(reason=f"the site {path!r}; it is {error}") from None
+        raise BadTerms(reason=f"the site {path!r} is not {error}") from None
 
 
 def _memory(size: int) -> int:
     if size < 0:
-        raise BadTerms(reason="a need of less than no memory")
+        raise BadTerms(reason="its memory requirement cannot be negative")
     return size
 
 
@@ -177,16 +177,14 @@ def _limit(frames: str, own: Sequence[int]) -> tuple[str, ...]:
     chosen = parse_frames(frames)
     text = format_frames(chosen)
     if not set(chosen) & set(own):
-        raise BadTerms(reason=f"it has no frame of {text}, but {format_frames(own)}")
+        raise BadTerms(reason=f"it has none of the frames {text} (its frames are {format_frames(own)})")
     if len(text) > MOST_LIMIT or not are_few(parse_ranges(text)):
-        raise BadTerms(
-            reason="the frames to render for now are too many that stand apart; choose fewer, or a range"
-        )
+        raise BadTerms(reason="the frame set has too many separate frames; choose fewer, or a range")
     return (text,)
 
 
 def _tags(tags: tuple[str, ...]) -> tuple[str, ...]:
     tags = tuple(map(composed, tags))
     if len(tags) > MOST_TAGS or any(not 0 < len(tag) <= 32 for tag in tags):
-        raise BadTerms(reason=f"it may ask for at most {MOST_TAGS} tags of 1 to 32 characters")
+        raise BadTerms(reason=f"it can require at most {MOST_TAGS} tags of 1 to 32 characters")
     return tuple(dict.fromkeys(tags))

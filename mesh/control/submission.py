@@ -1,6 +1,6 @@
-"""Makes a job of a scene file: has its engine look at it, sends its files to the node, submits.
+"""Turns a scene file into a job: lets its engine inspect it, uploads its files to the node and submits it.
 
-Runs in the command's process, which reads the scene with the user's rights. Loads no image or geometry.
+This runs in the command's process, which reads the scene with the user's permissions. It loads no images or geometry.
 """
 
 from __future__ import annotations
@@ -46,14 +46,14 @@ class BadJobName(MeshError):
 
 
 class NoSceneFile(MeshError):
-    """There is no scene file {file}. Check the path or, where it is still to come, submit it with --wait-for-files."""
+    """There is no scene file {file}. Check the path. If the file does not exist yet, submit it with --wait-for-files."""
 
     kind = "NoSceneFile"
     exit_code = ExitCode.USAGE
 
 
 class SceneIsFolder(MeshError):
-    """{file} is a folder. Name the scene file in it that is to be rendered."""
+    """{file} is a folder. Give the path of the scene file that you want to render."""
 
     kind = "SceneIsFolder"
     exit_code = ExitCode.USAGE
@@ -61,21 +61,21 @@ class SceneIsFolder(MeshError):
 
 @dataclass(frozen=True, slots=True)
 class JobWish:
-    """What somebody asks for."""
+    """A user's request for a job."""
 
     engine: Engine[Any]
     wish: contract.Wish[Any]
     name: str = ""
     terms: JobTerms = field(default_factory=JobTerms)
     allow_outside: bool = False
-    """Send along whatever the scene names, wherever it lies."""
+    """Upload every file that the scene refers to, even from outside its project."""
     libraries: tuple[str, ...] = ()
-    """Folders from which scenes may take files without being asked about them."""
+    """Folders whose files any scene may upload without `allow_outside`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Prepared:
-    """A job that is known to be possible, before anything is sent. `warnings` are for the user."""
+    """A job that has been validated but not yet uploaded. `warnings` are for the user."""
 
     name: str
     engine: Engine[Any]
@@ -94,7 +94,7 @@ class Prepared:
         return to_settings(self.plan.options, self.plan.picture)
 
     def request(self, files: tuple[SceneFile, ...], build: str, submitted_by: str) -> SubmitRequest:
-        """What a node is asked for, once it has the files."""
+        """The request to send once the node has the files."""
         plan = self.plan
         return SubmitRequest(
             name=self.name,
@@ -112,7 +112,7 @@ class Prepared:
         )
 
     def warnings_of(self, build: str, mesh: MeshStatus | None = None) -> tuple[str, ...]:
-        """Those that are known only once a build is chosen; with the `mesh` that it was chosen of, they say why."""
+        """The warnings that depend on the chosen build. If `mesh` is given, they also explain the choice."""
         plan, warnings = self.plan, []
         if other := self.engine.unexpected(plan.options, build):
             warnings.append(other + (self._passed_over(build, mesh) if mesh else ""))
@@ -123,7 +123,7 @@ class Prepared:
         return tuple(warnings)
 
     def _passed_over(self, build: str, mesh: MeshStatus) -> str:
-        """The build that would render it but for its needs, as the end of a sentence."""
+        """Names the preferred build that lacks what the job needs, as the end of a sentence."""
         name, needs = self.engine.name, self.plan.needs
         first = self.engine.choose(self.plan.options, (*_builds(name, (), mesh), build))
         if first in (build, *_builds(name, needs, mesh)):
@@ -133,14 +133,14 @@ class Prepared:
 
 
 def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str) -> Picture:
-    """A scene is looked at before it is known which build renders it, and that one may not cut it so."""
+    """The planned picture, left uncut if the build cannot render it in pieces. The build is chosen after planning."""
     if planned.has_last_step and engine.kept_whole_by(options, build):
         return Picture(planned.width, planned.height, files=planned.files)
     return planned
 
 
 def engine_of(scene: Path) -> Engine[Any]:
-    """The one that renders scenes of this kind. Raises SceneIsFolder, NoEngineFor."""
+    """The engine for this type of scene file. Raises SceneIsFolder, NoEngineFor."""
     if scene.is_dir():
         raise SceneIsFolder(file=scene)
     return engine_for(scene)
@@ -148,9 +148,9 @@ def engine_of(scene: Path) -> Engine[Any]:
 
 @accepts_wish
 def prepare(job: JobWish) -> Prepared:
-    """Have the engine look at the scene, and find its files. Sends nothing.
+    """Lets the engine inspect the scene, and finds its files. Uploads nothing.
 
-    Raises all that is wrong: NoSceneFile, SceneIsFolder, BadJobName, MissingFiles, and what the engine finds.
+    Raises every validation error together: NoSceneFile, SceneIsFolder, BadJobName, MissingFiles and the engine's own.
     """
     mistakes = Mistakes()
     wish, scene, name = job.wish, job.wish.scene, ""
@@ -180,7 +180,10 @@ def prepare(job: JobWish) -> Prepared:
     if plan.memory > terms.memory_bytes:
         terms = replace(terms, memory_bytes=plan.memory)
         gigabytes = f"{plan.memory / 1e9:.1f} GB"
-        notes = (*notes, f"it needs at least {gigabytes} of memory: only nodes with so much render it")
+        notes = (
+            *notes,
+            f"it needs at least {gigabytes} of memory, so only nodes with that much will render it",
+        )
     return Prepared(name, job.engine, plan, files, notes, terms)
 
 
@@ -193,7 +196,7 @@ def _check_scene_file(scene: Path) -> None:
 
 
 def names_of(plan: Plan[Any]) -> SceneNames:
-    """What it asks for."""
+    """The files that a plan needs."""
     return SceneNames(
         {file.name: file.local for file in plan.files},
         {file.name: file.least for file in plan.files},
@@ -204,7 +207,7 @@ def names_of(plan: Plan[Any]) -> SceneNames:
 
 @accepts_wish
 def job_name(job: JobWish) -> str:
-    """What the job is to be called. Raises BadJobName."""
+    """The job's name, which defaults to that of the scene file. Raises BadJobName."""
     name = job.name or job.wish.scene.stem
     if not 0 < len(name) <= 100 or not name.isprintable() or "/" in name:
         raise BadJobName(name=name, reason="it must be at most 100 printable characters without slashes")
@@ -212,7 +215,7 @@ def job_name(job: JobWish) -> str:
 
 
 def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: MeshStatus) -> str:
-    """The build of an engine that is to render a job, of those on nodes that have what it `needs`. Raises NoBuild."""
+    """Chooses the engine's build for a job, among those on nodes that offer what it `needs`. Raises NoBuild."""
     try:
         return engine.choose(options, _builds(engine.name, needs, mesh))
     except NoBuild:
@@ -224,7 +227,7 @@ def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: 
 
 
 def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
-    """This node's first, then those that most have."""
+    """This node's builds first, then the others by the number of nodes that have them."""
     here: list[str] = []
     elsewhere: Counter[str] = Counter()
     for node in mesh.nodes:
@@ -239,7 +242,9 @@ def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, .
 def find_build(
     engine: Engine[Any], options: Any, needs: Sequence[str], client: Client
 ) -> tuple[str, MeshStatus]:
-    """As `choose_build`, once nodes that look for their renderers have found them; and the mesh that it was chosen of."""
+    """Like `choose_build`, but waits for nodes that are still detecting their renderers. Also returns the status it
+    used.
+    """
     mesh = client.status()
     while True:
         try:
@@ -257,10 +262,10 @@ def submit(
     submits: Callable[[], None] = lambda: None,
     warn: Callable[[str], None] = lambda _warning: None,
 ) -> SubmitReceipt:
-    """Store every file with the node that it has not yet, then submit; `sent` hears of the bytes of each file that went, and
-    `submits` is called when there may be a job from then on. `warn` hears what comes of the choice of a build.
+    """Uploads the files that the node does not have yet, then submits the job.
 
-    Raises NoBuild, UnreadableSceneFile, and what the node raises, such as DiskFull.
+    `sent` is called with the size of each file, `submits` just before the job may come to exist, and `warn` with each
+    warning about the chosen build. Raises NoBuild, UnreadableSceneFile and the node's errors, such as DiskFull.
     """
     client.check(CheckRequest(prepared.terms))
     build, mesh = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
@@ -280,9 +285,9 @@ def submit(
 
 @accepts_wish
 def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
-    """Have the node submit it once all files of its scene are there, whether or not anybody still waits for that.
+    """Asks the node to submit the job once all files of its scene exist, even if the caller has exited by then.
 
-    Raises BadJobName, and what the node raises.
+    Raises BadJobName and the node's errors.
     """
     wish = job.wish
     return client.submit_pending(
@@ -303,5 +308,5 @@ def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
 
 
 def submitter() -> str:
-    """user@host, as others see who asked."""
+    """The submitter's name as other nodes show it: user@host."""
     return f"{this_user()}@{socket.gethostname()}"

@@ -1,15 +1,14 @@
-"""What a renderer is to the mesh: an `Engine`, one object that says all there is to know of it.
+"""The interface between the mesh and a renderer. An engine implements `Engine` and `Session`.
 
-It lives in a folder of its own, and an entry point of the group `mesh.engines` names it; nothing outside that folder
-does. Three processes ask it things, in this order:
+Each engine is a package, registered by an entry point of the group `mesh.engines`. Three processes call it, in this order:
 
-1. The node: `builds`, and `explore` beside its work. What it finds is told to everybody.
-2. `mesh submit`: `options` (which make its flags and their help), `plan` (which files go along, what is rendered, what
-   to tell the user), `choose` (which build). From then on the options are bytes that only the engine reads: nodes without
-   it keep the job, lend its work and copy its results as they do any other's.
-3. The renderer process, a child of the node: `open`, and then the `Session` for each unit of work.
+1. The node calls `builds`, and `explore` in the background. It announces the builds to all other nodes.
+2. `mesh submit` makes flags and help from `options`, calls `plan` to learn what to upload and render, and calls `choose` to
+   pick a build. From then on the options are bytes that only the engine reads. Nodes without the engine still keep the job,
+   hand out its work and copy its results.
+3. The renderer process, a child of the node, calls `open` and then the `Session` for each unit of work.
 
-The first two have no time for heavy imports: they belong into `open`.
+The first two must start quickly, so keep heavy imports inside `open`.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ Version 1 is the contract of release 03456bd.
 """
 
 Options = TypeVar("Options")
-"""An engine's own frozen dataclass, its fields made by `mesh.engines.options.option`."""
+"""An engine's own frozen dataclass, whose fields are made by `mesh.engines.options.option`."""
 
 
 # --- on the node ------------------------------------------------------------------------------------------
@@ -47,16 +46,17 @@ class Build:
     """One version of a renderer on this machine. A job is rendered by nodes whose builds have the same name."""
 
     name: str
-    """At most 48 bytes: `4.5.1`. Where two machines' pictures may differ, so must these."""
+    """At most 48 bytes, such as `4.5.1`. If two machines may render different images, their names must differ."""
     place: str = ""
-    """What `open` needs in order to find it here, such as its path. Never leaves the machine."""
+    """What `open` needs to find the build on this machine, such as its path. It never leaves the machine."""
     reads: tuple[str, ...] = ()
-    """Folders and files that it needs beside those of the system and of this program, such as the one it is installed in:
-    renderers reach nothing else."""
+    """Folders and files that it must read besides those of the system and of mesh, such as its installation folder. The
+    sandbox hides everything else.
+    """
     offers: tuple[str, ...] = ()
-    """What this machine has for it, as tags that a job can ask for: `cuda`, `optix`, the licence of a plug-in."""
+    """Capabilities of this machine that a job can require, such as `cuda`, `optix` or a plug-in's licence."""
     lanes: tuple[Lanes, ...] = ()
-    """Where it renders frames of a job beside each other, as on several graphics cards; the best first."""
+    """Ways to render several frames of a job at once, such as on several graphics cards. The best comes first."""
 
 
 # --- at submit --------------------------------------------------------------------------------------------
@@ -64,7 +64,7 @@ class Build:
 
 @dataclass(frozen=True, slots=True)
 class Wish(Generic[Options]):
-    """What somebody asks for. None leaves it to the scene."""
+    """A user's request. None means that the scene decides."""
 
     scene: Path
     options: Options
@@ -72,51 +72,52 @@ class Wish(Generic[Options]):
     size: tuple[int, int] | None = None
     """Width and height in pixels."""
     folder: Path = Path()
-    """Where relative paths among the options begin."""
+    """The folder that relative paths in the options start from."""
     allow_missing: bool = False
-    """Go on without what a scene can do without."""
+    """Continue without missing files that the scene can be rendered without."""
     settings: Mapping[str, object] = field(default_factory=dict)
     """The table `[engines.NAME]` of mesh.toml on the machine that submits."""
 
 
 @dataclass(frozen=True, slots=True)
 class Needed:
-    """A file that a scene asks for, whether or not it is there. Who submits looks, and names all that are missing."""
+    """A file that a scene refers to. It need not exist: the submitter checks, and reports all missing files together."""
 
     name: str
-    """Its path in the scene's folder as renderers see it: relative, with slashes, never outside of it."""
+    """Its path in the scene's folder as renderers see it. It is relative, uses slashes and stays inside that folder."""
     local: Path
     least: int = 1
-    """Bytes that it must have, where the scene says so: a file that is still being copied has fewer."""
+    """Its minimum size in bytes, if the scene states one. A smaller file is still being copied."""
     optional: bool = False
-    """It may be missing when the engine examines the scene, and then says what to do about it."""
+    """It may be missing when `examine` is called, which then decides what to do."""
     by_hand: bool = False
-    """The user named it, so that it may lie anywhere. Others that lie outside of the scene's project are asked about."""
+    """The user named it, so it may be anywhere. Other files outside the scene's project need --allow-outside."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan(Generic[Options]):
-    """What is going to be rendered, all choices made: nothing in it depends on the machine that submits."""
+    """What will be rendered, with every choice made. Nothing in it depends on the submitting machine."""
 
     files: tuple[Needed, ...]
-    """The one to open first."""
+    """The scene file comes first."""
     frames: tuple[int, ...]
     picture: Picture
     options: Options
-    """With paths as they are in the scene's folder."""
+    """Paths in them are relative to the scene's folder."""
     project: Path | None = None
-    """The folder on this machine whose files surely belong to the scene, as `project_of` gives it; None for the one that it lies in."""
+    """The folder on this machine whose files belong to the scene, from `project_of`. None means the scene's own folder."""
     notes: tuple[str, ...] = ()
     """What the user should know before anything is rendered, as continuations of `Note: `."""
     problems: tuple[MeshError, ...] = ()
-    """What keeps this scene from being rendered so: told all at once."""
+    """Errors that prevent rendering. They are reported together."""
     memory: int = 0
-    """Bytes without which it cannot be rendered; 0 where that is not known."""
+    """The minimum memory needed to render it, in bytes, or 0 if that is unknown."""
     needs: tuple[str, ...] = ()
-    """What only some machines have: see `Build.offers`."""
+    """Capabilities that only some machines have: see `Build.offers`."""
     beside: tuple[str, ...] = ()
-    """Files that every frame has under names of their own, as far as these are known, so that the user's folder can be looked at
-    beforehand. One run of hashes stands for the frame's number: `masks/####.png`."""
+    """Additional files of every frame that have their own names, so that the output folder can be checked in advance.
+    Frame padding stands for the frame number: `masks/####.png`.
+    """
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -124,10 +125,10 @@ class Plan(Generic[Options]):
 
 @dataclass(frozen=True, slots=True)
 class Scene(Generic[Options]):
-    """What a session is opened for."""
+    """The job that a session is opened for."""
 
     folder: Path
-    """The scene's files; not to be written to. Names that a scene or a job gives are opened through `mesh.scenes.folder`."""
+    """The scene's files, read-only. Open any name that comes from a scene or job through `mesh.scenes.folder`."""
     entry: str
     frames: Sequence[int]
     picture: Picture
@@ -135,12 +136,13 @@ class Scene(Generic[Options]):
     build: Build
     threads: int
     work: Path
-    """A folder for whatever it writes, gone with the process."""
+    """A scratch folder, deleted when the process ends."""
     cache: Path
-    """A folder for what is made once on a machine, such as compiled kernels; other processes use it too. Not to be written to
-    where `runs_programs`."""
+    """A folder shared with other processes for what is built once per machine, such as compiled kernels. It is
+    read-only if the engine `runs_programs`.
+    """
     compiling: Callable[[], None] = lambda: None
-    """To be called before the renderer itself is compiled, so that people know what they wait for."""
+    """Call this before compiling the renderer itself, so that users see what they are waiting for."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,10 +150,11 @@ class File:
     """A finished file of a frame."""
 
     name: str
-    """Where it belongs below the user's output folder. A star at the beginning stands for what the user calls the frame:
-    `*.png`, `*.depth.exr`, `masks/0012.png`."""
+    """Its path in the user's output folder. A leading star stands for the user's name for the frame: `*.png`,
+    `*.depth.exr`, `masks/0012.png`.
+    """
     content: Path | bytes
-    """Where it is now, which is the caller's from now on; or its bytes, where they are few."""
+    """Its current path, or its bytes if it is small. The caller takes ownership of the file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,16 +166,16 @@ class Files:
 
 
 class Control(Protocol):
-    """How a running unit is watched and steered; all of it may be called from any thread."""
+    """Reports on a running unit and limits it. Every method may be called from any thread."""
 
     def progress(self, fraction: float) -> None: ...
 
     def limit(self) -> int:
-        """Buckets from this one on are no longer wanted; at or below the unit's start: give up."""
+        """Buckets from this one on are no longer wanted. If it is at or below the unit's start, raise GivenUp."""
         ...
 
     def warn(self, sentence: str) -> None:
-        """Something about the unit that people should know, though it goes on."""
+        """Shows users a warning about the unit, which continues to render."""
         ...
 
 
@@ -187,35 +190,40 @@ class FailedHere(MeshError):
 
 
 class Session(ABC):
-    """One open scene, the only one of its process. Used by one thread at a time, and ended with its process.
+    """An open scene, the only one in its process. One thread uses it at a time, and it ends with its process.
 
-    Its methods raise GivenUp; FailedHere for what another machine may well do (a program that crashed, no licence left);
-    any other MeshError for what would fail everywhere; MemoryError, or SceneTooLarge, where this machine is too small.
-    Anything else ends the process, which costs one attempt.
+    Its methods raise GivenUp if the unit is no longer wanted; FailedHere if another machine may succeed (a crash, no
+    licence left); any other MeshError if it would fail everywhere; and MemoryError or SceneTooLarge if this machine is
+    too small. Any other exception ends the process and costs one attempt.
     """
 
     warnings: tuple[str, ...] = ()
-    """What people should know of the scene, now that it is open."""
+    """Warnings about the scene that were found while opening it."""
 
     @abstractmethod
     def render(self, unit: Unit, control: Control) -> Payload | Files:
-        """The unit's pixels or files. They may be of fewer buckets: from its start to where the limit fell, or to what
-        fits into memory.
+        """Renders a unit to pixels or files. The result may end early: at the limit, or at what fits into memory.
 
-        Where the picture `has_last_step`, a unit is either the whole frame with its last step (`Picture.positions` of them),
-        whose files are wanted, or a piece without it, whose pixels are. So are those of a whole frame whose limit falls, also
-        where that is noticed in the middle of the last step. Pieces of one frame come one after the other as a rule: a
-        session may keep the frame open for the next, until it is asked for another frame or to `finish` this one."""
+        If the picture `has_last_step`, a unit is either the whole frame with its post-processing (`Picture.positions`),
+        which returns files, or a piece without it, which returns pixels. A whole frame whose limit is lowered returns
+        pixels too, even if post-processing has begun. The pieces of a frame usually arrive in order, so a session may
+        keep the frame open until it is asked for another frame or to `finish` this one.
+        """
 
     def finish(self, frame: int, pieces: Sequence[Payload], control: Control) -> Files:
-        """The last step of a frame that was rendered in pieces: its files, as if it had been rendered whole. The pieces are
-        in order and have all buckets between them, whichever nodes rendered them. Asked only where the picture
-        `has_last_step`."""
+        """Post-processes a frame that was rendered in pieces, and returns the same files as if it had been rendered
+        whole.
+
+        The pieces are in order and cover every bucket, whichever nodes rendered them. Only called if the picture
+        `has_last_step`.
+        """
         raise NotImplementedError
 
     def turn_to(self, scene: Scene[Any]) -> None:
-        """Go on with a later job of the same `Traits.series`, as if opened for it, and keep what is sure to be the same. The folders
-        of earlier ones stay. Where it raises a MeshError, the job is opened in a new process."""
+        """Switches to a later job of the same `Traits.series`, keeping whatever is certain to be unchanged.
+
+        The folders of earlier jobs remain. If this raises a MeshError, the job is opened in a new process.
+        """
         raise NotImplementedError
 
 
@@ -235,50 +243,54 @@ class NotInstallable(MeshError):
 
 
 class Engine(ABC, Generic[Options]):
-    """One renderer. Made without arguments, once a process."""
+    """One renderer. It is constructed without arguments, once per process."""
 
     name: ClassVar[str]
-    """What people write after `--engine`; at most 24 letters."""
+    """The value of `--engine`, at most 24 characters."""
     needs_contract: ClassVar[int] = 1
     """The lowest `CONTRACT_VERSION` that the engine works with. A release that has an older contract refuses the engine."""
     about: ClassVar[str]
-    """What it renders, in a few words of help."""
+    """What it renders, in a few words for the help text."""
     scenes: ClassVar[str] = ""
-    """Whose files it renders, such as `Blender`; none for any."""
+    """The application whose files it renders, such as `Blender`. Empty if it takes any file."""
     endings: ClassVar[tuple[str, ...]] = ()
-    """Of the scene files that are its own, such as `.blend`: nobody needs to name the engine then."""
+    """File extensions, such as `.blend`, that select this engine without `--engine`."""
     options: type[Options]
     examples: ClassVar[tuple[str, ...]] = ()
     """Commands for the help of `mesh submit`, without the first two words."""
     knows_frames: ClassVar[bool] = False
-    """Its scenes say which frames they have."""
+    """Its scene files specify their frame range."""
     writes_files: ClassVar[bool] = False
-    """Its results are finished files: nobody chooses later how they look."""
+    """Its results are finished files, so their look cannot be chosen when they are collected."""
     comes_along: ClassVar[bool] = False
-    """It needs nothing beside this program: the one that is meant where nobody names a scene or an engine."""
+    """It is bundled with mesh, and is the default if the user names neither a scene nor an engine."""
     runs_programs: ClassVar[bool] = True
-    """Scenes may bring programs of their own, or it is one itself: false only where a scene is data and nothing else. Such an
-    engine is off on machines that cannot confine it, until their owner allows it."""
+    """False only if its scenes are pure data. An engine that runs programs is disabled on machines without a sandbox,
+    unless their owner allows it.
+    """
     retraces: ClassVar[bool] = False
-    """It can tell the path of one sample: see `retrace`."""
+    """It can report the path of one sample: see `retrace`."""
 
     @abstractmethod
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
-        """Those of this machine, the best first, at once. `settings` is the table `[engines.NAME]` of its mesh.toml. Raises
-        BadConfig for what is wrong there."""
+        """The builds on this machine, best first. This must return at once.
+
+        `settings` is the table `[engines.NAME]` of its mesh.toml. Raises BadConfig if that is not valid.
+        """
 
     def explore(self, settings: Mapping[str, object]) -> None:
-        """Find out what takes longer, such as by starting programs, for `builds` to know it from then on. A node does it beside
-        its work, and again every few seconds: what is known already takes no time."""
+        """Does the slow part of detecting builds, such as starting programs, and remembers the result for `builds`.
+
+        A node calls this in the background every few seconds, so it must be quick once there is nothing new to detect.
+        """
 
     def install(self, version: str, tell: Callable[[str], None]) -> None:  # noqa: ARG002 - most come with their makers' installer
-        """Set a version up on this machine, for this user; `tell` gets sentences about what is going on. Raises
-        MeshError."""
+        """Installs a version on this machine for this user, and passes progress messages to `tell`. Raises MeshError."""
         raise NotInstallable(engine=self.name)
 
     @abstractmethod
     def plan(self, wish: Wish[Options]) -> Plan[Options]:
-        """Look at the scene and settle everything. Raises MeshError where it cannot even be looked at."""
+        """Inspects the scene and makes every choice. Raises MeshError if the scene cannot be read at all."""
 
     def examine(
         self,
@@ -286,51 +298,67 @@ class Engine(ABC, Generic[Options]):
         plan: Plan[Options],
         files: Mapping[str, Path],  # noqa: ARG002
     ) -> Plan[Options]:
-        """Look through the scene as a renderer does, now that its files are there: `files`, by their names. What this takes is
-        done once, before anything is sent. Raises what would keep it from being rendered."""
+        """Checks the scene as a renderer would read it, once and before anything is uploaded.
+
+        `files` maps the names in the plan to local paths. Raises any error that would prevent rendering.
+        """
         return plan
 
     def check(self, wish: Wish[Options]) -> tuple[MeshError, ...]:  # noqa: ARG002 - most have nothing to say
-        """What is wrong with a wish by itself, whatever the scene, which may not even be there."""
+        """Errors in the request itself, regardless of the scene, which may not exist yet."""
         return ()
 
     def glance(self, wish: Wish[Options]) -> Options | None:  # noqa: ARG002 - most scenes ask for no version
-        """Enough to `choose` by, of a scene that has no plan: that the mesh has no build for it is then told with all else that is
-        wrong. None where that is not known."""
+        """Enough of the options to `choose` a build for a scene that could not be planned, or None if that is unknown.
+
+        This lets a missing build be reported together with the other errors.
+        """
         return None
 
     def choose(self, options: Options, builds: Sequence[str]) -> str:  # noqa: ARG002 - for those that have several
-        """Which of the mesh's builds renders the job: those of the submitting machine come first, then those that most
-        nodes have. Raises NoBuild, with what to do about it."""
+        """Chooses the build that renders the job. Raises NoBuild, with a remedy.
+
+        `builds` has those of the submitting machine first, then the others by the number of nodes that have them.
+        """
         if not builds:
             raise NoBuild(engine=self.name, which="", hint="`mesh nodes` lists the renderers of each node.")
         return builds[0]
 
     def kept_whole_by(self, options: Options, build: str) -> str:  # noqa: ARG002 - most builds cut alike
-        """What keeps the chosen build from rendering the pieces of a picture that `has_last_step`, as a continuation of
-        `because of `: its frames are rendered whole then. Nothing where it can."""
+        """Why this build cannot render a picture that `has_last_step` in pieces, as a continuation of `because of `.
+
+        If there is a reason, frames are rendered whole. Otherwise this is empty.
+        """
         return ""
 
     def unexpected(self, options: Options, build: str) -> str:  # noqa: ARG002 - most scenes ask for no version
-        """Which build renders it, where people expect another, as a continuation of `Note: `. Else nothing."""
+        """A note that the chosen build is not the one users would expect, as a continuation of `Note: `. Otherwise
+        empty.
+        """
         return ""
 
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
-        """What to do where no node has all that a job `needs`."""
+        """The remedy to suggest if no node has everything that a job `needs`."""
         return "`mesh engines` lists what each node offers."
 
     @abstractmethod
     def traits(self, options: Options) -> Traits:
-        """How it treats a job with these options."""
+        """What the scheduler must know about a job with these options."""
 
     def load(self, cache: Path) -> None:
-        """Load what every scene needs, in a process that does not know its scene yet; `cache` is as in `Scene`. Renderers
-        are forks of that process, which has no thread therefore, nor anything open that two of them cannot share."""
+        """Loads what every scene needs, in a process that has no scene yet. `cache` is the same as in `Scene`.
+
+        Renderers are forked from that process, so it must not start threads or open anything that they cannot share.
+        """
 
     @abstractmethod
     def open(self, scene: Scene[Options]) -> Session:
-        """Open a scene in this process. Raises what `Session` does. Programs that it starts end with this process."""
+        """Opens a scene in this process. Raises the same errors as a `Session`. Programs that it starts end with this
+        process.
+        """
 
     def retrace(self, scene: Scene[Options], frame: int, x: int, y: int, sample: int) -> Story:
-        """What a sample met of the pixel (x, y), counted from the top left; -1 for its brightest. Raises as `open` does."""
+        """The path of one sample of pixel (x, y), counted from the top left. Sample -1 is the brightest. Raises the
+        same errors as `open`.
+        """
         raise NotImplementedError

@@ -20,7 +20,7 @@ from mesh.errors import ExitCode, MeshError
 GROUP = "mesh.engines"
 TEST_GROUP = "mesh.test_engines"
 TEST_ENGINES = "MESH_TEST_ENGINES"
-"""The environment variable that, set to anything, adds the engines that are for tests and benchmarks alone."""
+"""If this environment variable is set, the engines for tests and benchmarks are available too."""
 
 
 class NoEngine(MeshError):
@@ -31,7 +31,7 @@ class NoEngine(MeshError):
 
 
 class NoEngineFor(MeshError):
-    """No installed engine recognises {file} as a scene file. The known file extensions are {endings}. Choose an engine with --engine: {known}."""
+    """{file} is not a supported scene file. The installed engines recognise the file extensions {endings}. Choose an engine with --engine: {known}."""
 
     kind = "NoEngineFor"
     exit_code = ExitCode.USAGE
@@ -66,7 +66,7 @@ def engine(name: str) -> Engine[Any]:
 
 @cache
 def engines() -> tuple[Engine[Any], ...]:
-    """All that can be loaded, first what comes along; of others the reason is in the log."""
+    """Every engine that can be loaded, with the bundled one first. The others are reported on standard error."""
     found = []
     for name in _points():
         try:
@@ -79,7 +79,7 @@ def engines() -> tuple[Engine[Any], ...]:
 
 
 def engine_for(scene: Path) -> Engine[Any]:
-    """The one whose scenes end like this. Raises NoEngineFor."""
+    """The engine for the scene's file extension. Raises NoEngineFor."""
     ending = scene.suffix.lower()
     for one in engines():
         if ending in one.endings:

@@ -132,7 +132,7 @@ def collects(node: NodeProcess, job: str, folder: Path) -> str:
     with node.connect() as client, work_folder(pattern) as work, WriterClient() as writer:
         updates = Collector(client, writer, job, range(1, status.frames_total + 1), pattern, work).run()
         said = (one.held_up for one in updates if isinstance(one, Looked))
-        return next((words for words in said if "This is tried for" in words), "")
+        return next((words for words in said if "Retrying for another" in words), "")
 
 
 # --- pixels -------------------------------------------------------------------------------------------
@@ -168,7 +168,7 @@ def test_a_frame_that_is_never_sent_is_rendered_by_what_collect_proposes(
     job_once(ada, job, is_over)
 
     refusal = collects(ada, job, tmp_path)
-    assert "eve, which does not send it" in refusal
+    assert "eve, which is not sending it" in refusal
     does(ada, *refusal.partition("with: mesh ")[2].split()[:2])
 
     assert collects(ada, job, tmp_path) == ""
@@ -198,7 +198,7 @@ def test_who_collects_gets_no_program_and_nothing_outside_his_folder(
 
     assert [file.name for file in tmp_path.rglob("*") if file.is_file()] == arrives
     assert bool(refusal) != bool(arrives)
-    assert "does not send it" not in refusal
+    assert "is not sending it" not in refusal
 
 
 @pytest.mark.parametrize(

@@ -93,7 +93,7 @@ def test_the_last_root_key_is_thrown_out_only_on_purpose(tmp_path: Path) -> None
         make_admin(ada, bob, "bob")
         # given the founder's machine, which nobody needs any more
         refused = types(bob, "remove", "ada")
-        assert "ada has the only root key" in refused.stderr
+        assert "ada has the only known copy of the root key" in refused.stderr
         # when he does what the refusal says
         file, passphrase = str(tmp_path / "root.pem"), "correct horse battery staple\n"
         assert "mesh root export FILE" in refused.stderr
