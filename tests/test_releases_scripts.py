@@ -16,7 +16,7 @@ import pytest
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.submission import Wish, prepare, submit
-from mesh.migration.formats import declare
+from mesh.migration.formats import FORMATS_FILE
 from mesh.model.layers import Layer
 from mesh.model.manifest import EngineName, RenderSettings
 from tests.gltf_builder import triangle
@@ -61,7 +61,7 @@ def api(run, outputs):
     """
     home = Path("two").absolute()
     home.mkdir()
-    declare(home, {}, migrated_from=1)
+    (home / FORMATS_FILE).write_text(json.dumps({"formats": {}, "migrated_from": 1}))
     at = json.loads(run("nodes one --json"))["address"]
     code = json.loads(run("invite --json"))["code"]
     options = f"--at {at} --loopback --no-discovery --port 0 --name two --no-render".split()
