@@ -48,7 +48,12 @@ def nothing() -> None:
         (break_texture, ["triangle.gltf"], ExitCode.REFUSED, "wood.png"),
         (break_glb, ["broken.glb"], ExitCode.REFUSED, "broken.glb cannot be rendered"),
         (nothing, ["nowhere.glb"], ExitCode.USAGE, "There is no scene file nowhere.glb."),
-        (nothing, ["triangle.bin"], ExitCode.USAGE, "triangle.bin is not a supported scene file"),
+        (
+            nothing,
+            ["triangle.bin"],
+            ExitCode.USAGE,
+            "No installed engine recognises triangle.bin as a scene file",
+        ),
         (nothing, ["triangle.gltf", "--frames", "9-1"], ExitCode.USAGE, "'9-1' runs backwards"),
         (nothing, ["triangle.gltf", "--frames", ""], ExitCode.USAGE, "it is empty"),
         (nothing, ["triangle.gltf", "--camera", "Side"], ExitCode.USAGE, "no camera named 'Side'"),
