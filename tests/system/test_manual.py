@@ -38,7 +38,8 @@ def make_new(machine: Computer, wheels: Path) -> None:
     home = machine.home
     (home / ".config/mesh").mkdir(parents=True)
     (home / "mesh.toml").rename(home / ".config/mesh/mesh.toml")
-    (machine.folder / "mesh.py").unlink()
+    machine.folder = home / "film"
+    machine.folder.mkdir()
     machine.environment = {
         "HOME": str(home),
         "PATH": "/usr/bin:/bin",
@@ -170,6 +171,22 @@ def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> No
         assert job in first.does(f"{request.strip()} --silent")
     python = (home / ".local/bin/mesh").resolve().with_name("python")
     assert "shot done 2/2" in first.does(f"{python} client.py")
+
+
+def test_a_machine_is_upgraded_as_printed(machines: Machines) -> None:
+    second = machines[1]
+    leave, upgrade, join = page("docs/upgrading.md").section("Upgrading").commands()
+    node = second.joins()
+    before = second.does("mesh jobs --json | jq '.[].job'")
+
+    second.does(leave)
+    assert node.ended().code == 0
+    second.does(upgrade.replace("REPOSITORY_URL", REPOSITORY_URL))
+    second.joins(join)
+
+    assert REPOSITORY_URL in second.does("pipx list --json")
+    assert second.does("mesh jobs --json | jq '.[].job'") == before
+    assert "4.5" in second.does("mesh engines")
 
 
 def test_the_denoiser_is_added_and_the_mesh_uninstalled_as_printed(machines: Machines) -> None:
