@@ -125,7 +125,7 @@ def test_the_settings_become_options_that_resubmit_can_read(farm):
     manifest, layered = jobs["finished"].record.manifest, jobs["finished-by-member"].record.manifest
 
     assert unpack(Options, manifest.options, "builtin") == Options(samples=4, turntable=True, turn=3)
-    assert unpack(Options, layered.options, "builtin") == Options(samples=4, seed=1, layers=tuple(Layer))
+    assert unpack(Options, layered.options, "builtin") == Options(samples=4, layers=tuple(Layer))
     assert (manifest.picture.width, manifest.picture.height, tuple(manifest.frames)) == (32, 18, (1, 2, 3))
 
 
