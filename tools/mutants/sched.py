@@ -326,19 +326,23 @@ MUTANTS = (
     Mutant(
         "jobs-of-others-carried-off",
         "sched/recovery/migration",
-        "record.submitter != core.me or",
-        "False or",
+        "record.submitter == core.me and",
+        "True and",
         _MOVING,
     ),
     Mutant(
-        "pause-forgotten-in-another-mesh", "sched/recovery/migration", "in _wishes(records)", "in ()", _MOVING
+        "pause-forgotten-in-another-mesh",
+        "sched/recovery/migration",
+        "in _user_edits(records)",
+        "in ()",
+        _MOVING,
     ),
     Mutant("work-of-others-claimed", "sched/recovery/migration", " and record.author == me", "", _MOVING),
     Mutant(
         "old-jobs-rendered-in-another-mesh",
         "sched/recovery/migration",
-        "(ended is not None and",
-        "(False and",
+        "(ended is None or",
+        "(True or",
         _MOVING,
     ),
     Mutant(

@@ -57,11 +57,15 @@ def _describe(hint: Any, bound: Any = None) -> Any:
         return "id"
     if issubclass(hint, Enum):
         return ["enum", *(member.value for member in hint)]
-    return layout(hint) if dataclasses.is_dataclass(hint) else f"{hint.__name__}{_bounds(bound)}"
+    return f"{hint.__name__}{_bounds(bound)}" if hint.__module__ == "builtins" else layout(hint)
 
 
 def _bounds(bound: Any) -> str:
-    return "" if bound is None else str(list(dataclasses.astuple(bound)))
+    """`typing` caches equal annotations, so a limit of 1 may come back as 1.0. Both are written alike."""
+    limits = () if bound is None else dataclasses.astuple(bound)
+    return "".join(
+        f" {int(one) if isinstance(one, float) and one.is_integer() else one}" for one in limits if one != ""
+    )
 
 
 def _unwrap(hint: Any, bound: Any) -> tuple[Any, Any]:
@@ -118,7 +122,7 @@ def _entry(cls: type[Any], write: Any) -> dict[str, Any]:
 
 
 def main() -> None:
-    sections = {
+    sections: dict[str, dict[Any, Any]] = {
         "messages": {number: _entry(cls, Codec(MESSAGES).encode) for number, cls in sorted(MESSAGES.items())},
         "records": {name: _entry(cls, encode_record) for name, cls in _records()},
         "options": {name: _entry(cls, encode_record) for name, cls in _options()},
