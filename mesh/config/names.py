@@ -31,16 +31,7 @@ def name_from_host(host: str) -> str:
     name = "".join(one if _is_allowed(one) else "-" for one in composed(host.split(".", maxsplit=1)[0]))
     while name and not name[0].isalnum():
         name = name[1:]
-    return _shortened(name, MAX_NAME_BYTES) or "node"
-
-
-def mesh_name_for(node_name: str) -> str:
-    """Return the name of a mesh that this node creates. Certificates and beacons have room for 64 bytes."""
-    return f"{_shortened(node_name, 59)}-mesh"
-
-
-def _shortened(text: str, max_bytes: int) -> str:
-    return text.encode()[:max_bytes].decode(errors="ignore")
+    return name.encode()[:MAX_NAME_BYTES].decode(errors="ignore") or "node"
 
 
 def _read(value: object, max_bytes: int, subject: str) -> str:

@@ -11,6 +11,7 @@ from pathlib import Path
 import trio
 
 from mesh import __version__
+from mesh.config.names import composed
 from mesh.control.administration import Administration
 from mesh.control.bodies import (
     AttemptList,
@@ -110,7 +111,7 @@ class NodeService:
 
     def find_node(self, text: str) -> NodeId:
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
-        return find_node(self._node, text)
+        return find_node(self._node, composed(text))
 
     def find_job(self, text: str) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""

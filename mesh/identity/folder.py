@@ -74,6 +74,8 @@ def found_mesh(folder: Path, mesh_name: str, node_name: str) -> Identity:
     node_key = own_key(folder)
     root_key = Ed25519PrivateKey.generate()
     now = utc_now()
+    # The mesh is named after its first node, whose name may already fill a certificate's field.
+    mesh_name = mesh_name.encode()[: certificates.MAX_NAME].decode(errors="ignore")
     root = certificates.make_root(root_key, mesh_name, now)
     issuer = certificates.make_issuer(root_key, root, node_key.public_key(), now)
     public_key = certificates.raw_public(node_key.public_key())
