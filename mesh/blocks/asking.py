@@ -1,4 +1,4 @@
-"""Puts into words what is asked of whom: as many blocks of each peer as it sends in about a second, in turns."""
+"""Builds block requests. Peers take turns, and each is asked for about as much as it sends in a second."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Asking:
         self._rng = rng
 
     def ask(self, now: float) -> Iterator[Send | SetTimer]:
-        """Gives peers with room their next blocks, and keeps their timers running."""
+        """Request more blocks from peers that have capacity, and keep their timers running."""
         nodes = dict.fromkeys(holder for blob in self._swarm.blobs.values() for holder in blob.holders)
         nodes |= dict.fromkeys(node for node, peer in self._swarm.peers.items() if not peer.idle)
         shuffled = list(nodes)
@@ -44,7 +44,7 @@ class Asking:
                 yield timer
 
     def _share_out(self, nodes: list[NodeId], now: float) -> dict[NodeId, list[Digest]]:
-        """A batch for each in turn, so that a few blocks are spread as well."""
+        """Assign batches to the peers in turn, so that even a few blocks are spread over several peers."""
         requests: dict[NodeId, list[Digest]] = {}
         peers = [(node, self._swarm.peer(node)) for node in nodes]
         able = [(node, peer.room) for node, peer in peers if peer.rest_until <= now and peer.room]
@@ -59,7 +59,7 @@ class Asking:
         return requests
 
     def _tell(self, holder: NodeId, digests: list[Digest], now: float) -> Iterator[SetTimer]:
-        """Others that fetch the same need not ask for these as well."""
+        """Announce the requested blocks, so that other nodes fetching the blob do not request them too."""
         for digest in digests:
             for blob in map(self._swarm.blobs.__getitem__, self._swarm.wants[digest].blobs):
                 if blob.fellows and blob.serves(holder):
@@ -80,7 +80,7 @@ class Asking:
             yield Send(agent, PullThrough(root, tuple(digests), sources))
 
     def _begin_to_listen(self, node: NodeId, count: int, now: float) -> None:
-        """Silence counts from the first request after a pause."""
+        """Start measuring a peer's silence at the first request after an idle period."""
         peer = self._swarm.peers[node]
         if count and len(peer.asked) + len(peer.pulled) == count:
             peer.heard = now

@@ -1,9 +1,9 @@
-"""Where a stream of bytes is cut into blocks: a pure function of the bytes, in bounded memory.
+"""Splits a byte stream into blocks. The result depends only on the bytes, and memory use is bounded.
 
-Plain bytes are cut where their content says so (FastCDC, Xia et al., USENIX ATC 2016): a position ends a
-block when a hash of the bytes before it meets a condition, hard before the desired size and easy after it,
-so that an insertion changes only the blocks around it. Formats we know give a better plan (`formats.py`):
-segments that never share a block. What cannot be parsed is one segment.
+Plain data uses content-defined chunking (FastCDC, Xia et al., USENIX ATC 2016). A block ends where a hash
+of the preceding bytes meets a condition, which is strict below the target size and loose above it. An
+insertion therefore changes only the blocks around it. Known formats (`formats.py`) are first divided into
+segments that never share a block. Data that cannot be parsed is one segment.
 """
 
 from __future__ import annotations
@@ -16,13 +16,17 @@ from mesh.blocks.recipe import BLOCK_MAX
 from mesh.blocks.stream import Stream
 
 _WINDOW = 4 << 20
-"""Bytes that are looked at together."""
+"""Bytes that are scanned at a time."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Sizes:
-    """Of one grain: a block has `least` to `most` bytes (a segment's last one may have fewer); it ends where
-    one in `hard` candidates does before `normal` bytes, and one in `easy` after. A candidate is one position in 256."""
+    """Block sizes for one grain.
+
+    A block has `least` to `most` bytes, though a segment's last block may be shorter. One position in 256
+    is a candidate boundary. One in `hard` candidates ends a block below `normal` bytes, and one in `easy`
+    above.
+    """
 
     least: int
     normal: int
@@ -39,8 +43,8 @@ _SIZES = {
 
 
 def cut(chunks: Iterable[bytes], segments: Iterable[Segment] | None = None) -> Iterator[bytes]:
-    """The bytes of `chunks` as blocks of 1 to `BLOCK_MAX` bytes, by a plan of their own or the given one. How they
-    were cut into chunks, and what came before or after on this machine, has no influence."""
+    """Yield the data as blocks of 1 to `BLOCK_MAX` bytes, using `segments` or those of the detected
+    format. The result does not depend on how the input is divided into `chunks`."""
     stream = Stream(chunks)
     for segment in _plan(stream) if segments is None else segments:
         if segment.grain is Grain.WHOLE:
@@ -62,7 +66,7 @@ def _cut_whole(stream: Stream, segment: Segment) -> Iterator[bytes]:
 
 
 def _cut_by_content(stream: Stream, segment: Segment) -> Iterator[bytes]:
-    from mesh.blocks.gear import find_candidates  # here, as a node that never cuts should not pay for numpy
+    from mesh.blocks.gear import find_candidates  # loads numpy, which many nodes never need
 
     sizes = _SIZES[segment.grain]
     while window := stream.peek(stream.room(_WINDOW, segment.stop)):

@@ -1,7 +1,7 @@
-"""What this node pulls through for others: blocks that it gets from afar, once for all that are near it.
+"""Serves pull-through requests: fetches remote blocks once on behalf of all nearby nodes.
 
-Whoever asked gets a block the moment it is here, and hears every second that the rest is still coming, since that may take
-long over a slow link.
+The requester gets each block as soon as it arrives. A slow link can take long, so the requester is also
+notified every second that the rest is still coming.
 """
 
 from __future__ import annotations
@@ -18,25 +18,25 @@ from mesh.wire.blocks import REQUEST_MAX, BlockData, BlockMissing, BlocksComing,
 from mesh.wire.effects import Send, SetTimer
 
 EACH = 1024
-"""Blocks that one node can have pulled through at a time; the others are refused."""
+"""Maximum pending blocks per requester. Further ones are refused."""
 SECONDS = 1.0
 _RECENT = 4096
 
 
 @dataclass(frozen=True, slots=True)
 class ComingTimer:
-    """Token of the timer at which askers are told that blocks are still coming."""
+    """Token of the timer that notifies requesters of pending blocks."""
 
 
 class Errands:
     def __init__(self) -> None:
         self._owed: dict[NodeId, dict[Digest, None]] = {}
         self._recent: dict[Digest, None] = {}
-        """What was stored last: the disk may have been looked at a moment before that."""
+        """Recently stored blocks. A disk lookup may have missed them by a moment."""
         self._ticking = False
 
     def asked(self, swarm: Swarm, asker: NodeId, wanted: PullThrough) -> Iterator[Serve]:
-        """Blocks that are on their way here are owed, the disk is asked for the others."""
+        """Register the requester for blocks that are being fetched, and look up the others on disk."""
         others = [digest for digest in wanted.digests if digest not in swarm.wants]
         for digest in wanted.digests:
             if digest in swarm.wants:
@@ -45,7 +45,7 @@ class Errands:
             yield Serve(asker, PullThrough(wanted.blob, tuple(others), wanted.sources))
 
     def not_here(self, swarm: Swarm, asker: NodeId, wanted: PullThrough) -> Iterator[Serve | Send]:
-        """These blocks have to be fetched."""
+        """Start fetching the requested blocks that are not on disk."""
         again = [digest for digest in wanted.digests if digest in self._recent and digest not in swarm.wants]
         for digest in again:
             del self._recent[digest]
@@ -74,7 +74,7 @@ class Errands:
         self._owed.setdefault(asker, {})[want.part.digest] = None
 
     def stored(self, want: Want | None, digest: Digest, block: BlockData | None) -> Iterator[Send]:
-        """Hands a block on to all that wait for it."""
+        """Forward a block to all nodes that are waiting for it."""
         self._recent[digest] = None
         if len(self._recent) > _RECENT:
             del self._recent[next(iter(self._recent))]
@@ -84,7 +84,7 @@ class Errands:
                 yield Send(asker, block)
 
     def refuse(self, wants: Iterable[Want]) -> Iterator[Send]:
-        """These blocks cannot be had."""
+        """Notify the requesters that these blocks are unavailable."""
         refused: dict[NodeId, list[Digest]] = {}
         for want in wants:
             for asker in want.askers:
@@ -101,13 +101,14 @@ class Errands:
             yield Send(asker, BlocksComing())
 
     def tick(self, now: float) -> Iterator[SetTimer]:
-        """Keeps the timer running while something is owed."""
+        """Keep the timer running while blocks are pending."""
         if self._owed and not self._ticking:
             self._ticking = True
             yield SetTimer(ComingTimer(), now + SECONDS)
 
     def lose(self, swarm: Swarm, asker: NodeId) -> None:
-        """It is gone; what it wanted is fetched all the same, for others will want it too."""
+        """Forget a requester that is gone. Its blocks are still fetched, because other nodes will want
+        them."""
         for digest in self._owed.pop(asker, ()):
             del swarm.wants[digest].askers[asker]
 
@@ -118,7 +119,7 @@ class Errands:
             del self._owed[asker]
 
     def check(self, swarm: Swarm) -> None:
-        """The invariants. Raises AssertionError."""
+        """Check the invariants. Raises AssertionError."""
         owed = {(asker, digest) for asker, digests in self._owed.items() for digest in digests}
         wanted = {(asker, digest) for digest, want in swarm.wants.items() for asker in want.askers}
         assert owed == wanted, "whoever asked is owed what is fetched, and nothing else"

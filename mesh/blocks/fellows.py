@@ -1,6 +1,7 @@
-"""Who else fetches a blob, as far as that matters to this node: whom it competes with, and which sites want it.
+"""Tracks the other nodes that fetch a blob: which of them compete for its holders, and which sites want
+it.
 
-Kept with the blob, since it is asked for every block and changes rarely.
+The results are cached in the blob, because they are needed for every block and rarely change.
 """
 
 from __future__ import annotations
@@ -18,7 +19,8 @@ _SITES = 16
 
 
 def rivals(neighbours: Neighbours, blob: Blob, distance: int) -> tuple[NodeId, ...]:
-    """Those that would ask the holders at this distance as well; of very many some that all agree on."""
+    """Return the nodes that would also ask the holders at this distance. If there are very many, return a
+    subset that all nodes agree on."""
     found = blob.rivals.get(distance)
     if found is None:
         served = {neighbours.site(node) for node in blob.holders} if distance > NEAR else set()
@@ -36,8 +38,11 @@ def rivals(neighbours: Neighbours, blob: Blob, distance: int) -> tuple[NodeId, .
 
 
 def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
-    """Other sites where the blob is fetched, and with which it pays to trade, `_SITES` at most. Not those of holders, whose
-    link would carry the same from other nodes, nor those that are farther than a holder."""
+    """Return up to `_SITES` other sites that fetch the blob and are worth exchanging blocks with.
+
+    Sites with a holder are excluded, because the same link would carry the blocks anyway. So are sites
+    that are farther away than a holder.
+    """
     if blob.sites is None:
         holders = list(filter(blob.serves, blob.holders))
         nearest = min(map(neighbours.distance, holders), default=math.inf)
@@ -48,11 +53,11 @@ def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
 
 
 def is_only_way(neighbours: Neighbours, blob: Blob, node: NodeId) -> bool:
-    """Whether `node` is far, and no other site will hand on what is asked of it."""
+    """Return whether `node` is remote and no other site can pass on the blocks requested from it."""
     return neighbours.distance(node) > NEAR and not other_sites(neighbours, blob)
 
 
 def regroup(blob: Blob) -> None:
-    """Who fetches or holds it has changed."""
+    """Clear the cached results after the blob's fetchers or holders have changed."""
     blob.rivals.clear()
     blob.sites = None

@@ -1,4 +1,5 @@
-"""Blocks at rest and on the wire: plain, or zstd where it pays. Digests are always of the plain bytes."""
+"""Compresses blocks with zstd for storage and transfer, if that saves space. Digests cover the plain
+bytes."""
 
 from __future__ import annotations
 
@@ -14,8 +15,8 @@ _LEVEL = 1
 
 
 def to_form(data: bytes) -> tuple[BlockForm, bytes]:
-    """The form to keep `data` in. A sample from the middle decides first, so that images and other packed
-    bytes cost next to nothing."""
+    """Return the form and the bytes to store. A sample from the middle is compressed first, so that images
+    and other incompressible data cost almost nothing."""
     if len(data) < 256:
         return BlockForm.PLAIN, data
     compressor = zstandard.ZstdCompressor(level=_LEVEL)
@@ -28,7 +29,7 @@ def to_form(data: bytes) -> tuple[BlockForm, bytes]:
 
 
 def from_form(form: BlockForm, data: bytes) -> bytes:
-    """The plain bytes, at most `BLOCK_MAX` of them. Raises WrongBytes."""
+    """Return the plain bytes, which may not exceed `BLOCK_MAX`. Raises WrongBytes."""
     if form == BlockForm.ZSTD:
         try:
             if not 0 <= zstandard.frame_content_size(data) <= BLOCK_MAX:

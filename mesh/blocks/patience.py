@@ -1,8 +1,8 @@
-"""What becomes of peers that were asked for blocks and say nothing, or cannot be reached.
+"""Handles peers that do not answer block requests or cannot be reached.
 
-A silent peer's blocks are soon asked of others too; later it is left alone for a while, and in the end it no longer counts as a
-holder. Over a slow link a block takes its time, so silence is measured by what was asked for: with a fixed limit, what has almost
-arrived is asked for again and again, and the link carries nothing else.
+A silent peer's blocks are soon requested from other peers too. Later the peer is backed off, and finally
+it no longer counts as a holder. The timeout grows with the requested size. With a fixed timeout, blocks
+that have almost arrived over a slow link would be requested again and again, and would saturate the link.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from mesh.wire.blocks import BlockRequest, PullThrough
 from mesh.wire.effects import SetTimer
 
 _USUAL_BLOCK = 256 << 10
-"""Bytes that are supposed of a block that is pulled through, before the same peer is asked for it again; others are asked
-sooner. Who has it pulled through does not say how long it is."""
+"""Assumed size of a pulled-through block, whose length the requester does not state. It applies before the
+same peer is asked again; other peers are asked sooner."""
 
 
 @dataclass(frozen=True, slots=True)
 class PeerTimer:
-    """Token of the one timer that is expected for a peer."""
+    """Token of a peer's timer. Only the latest serial number is valid."""
 
     peer: NodeId
     serial: int
@@ -39,7 +39,7 @@ class Patience:
         self._serial = 0
 
     def unsent(self, to: NodeId, message: Message, now: float) -> None:
-        """`to` could not be asked."""
+        """Handle a request that could not be sent to `to`."""
         if to not in self._swarm.peers:
             return
         if isinstance(message, PullThrough):
@@ -71,7 +71,7 @@ class Patience:
             self._swarm.turn_to_mates_of(token.peer)
 
     def set_timer(self, node: NodeId, now: float) -> SetTimer | None:
-        """Keeps the timer of a peer running while something is expected of it, or it is left alone."""
+        """Keep a peer's timer running while it has pending requests or is backed off."""
         peer = self._swarm.peers[node]
         if peer.timer or not (peer.busy or peer.rest_until > now):
             return None
@@ -84,11 +84,10 @@ class Patience:
         return SetTimer(PeerTimer(node, self._serial), over if over > now else now + self._config.timeout)
 
     def _allowed(self, node: NodeId, unknown: int = 0) -> float:
-        """How long a peer may be silent, where blocks of which no length is known have so many bytes."""
+        """Return how long a peer may be silent. Blocks of unknown length count as `unknown` bytes."""
         peer = self._swarm.peers[node]
-        first = islice(
-            peer.asked, self._config.window_first
-        )  # who is asked for more has shown that it is fast
+        # Count only the initial window. A peer with a larger one has proven to be fast.
+        first = islice(peer.asked, self._config.window_first)
         size = sum(self._swarm.wants[digest].part.length or unknown for digest in first)
         near = self._swarm.neighbours.distance(node) == NEAR
         slowest = self._config.slowest_near if near else self._config.slowest_far
@@ -104,7 +103,7 @@ class Patience:
             self._swarm.lose(node)
 
     def _pass_over(self, agent: NodeId) -> None:
-        """It does not answer: the next in order is to pull through what it was to."""
+        """Reassign the pull-through requests of an unresponsive agent to the next one in order."""
         self._swarm.mute[agent] = None
         peer = self._swarm.peers[agent]
         for digest in list(peer.pulled):

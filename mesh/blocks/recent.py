@@ -1,5 +1,8 @@
-"""Blocks that have just come or gone, in memory. A scene is wanted by many at the same time, and each of them would have the same
-blocks read, decompressed and checked again."""
+"""An in-memory cache of recently transferred blocks.
+
+Many nodes request a scene at the same time. Without the cache, the same blocks would be read, decompressed
+and verified for each of them.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
 
 _BESIDE = 512
-"""Bytes that a block takes beside its data, about."""
+"""Approximate memory overhead per block, in bytes."""
 
 
 class Recent:
@@ -23,7 +26,7 @@ class Recent:
         return self._blocks.get(digest)
 
     def add(self, blocks: Iterable[BlockData]) -> None:
-        """These have been checked. The oldest make room for them."""
+        """Add verified blocks, and evict the oldest ones if necessary."""
         for block in blocks:
             if block.digest not in self._blocks:
                 self._blocks[block.digest] = block

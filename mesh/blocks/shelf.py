@@ -1,13 +1,13 @@
-"""Blocks under a folder, named by their digests, with a byte cap. Knows no blobs but those that are pinned.
+"""A size-limited cache of blocks on disk, addressed by digest. It knows about blobs only through pins.
 
-Small blocks live in the index (SQLite), others in a file each, written under a temporary name and renamed: to the
-block's digest, with `.zst` after it where it is compressed. What survives a power cut is decided by `flush`, which
-syncs the files, their folders and the index's log together, once for many blocks. Nothing rests on the order in which
-the system wrote the rest: every block is checked against its digest whenever it is read. So after an unclean end index
-and files need only be made to agree, and an index that is damaged or gone is made anew of the files.
+Small blocks are stored in the SQLite index. Each larger block is written to a temporary file and renamed
+to its digest, with `.zst` appended if it is compressed. `flush` makes many blocks durable at once by
+syncing their files, their folders and the index's log. Correctness does not depend on write order, because
+every block is verified against its digest when it is read. After a crash the index only has to be
+reconciled with the files, and a damaged or missing index is rebuilt from them.
 
-One lock guards the index, held for short sections only; file reads, hashing, compression and syncs run
-outside it, many at a time.
+One lock protects the index and is held only briefly. File reads, hashing, compression and syncs run
+concurrently outside it.
 """
 
 from __future__ import annotations
@@ -34,23 +34,23 @@ from mesh.model.ids import DIGEST_SIZE, Digest
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm
 
 SMALL = 8192
-"""Bytes, as stored, up to which a block lives inside the index."""
+"""Blocks up to this stored size in bytes are kept in the index."""
 _GATHER = 8 << 20
-"""Bytes of blocks that are held before they are handed to the index together."""
+"""Bytes of blocks to collect before adding them to the index in one batch."""
 _ENDINGS = {BlockForm.PLAIN: "", BlockForm.ZSTD: ".zst"}
 
 
 @dataclass(frozen=True, slots=True)
 class Usage:
     bytes: int
-    """As stored, compressed."""
+    """The stored size, after compression."""
     blocks: int
     capacity: int
 
 
 class BlockShelf:
-    """Blocks of pinned blobs are never evicted, even where they alone exceed `capacity` bytes; everything
-    else is, least recently used first, so that the rest stays under it."""
+    """Evicts the least recently used blocks to stay under `capacity` bytes. Blocks of pinned blobs are
+    never evicted, even if they alone exceed it."""
 
     def __init__(
         self,
@@ -59,8 +59,10 @@ class BlockShelf:
         disk: Disk | None = None,
         damaged: Callable[[str], None] = lambda _sentence: None,
     ) -> None:
-        """Opens or makes the store. `damaged` is called from any thread with a sentence for people where something proves
-        damaged: blocks may be missing then that were here. Raises DiskFault."""
+        """Open or create the cache. Raises DiskFault.
+
+        `damaged(message)` is called, from any thread, when damage is found. Blocks may then be missing.
+        """
         self.folder = folder
         self.capacity = capacity
         self._disk = disk or Disk()
@@ -70,7 +72,7 @@ class BlockShelf:
         self._serial = 0
         self._damaged = damaged
         self._rots = False
-        """Whether something has proved damaged since this was opened."""
+        """Whether any damage has been found since the cache was opened."""
         self._files = folder / "blocks"
         self._partial = folder / "partial"
         try:
@@ -91,7 +93,7 @@ class BlockShelf:
         self.close()
 
     def close(self) -> None:
-        with suppress(DiskFault):  # then what is not on the disk is as after a power cut
+        with suppress(DiskFault):  # unflushed data is then recovered as after a power cut
             self.flush()
         with self._lock:
             self._index.close()
@@ -106,11 +108,11 @@ class BlockShelf:
         return digest
 
     def get(self, digest: Digest) -> bytes:
-        """A block's bytes, checked. Raises BlockAbsent; BlockCorrupt, after dropping the block."""
+        """Return a block's verified bytes. Raises BlockAbsent, or drops the block and raises BlockCorrupt."""
         return self._read(digest)[1]
 
     def get_data(self, digest: Digest) -> BlockData:
-        """A block in the form it is kept in, checked, to be sent. Raises BlockAbsent, BlockCorrupt."""
+        """Return a verified block in its stored form, ready to send. Raises BlockAbsent or BlockCorrupt."""
         return self._read(digest)[0]
 
     def has(self, digest: Digest) -> bool:
@@ -121,60 +123,59 @@ class BlockShelf:
             return set(digests) - self._index.present(digests)
 
     def touch(self, digests: Iterable[Digest]) -> None:
-        """Blocks were used just now, so that others give way first."""
+        """Mark blocks as recently used, so that others are evicted first."""
         with self._lock:
             self._index.touch(digests)
 
     def flush(self) -> None:
-        """Make everything stored so far survive a power cut. Threads that come while another one flushes need
-        one more flush between them, not one each. Raises DiskFull."""
+        """Make everything stored so far durable. Threads that arrive during a flush share the next one.
+        Raises DiskFull."""
         try:
             self._syncs.flush()
         except OSError as error:
             raise fault(self.folder, error) from error
 
-    # --- keeping and dropping -------------------------------------------------------------------------
+    # --- pinning and eviction -------------------------------------------------------------------------
 
     def pin(self, owner: bytes, root: Digest) -> None:
-        """Keep every block of blob `root`, those still to come too, until `unpin(owner)`."""
+        """Keep all blocks of the blob `root`, including those not yet stored, until `unpin(owner)`."""
         self.pin_all([(owner, root)])
 
     def unpin(self, owner: bytes) -> None:
         self.pin_all([(owner, None)])
 
     def pin_all(self, pins: Sequence[tuple[bytes, Digest | None]]) -> None:
-        """`pin(owner, root)`, or `unpin(owner)` where root is None, for each, in order."""
+        """Apply pins in order. A root of None unpins everything for that owner."""
         with self._lock:
             self._with_room(partial(self._index.pin_all, pins), 1)
             if any(root is None for _, root in pins):
                 self._crowded_until = 0
 
     def owners(self) -> tuple[bytes, ...]:
-        """Everybody on whose behalf something is pinned."""
+        """Return all owners that have pins."""
         with self._lock:
             return self._index.owners()
 
     def usage(self) -> Usage:
-        """Without the lock: the node's own thread asks, and must not wait for a batch of another."""
+        """Return the usage without taking the lock, so that the event loop never waits for a batch."""
         return Usage(self._index.total, self._index.count, self.capacity)
 
     def evictable(self) -> int:
-        """Bytes of blocks that would give way to something else."""
+        """Return the total size of the blocks that could be evicted."""
         with self._lock:
             kept = self._kept()
             return sum(size for digest, size, _ in self._index.by_use() if digest not in kept)
 
     def give_back(self, wanted: int) -> int:
-        """Drops what nobody pinned until so many bytes of the disk are free again, where there is so much; says how
-        many are."""
+        """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed."""
         return self._evict(wanted)
 
     def _kept(self) -> set[Digest]:
         return present_blocks(self, self._index.pinned()) | set(self._guarded)
 
     def _make_room(self, needed: int) -> None:
-        """Holds the cap before `needed` bytes are added, evicting a twentieth more than it must, so that
-        the walk over what is pinned is rare."""
+        """Evict blocks before `needed` bytes are added. Frees an extra 5% of the capacity, so that the
+        walk over pinned blobs is rare."""
         slack = self.capacity // 20
         with self._lock:
             above = self._index.total + needed - self.capacity
@@ -183,8 +184,11 @@ class BlockShelf:
                 self._crowded_until = self._index.total + slack if freed < above else 0
 
     def _evict(self, wanted: int) -> int:
-        """Drops blocks that nobody pinned, the least recently used first, until `wanted` bytes are free.
-        Returns how many are. Files go before their rows: on a full disk the index cannot grow either."""
+        """Evict unpinned blocks, least recently used first, until `wanted` bytes are free. Returns the
+        bytes freed.
+
+        Files are deleted before their rows, because on a full disk the index cannot be written either.
+        """
         with self._lock:
             kept = self._kept()
             victims: list[tuple[Digest, int]] = []
@@ -201,7 +205,7 @@ class BlockShelf:
             return freed
 
     def _with_room(self, action: Callable[[], None], needed: int) -> None:
-        """Runs `action`; when the disk is full, evicts and tries once more. Raises DiskFault."""
+        """Run `action`. If the disk is full, evict blocks and retry once. Raises DiskFault."""
         for is_last in (False, True):
             try:
                 try:
@@ -213,11 +217,12 @@ class BlockShelf:
                 if is_last or not self._evict(needed + _GATHER):
                     raise
 
-    # --- inside ---------------------------------------------------------------------------------------
+    # --- internals ------------------------------------------------------------------------------------
 
     @contextmanager
     def _guarding(self) -> Iterator[Callable[[bytes], Digest]]:
-        """A function that adds blocks, gathered, and keeps them from eviction until the whole is done."""
+        """Yield a function that adds blocks in batches, and protect them from eviction until the context
+        exits."""
         guarded: list[Digest] = []
         rows: dict[Digest, Row] = {}
         gathered = 0
@@ -247,8 +252,8 @@ class BlockShelf:
                 self._index.touch(guarded)
 
     def _lacks(self, digest: Digest) -> bool:
-        """Whether a block has to be stored. On a disk that has damaged some, those that are there are looked at first:
-        people who bring a scene again are not to be asked for it a third time."""
+        """Return whether a block must be stored. Once damage has been seen, existing blocks are verified
+        first, so that a user who resubmits a scene is not asked for it a third time."""
         if self._rots:
             with suppress(BlockAbsent, BlockCorrupt):
                 self.get(digest)
@@ -261,7 +266,7 @@ class BlockShelf:
         return Row(digest, form, len(stored), stored)
 
     def _add(self, rows: Sequence[Row]) -> None:
-        """Puts blocks in their places; on any failure no partial file stays."""
+        """Store blocks. No partial file remains after a failure."""
         with self._lock:
             absent = self.absent([row.digest for row in rows])
             self._index.touch(row.digest for row in rows if row.digest not in absent)
@@ -283,8 +288,11 @@ class BlockShelf:
                     self._disk.remove(path)
 
     def _place(self, rows: Sequence[Row], partials: dict[Digest, Path]) -> None:
-        """Files out of `partials` to their places, and rows into the index. A block that another thread placed meanwhile
-        is left as it is: its row and file agree on a form, which need not be ours."""
+        """Move the files in `partials` into place and add the rows to the index.
+
+        A block that another thread stored meanwhile is left alone. Its row and file agree on a form, which
+        may differ from ours.
+        """
         moved: list[tuple[Path, Path]] = []
         placed: list[Row] = []
         with self._lock:
@@ -328,7 +336,7 @@ class BlockShelf:
         return BlockData(digest, row.form, stored), plain
 
     def _load(self, row: Row) -> tuple[bytes, bytes]:
-        """A block as it is stored and its plain bytes, checked. Raises OSError, WrongBytes."""
+        """Return a block's stored bytes and its verified plain bytes. Raises OSError or WrongBytes."""
         stored = self._disk.read(self._path(row.digest, row.form)) if row.data is None else row.data
         plain = from_form(row.form, stored)
         if digest_of(plain) != row.digest:
@@ -336,7 +344,7 @@ class BlockShelf:
         return stored, plain
 
     def _drop(self, row: Row) -> None:
-        """Forgets a block that cannot be read, as far as the disk lets it."""
+        """Remove an unreadable block, as far as the disk allows."""
         with self._lock, suppress(OSError, DiskFault):
             if not self._index.present((row.digest,)):
                 return  # another thread has evicted it meanwhile
@@ -360,11 +368,11 @@ class BlockShelf:
         return self._files.joinpath(name[0], name + _ENDINGS[form])
 
     def _in_files(self) -> Iterator[Row]:
-        """The blocks that have files, by the names of these."""
+        """Yield a row for each block file, based on its name."""
         return filter(None, (self._named(path, size) for path, size in self._disk.files(self._files)))
 
     def _named(self, path: Path, size: int) -> Row | None:
-        """The block whose file this is, by its name; None where it is none."""
+        """Return the row for a block file based on its name, or None if it is not a block file."""
         name, dot, ending = path.name.partition(".")
         form = BlockForm.ZSTD if dot + ending == _ENDINGS[BlockForm.ZSTD] else BlockForm.PLAIN
         try:
@@ -380,7 +388,7 @@ class BlockShelf:
             return self._serial
 
     def _mend(self) -> None:
-        """Makes index and files agree where an unclean end may have left them apart."""
+        """Reconcile the index with the files after an unclean shutdown."""
         for path, _ in self._disk.files(self._partial):
             self._disk.remove(path)
         if not self._index.was_torn:

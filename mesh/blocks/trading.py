@@ -1,7 +1,9 @@
-"""Who is told what this node has by now of a blob that others fetch at the same time, so that they can ask it.
+"""Announces received blocks to other nodes that are fetching the same blob, so that they can request them
+here.
 
-Of its own site it tells a few partners of every block. Of each other site it tells one node of what has come from outside
-this site: the agent of that site for the block, who alone would get it from outside there.
+Within its site, a node announces every block to a few partners. A block that came from outside the site is
+also announced to one node of each other site: that site's agent for the block, which is the only node
+there that would fetch it from outside.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ from mesh.wire.effects import Send, SetTimer
 
 @dataclass(frozen=True, slots=True)
 class TellTimer:
-    """Token of the timer after which others are told."""
+    """Token of the timer that sends the collected announcements."""
 
 
 @dataclass(slots=True)
@@ -37,10 +39,10 @@ class Trading:
         self._config = config
         self._rng = rng
         self._news: dict[tuple[NodeId, Digest], _News] = {}
-        """By whom to tell and the blob."""
+        """Pending announcements, by recipient and blob."""
 
     def begin(self, blob: Blob) -> Iterator[Send]:
-        """Makes this node known to others that fetch the blob, so that they say what they have."""
+        """Introduce this node to others that fetch the blob, so that they announce their blocks."""
         near = [node for node in blob.fellows if self._neighbours.distance(node) == NEAR]
         if len(near) > self._config.partners:
             near = self._rng.sample(near, self._config.partners)
@@ -64,7 +66,7 @@ class Trading:
         swarm.hear_coming(blob, sender, said.coming, now)
 
     def gained(self, blob: Blob, digest: Digest, sender: NodeId, now: float) -> Iterator[SetTimer]:
-        """A block of the blob has come from `sender`."""
+        """Queue announcements for a block that has arrived from `sender`."""
         known = blob.known.get(digest, {})
         for node in self._concerned(blob, digest, sender):
             if node not in known:
@@ -72,13 +74,13 @@ class Trading:
                 self._news.setdefault((node, blob.root), _News()).held.append(digest)
 
     def asked(self, blob: Blob, digest: Digest, holder: NodeId, now: float) -> Iterator[SetTimer]:
-        """`holder`, who has all of the blob, was asked for a block."""
+        """Queue announcements for a block requested from `holder`, which has the whole blob."""
         for node in self._concerned(blob, digest, holder):
             yield from self._prepare(now)
             self._news.setdefault((node, blob.root), _News()).coming.append(digest)
 
     def _concerned(self, blob: Blob, digest: Digest, source: NodeId) -> list[NodeId]:
-        """Who should know that a block has come or will come from `source`."""
+        """Return the nodes to notify about a block from `source`."""
         told = dict(blob.partners)
         if self._neighbours.distance(source) > NEAR:
             told |= dict.fromkeys(self._neighbours.agents(digest, other_sites(self._neighbours, blob)))
@@ -89,7 +91,7 @@ class Trading:
             yield SetTimer(TellTimer(), now + self._config.gather)
 
     def tell(self) -> Iterator[Send]:
-        """What has been gathered."""
+        """Send the collected announcements."""
         news, self._news = self._news, {}
         for (node, root), told in news.items():
             yield from _messages(node, root, told.held, told.coming)

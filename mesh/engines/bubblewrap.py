@@ -1,8 +1,8 @@
-"""A second wall around renderers whose scenes may bring programs, where bubblewrap is installed and may make namespaces.
+"""A second sandbox layer for renderers whose scenes can run programs, used if bubblewrap works here.
 
-Landlock and seccomp (`confine.py`) say what is refused, call by call. Here all files but those of renderers are mounted read-only,
-and there is neither a network nor shared memory, whichever call has been overlooked. Process numbers stay those of the machine, for
-the node measures and ends renderers by them.
+Landlock and seccomp (`confine.py`) deny operations one by one. Bubblewrap covers anything they overlook:
+it mounts everything except the renderers' folder read-only, and removes the network and shared memory. The
+PID namespace stays shared, because the node monitors and kills renderers by process id.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ from pathlib import Path
 _WALLS = (
     *("--ro-bind", "/", "/"),
     *("--dev-bind", "/dev", "/dev"),  # graphics cards
-    *("--bind", "/proc", "/proc"),  # a renderer asks to be ended first where memory runs out
+    *("--bind", "/proc", "/proc"),  # renderers write their oom_score_adj
     *("--unshare-net", "--unshare-ipc", "--unshare-uts"),
 )
 
 
 @cache
 def program() -> str | None:
-    """Its path; None where there is none, or where it does not work, as in most containers."""
+    """Return the path of bwrap, or None if it is missing or does not work, as in most containers."""
     found = shutil.which("bwrap")
     if found is None:
         return None
@@ -34,6 +34,6 @@ def program() -> str | None:
 
 
 def wrapping(writable: Path) -> tuple[str, ...]:
-    """What to put before a command that is to write below `writable` alone; nothing without bubblewrap."""
+    """Return a command prefix that allows writing only under `writable`. It is empty without bubblewrap."""
     found, folder = program(), str(writable.resolve())
     return () if found is None else (found, *_WALLS, "--bind", folder, folder, "--")

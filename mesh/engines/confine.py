@@ -1,9 +1,10 @@
-"""Keeps a renderer to its scene, its work folder and its libraries: scenes are data of strangers, and sometimes programs.
+"""Restricts a renderer to its scene, work folder and libraries. Scenes are untrusted and may contain
+programs.
 
-Linux only, by two things that any process may do to itself and none can undo, nor those that it starts: Landlock (since
-5.13) says which files it reaches, and a seccomp filter answers system calls that renderers have no need of, sockets
-above all. Neither needs root or a package, costs time or changes a pixel. What Landlock does not cover on its own is
-refused by the filter (`system_calls.py`).
+Two Linux features are used. Any process can apply them to itself, they are irreversible, and child
+processes inherit them. Landlock (Linux 5.13) limits file access. A seccomp filter (`system_calls.py`)
+denies what Landlock does not cover, above all sockets. Neither needs root or a package, and neither
+affects speed or pixels.
 
     https://docs.kernel.org/userspace-api/landlock.html
 """
@@ -28,52 +29,53 @@ _BENEATH = 1  # LANDLOCK_RULE_PATH_BENEATH
 
 _EXECUTE, _WRITE, _READ, _LIST, _TRUNCATE, _DEVICE = 1 << 0, 1 << 1, 1 << 2, 1 << 3, 1 << 14, 1 << 15
 _OF_FILES = _EXECUTE | _WRITE | _READ | _TRUNCATE | _DEVICE
-"""Rights that a rule for a single file may have."""
+"""The rights that a rule for a single file may have."""
 _DEVICES = 1 << 6 | 1 << 11
-"""The rights to make them. Root's renderers could else make one that is the whole disk."""
+"""The rights to create device files. A renderer running as root could otherwise create one for the whole
+disk."""
 _TCP = 0b11
 _SCOPES = 0b11
-"""Abstract sockets and signals stay among the confined process and those it starts."""
+"""Limits abstract sockets and signals to the confined process and its descendants."""
 
 _SIGNALS_SCOPED = 6
-"""The first version of Landlock that keeps signals in."""
+"""The first Landlock version that restricts signals."""
 
 _CAPABILITIES = 0b110
-"""CAP_DAC_OVERRIDE and CAP_DAC_READ_SEARCH are all that is left of root's rights: what Landlock lets its renderers read may
-belong to others."""
+"""Root keeps only CAP_DAC_OVERRIDE and CAP_DAC_READ_SEARCH, because the files that Landlock allows may
+belong to other users."""
 _CAPABILITIES_VERSION = 0x20080522
 
 
 @dataclass(frozen=True, slots=True)
 class Confined:
-    """What holds for this process from now on."""
+    """The protections that apply to a node's renderers."""
 
     landlock: int
-    """Its version; 0 where the system has none."""
+    """The Landlock ABI version, or 0 if it is unavailable."""
     seccomp: bool
     wrapped: bool = False
-    """Renderers that may run programs are started by bubblewrap (`bubblewrap.py`)."""
+    """Whether renderers that can run programs are also wrapped in bubblewrap."""
 
     @classmethod
     def from_byte(cls, byte: int) -> Confined:
         return cls(byte >> 1, seccomp=byte > 1, wrapped=bool(byte & 1))
 
     def to_byte(self) -> int:
-        """As other nodes are told."""
+        """Encode the protections for the node's gossip metadata."""
         return min(self.landlock, 127) << 1 | self.wrapped if self.whole else 0
 
     @property
     def whole(self) -> bool:
-        """Whether programs of strangers may run like this."""
+        """Whether the sandbox is strong enough to run untrusted programs."""
         return self.landlock > 0 and self.seccomp
 
     @property
     def keeps_signals(self) -> bool:
-        """It cannot end other processes of its user either."""
+        """Whether a renderer is also unable to signal other processes of its user."""
         return self.landlock >= _SIGNALS_SCOPED
 
     def __str__(self) -> str:
-        """For people, after `renderers are`."""
+        """Return a phrase that completes `renderers are ...`."""
         if not self.whole:
             return "not confined, because that needs Landlock and seccomp (Linux 5.13 on x86-64)"
         words = "confined to their scene"
@@ -83,7 +85,7 @@ class Confined:
 
 
 def confinement() -> Confined:
-    """What `confine` would bring about on this machine. Changes nothing."""
+    """Return the protections that `confine` would apply on this machine, without applying them."""
     if sys.platform != "linux" or platform.machine() != "x86_64":
         return Confined(0, seccomp=False)
     version = libc().syscall(_CREATE_RULESET, None, ctypes.c_size_t(0), ctypes.c_uint(_VERSION))
@@ -91,9 +93,11 @@ def confinement() -> Confined:
 
 
 def confine(read: Iterable[Path], write: Iterable[Path]) -> Confined:
-    """Confine this process, and all that it will start, to files below `read` and `write` and to what every program of
-    this system reads. Raises OSError where the system promises what it then refuses, or where there is a second thread, which
-    would stay free: nothing may be rendered then."""
+    """Restrict this process and its descendants to `read`, `write` and the usual system files.
+
+    Raises OSError if the system rejects a feature that it reported, or if a second thread exists, which
+    would stay unrestricted. The caller must not render in that case.
+    """
     able = confinement()
     if able.landlock and has_threads():
         raise OSError("a process with several threads cannot be confined")
@@ -106,12 +110,12 @@ def confine(read: Iterable[Path], write: Iterable[Path]) -> Confined:
 
 
 def has_threads() -> bool:
-    """Beside the first."""
+    """Return whether this process has more than one thread."""
     return len(os.listdir("/proc/self/task")) > 1
 
 
 def _drop_capabilities() -> None:
-    """Programs that it starts have no more either, since `no_new_privileges` holds."""
+    """Drop capabilities. `no_new_privileges` keeps child programs from regaining them."""
     header = struct.pack("Ii", _CAPABILITIES_VERSION, 0)
     held = ctypes.create_string_buffer(24)
     checked(libc().capget(header, held), "to report capabilities")
@@ -133,7 +137,7 @@ def _landlock(version: int, read: Iterable[Path], write: Iterable[Path]) -> None
     try:
         for path in read:
             _allow(ruleset, path, files & (_EXECUTE | _READ | _LIST))
-        for place in filter(os.path.isdir, sys.path):  # where modules are looked for
+        for place in filter(os.path.isdir, sys.path):  # Python lists these folders on import
             _allow(ruleset, Path(place), files & _LIST)
         for path in write:
             _allow(ruleset, path, files & ~_DEVICES)
@@ -145,7 +149,7 @@ def _landlock(version: int, read: Iterable[Path], write: Iterable[Path]) -> None
 
 
 def _allow(ruleset: int, path: Path, rights: int) -> None:
-    """Nothing where there is no such file, for systems differ, or where this user may not reach it anyhow."""
+    """Add a rule for `path`. Paths that do not exist here, or that the user cannot access, are skipped."""
     try:
         opened = os.open(path, os.O_PATH | os.O_CLOEXEC)
     except (FileNotFoundError, NotADirectoryError, PermissionError):
@@ -163,8 +167,8 @@ def _allow_opened(ruleset: int, opened: int, rights: int) -> None:
 
 
 def _allow_own_process(ruleset: int) -> None:
-    """Of /proc only what is about this process. Its folder stays open: Linux makes another, without our rule, when it
-    has forgotten the first."""
+    """Allow reading /proc/self only. The descriptor stays open, because Linux would otherwise recreate the
+    directory's inode without our rule."""
     _allow_opened(ruleset, os.open("/proc/self", os.O_PATH | os.O_CLOEXEC), _READ | _LIST)
 
 

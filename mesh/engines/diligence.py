@@ -1,20 +1,20 @@
-"""Tells a renderer that is at work and has nothing to show yet from one that hangs.
+"""Distinguishes a renderer that is busy without reporting progress from one that hangs.
 
-While it opens a scene, or is being compiled, it reports no progress, for nobody knows how far it is. But it computes, or
-writes to its log; a process that waits for what will never come does neither.
+A renderer reports no progress while it opens a scene or compiles. It does use processor time or write to
+its log, and a hung process does neither.
 """
 
 from __future__ import annotations
 
 LOOK_SECONDS = 5.0
-"""Between two looks at a renderer without pixels."""
+"""Interval between checks of a renderer that has produced no pixels yet."""
 
 _LEAST = 0.01
-"""Of one processor: less is what waiting takes, such as for a lock that is looked at ten times a second."""
+"""The minimum share of one core that counts as work. Polling a lock ten times a second uses less."""
 
 
 class Diligence:
-    """Looks at one renderer from time to time."""
+    """Checks one renderer periodically."""
 
     def __init__(self, now: float) -> None:
         self._now = now
@@ -22,8 +22,8 @@ class Diligence:
         self._logged = 0
 
     def look(self, now: float, worked: float, logged: int) -> bool:
-        """Whether it was at work since the last look: it has used `worked` seconds of processors, and written `logged`
-        bytes to its log, since it was started."""
+        """Return whether the renderer was active since the last check. `worked` is its total processor
+        time in seconds, and `logged` is its total log size in bytes."""
         computed = worked - self._worked >= _LEAST * (now - self._now)
         spoke = logged > self._logged
         self._now, self._worked, self._logged = now, worked, logged

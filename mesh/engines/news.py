@@ -1,4 +1,4 @@
-"""What a node hears of the units that it had its renderer render."""
+"""The events that an engine host reports to the node about its units."""
 
 from __future__ import annotations
 
@@ -17,14 +17,15 @@ class EngineProgress:
 
 @dataclass(frozen=True, slots=True)
 class EnginePreparing:
-    """There are no pixels of it yet, and the renderer is seen to work: it opens the scene, or is being compiled."""
+    """The unit has no pixels yet, but its renderer is busy opening the scene or compiling."""
 
     attempt: Attempt
 
 
 @dataclass(frozen=True, slots=True)
 class EngineDone:
-    """`payload` is that of `unit`: where it is short, its bytes, else a file, which whoever gets this owns."""
+    """A unit is finished. `payload` holds its bytes if it is small, or else a file that the receiver now
+    owns."""
 
     attempt: Attempt
     unit: Unit
@@ -39,14 +40,14 @@ class EngineFailed:
     log: str
     retryable: bool
     scene_needs: int = 0
-    """Bytes of memory that its scene takes at least, where that is why."""
+    """The minimum memory in bytes that the scene needs, if opening it ran out of memory."""
     unit_needs: int = 0
-    """The same where the scene could be opened."""
+    """The minimum memory in bytes that the unit needs, if rendering it ran out of memory."""
 
 
 @dataclass(frozen=True, slots=True)
 class EngineWarned:
-    """Something people should know about the scene, said once per opening of it, or about a unit."""
+    """A warning for users about a unit or the scene. Scene warnings are sent once each time it is opened."""
 
     attempt: Attempt
     sentence: str

@@ -1,4 +1,4 @@
-"""What every renderer reaches of a machine's files, beside its scene and its work folder."""
+"""The paths that a sandboxed renderer may read besides its scene and its work folder."""
 
 from __future__ import annotations
 
@@ -31,19 +31,19 @@ SYSTEM = (
         "/proc/sys/vm",
     ),
     *("/sys/devices/system", "/sys/fs/cgroup", "/dev/urandom", "/dev/random", "/dev/zero"),
-    # what drivers of graphics cards say of them
+    # Information from graphics drivers.
     *("/proc/driver/nvidia", "/sys/class/drm", "/sys/class/kfd", "/sys/bus/pci", "/sys/dev/char"),
     *("/sys/devices/virtual/kfd", "/etc/OpenCL", "/etc/vulkan", "/etc/glvnd", "/etc/egl"),
 )
-"""What programs read that know nothing of us."""
+"""System files that ordinary programs read."""
 
 
 _CARDS = ("dri", "kfd", "nvidia*")
 
 
 def libraries() -> tuple[Path, ...]:
-    """Where this Python, its packages and this program lie. Of a folder that somebody works in, such as that of a checkout,
-    only the packages: beside them may be anything."""
+    """Return the locations of this Python, its packages and this program. From a working folder such as a
+    checkout, only the packages are included, because it may contain anything else."""
     places = [Path(place).resolve() for place in (sys.prefix, sys.base_prefix)]
     for entry in filter(None, sys.path):
         path = Path(entry).resolve()
@@ -56,12 +56,13 @@ def libraries() -> tuple[Path, ...]:
 
 
 def around(program: Path, folder: Path) -> str:
-    """What a program may read of the folder that it is installed in: all, unless the user's files or the node's keys are there too."""
+    """Return the path that a program may read: its whole installation folder, or only the program itself
+    if that folder also contains the user's home or the node's keys."""
     private = (Path.home(), Paths.locate().home)
     return str(program if any(one.resolve().is_relative_to(folder.resolve()) for one in private) else folder)
 
 
 def cards() -> Iterator[Path]:
-    """The devices of graphics cards."""
+    """Yield the device files of the graphics cards."""
     for pattern in _CARDS:
         yield from Path("/dev").glob(pattern)

@@ -1,6 +1,6 @@
-"""The system calls that a confined renderer does without: a seccomp filter answers them, for it and all that it starts.
+"""The seccomp filter that denies system calls to a sandboxed renderer and its descendants.
 
-Nothing that renderers do needs them, and Landlock does not cover them, or not in each of its versions.
+Renderers do not need these calls, and some or all versions of Landlock do not cover them.
 
     https://docs.kernel.org/userspace-api/seccomp_filter.html
 """
@@ -22,13 +22,13 @@ _SET_SECCOMP, _SET_NO_NEW_PRIVS, _FILTER = 22, 38, 2
 _X86_64 = 0xC000003E
 _INT = 0xFFFFFFFF
 _X32 = 0x40000000
-"""System calls from here on are those of another convention, which would get past a list of numbers."""
+"""Call numbers from here on belong to the x32 ABI, which would bypass a list of x86-64 numbers."""
 
 _REFUSED = {
-    # everything that could reach the network, the node's control socket, or an X server
+    # Access to the network, the node's control socket or an X server.
     "socket": 41,
     "io_uring_setup": 425,
-    # the memory, files and limits of other processes
+    # Access to the memory, files and limits of other processes.
     "ptrace": 101,
     "process_vm_readv": 310,
     "process_vm_writev": 311,
@@ -39,7 +39,7 @@ _REFUSED = {
     "rt_tgsigqueueinfo": 297,
     "setpriority": 141,
     "ioprio_set": 251,
-    # memory and messages that programs of the same user share, which go by small numbers (sysvipc(7)) or by names
+    # Memory and message queues shared between a user's programs, by number (sysvipc(7)) or by name.
     "shmget": 29,
     "shmat": 30,
     "shmctl": 31,
@@ -53,12 +53,12 @@ _REFUSED = {
     "msgctl": 71,
     "mq_open": 240,
     "mq_unlink": 241,
-    # ways to files that Landlock does not look at, or not in each of its versions
+    # File access that some or all versions of Landlock do not check.
     "truncate": 76,
     "open_by_handle_at": 304,
     "inotify_add_watch": 254,
     "fanotify_init": 300,
-    # parts of the kernel that have had many holes, and that no renderer needs
+    # Kernel interfaces with a history of vulnerabilities.
     "bpf": 321,
     "perf_event_open": 298,
     "userfaultfd": 323,
@@ -67,7 +67,7 @@ _REFUSED = {
     "keyctl": 250,
     "unshare": 272,
     "setns": 308,
-    # what only root may do, and no renderer of root's should
+    # Privileged operations, in case the renderer runs as root.
     "init_module": 175,
     "finit_module": 313,
     "kexec_load": 246,
@@ -78,7 +78,7 @@ _REFUSED = {
     "sethostname": 170,
     "syslog": 103,
 }
-"""By their numbers on x86-64; they fail as if the user had no right."""
+"""Calls that fail with EPERM, by their x86-64 numbers."""
 
 _IGNORED = {
     "chmod": 90,
@@ -104,47 +104,54 @@ _IGNORED = {
     "setpgid": 109,
     "setsid": 112,
 }
-"""Answered as if done. Landlock lets all but the last two through for any file; whoever copies a file within the work folder
-sets its mode and date, which matter to nobody there. By the last two a program would leave the group that it is to end with."""
+"""Calls that report success but do nothing. Landlock allows all but the last two on any file. Programs set
+modes and times when they copy files in the work folder, where neither matters. The last two would let a
+program leave the process group that is killed with the renderer."""
 
 _UTIMENSAT = 280
-"""Likewise, unless it is about a file that this process could open. `Path.touch` therefore believes that there is a file
-already, and makes none: write one instead."""
+"""Also ignored, unless it is called on an open file. As a result `Path.touch` assumes that the file exists
+and does not create it, so write the file instead."""
 
 _PRLIMIT = 302
 _PACE = {"sched_setparam": 142, "sched_setscheduler": 144, "sched_setaffinity": 203, "sched_setattr": 314}
-"""Refused, and answered as if done, for anybody but the thread that calls."""
+"""For any target but the calling thread, `_PRLIMIT` is denied and the scheduling calls are ignored."""
 
 _CLONE, _NAMESPACES = 56, 0x7E020000
-"""The flags that `unshare` has too."""
+"""The flags of `clone` that create namespaces, as `unshare` does."""
 _OPEN, _OPENAT, _TRUNCATES, _HOW = 2, 257, 0o1000, 0o3
-"""Opened with O_TRUNC for reading alone, a file is emptied. Landlock took that for reading before Linux 6.2. Opened neither
-for reading nor for writing, which both bits of `_HOW` together mean, Landlock does not look at it at all."""
+"""Opening a file read-only with O_TRUNC empties it, which Landlock treated as a read before Linux 6.2.
+With both bits of `_HOW` set, a file is opened for neither reading nor writing, and Landlock does not check
+it."""
 _UNKNOWN = {"clone3": 435, "openat2": 437}
-"""A filter cannot see the flags of these. It says that the system does not know them: libraries then take the others."""
+"""A filter cannot inspect the flags of these calls. They fail with ENOSYS, so libraries use the older
+ones."""
 
 _FCNTL, _OWNERS = 72, (8, 10, 15, 1024, 1026)
-"""F_SETOWN, F_SETSIG and F_SETOWN_EX have Linux send any signal to any process as soon as a pipe can be read.
-F_SETLEASE holds up whoever else opens a file, and F_NOTIFY tells what happens in a folder."""
+"""F_SETOWN, F_SETSIG and F_SETOWN_EX can send any signal to any process when a pipe becomes readable.
+F_SETLEASE blocks other processes that open a file, and F_NOTIFY reveals activity in a folder."""
 _IOCTL, _DEVICES = 16, (0x8901, 0x8902, 0x5412, 0x541C, 0x40086602, 0x401C5820, 0x40806685)
-"""FIOSETOWN and SIOCSPGRP do the same, TIOCSTI and TIOCLINUX type into a terminal. FS_IOC_SETFLAGS,
-FS_IOC_FSSETXATTR and FS_IOC_ENABLE_VERITY change a file that is open for reading alone."""
+"""FIOSETOWN and SIOCSPGRP can send signals too. TIOCSTI and TIOCLINUX inject terminal input.
+FS_IOC_SETFLAGS, FS_IOC_FSSETXATTR and FS_IOC_ENABLE_VERITY modify a file that is open read-only."""
 
 _SOCKETPAIR = 53
 _CONNECTED = tuple(kind | flags for kind in (1, 5) for flags in (0, 0o4000, 0o2000000, 0o2004000))
-"""SOCK_STREAM and SOCK_SEQPACKET, with any of their two flags. One of a pair of datagram sockets could send to any that has a name."""
+"""SOCK_STREAM and SOCK_SEQPACKET with any of their two flags. A datagram pair could send to any named
+socket."""
 
 _KILL, _TGKILL = 62, 234
 
 
 def refuse_calls(*, signals_kept: bool) -> None:
-    """From now on, for this process and all that it will start. `signals_kept` tells that no signal reaches others anyhow. Else
-    `kill` is for oneself and one's group, since it takes a thread's number too, and nobody knows those of the node: `end` ends
-    what was started, and does not reach those whom this process descends from. Raises OSError."""
+    """Install the filter for this process and its descendants. Raises OSError.
+
+    `signals_kept` means that Landlock already restricts signals. Otherwise `kill` is limited to this
+    process and its group, because it also accepts thread ids and the node's are unknown. `end` can still
+    kill children, but cannot reach this process's ancestors.
+    """
     load, equal, at_least, any_of, only, answer = 0x20, 0x15, 0x35, 0x45, 0x54, 0x06
     allowed, refused, ignored, unknown = 0x7FFF0000, 0x50000 | errno.EPERM, 0x50000, 0x50000 | errno.ENOSYS
     number, machine, first, second, third = 0, 4, 16, 24, 32  # offsets in struct seccomp_data
-    # A program for Linux's filter machine: (operation, jump if true, jump if false, number) each.
+    # A classic BPF program. Each instruction is (opcode, jump if true, jump if false, operand).
     steps = [
         (load, 0, 0, machine),
         (equal, 1, 0, _X86_64),
@@ -155,7 +162,7 @@ def refuse_calls(*, signals_kept: bool) -> None:
     ]
 
     def unless(call: int, argument: int, values: tuple[int, ...], among: int, other: int) -> None:
-        """Answers a call by an argument: `among` where that is one of these, else `other`."""
+        """Filter a call by one argument: return `among` if it is one of `values`, and `other` if not."""
         steps.extend([(equal, 0, 2 * len(values) + 2, call), (load, 0, 0, argument)])
         for value in values:
             steps.extend([(equal, 0, 1, value & _INT), (answer, 0, 0, among)])
@@ -190,7 +197,7 @@ def refuse_calls(*, signals_kept: bool) -> None:
         (any_of, 0, 1, _NAMESPACES),
         (answer, 0, 0, refused),
         (answer, 0, 0, allowed),
-        # The dates of a path are those of anybody's file; where there is none, those of an opened one.
+        # A path could name any file, so only the form that takes an open file is allowed.
         (equal, 0, 6, _UTIMENSAT),
         (load, 0, 0, second),
         (equal, 0, 2, 0),
@@ -207,9 +214,9 @@ def refuse_calls(*, signals_kept: bool) -> None:
 
 
 def _ancestors() -> Iterator[int]:
-    """Who started this process, who started that, and so on."""
+    """Yield the process ids of this process's parent, grandparent and so on."""
     process = os.getppid()
-    with suppress(OSError):  # one has just ended, or is somebody else's
+    with suppress(OSError):  # an ancestor has exited or belongs to another user
         while process:
             yield process
             status = Path(f"/proc/{process}/stat").read_text()
@@ -217,7 +224,7 @@ def _ancestors() -> Iterator[int]:
 
 
 def end(process: subprocess.Popen[bytes]) -> None:
-    """Kill a program that this process has started, also where `kill` is refused."""
+    """Kill a child process, even if the filter denies `kill`."""
     try:
         process.kill()
     except PermissionError:
@@ -229,12 +236,12 @@ def libc() -> ctypes.CDLL:
 
 
 def no_new_privileges() -> None:
-    """Without this, whoever is confined could have a setuid program do it for them."""
+    """Set no_new_privs, so that a setuid program cannot be used to escape the sandbox."""
     checked(libc().prctl(_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "no_new_privs")
 
 
 def checked(result: int, what: str) -> int:
-    """Raises OSError where a system call has failed."""
+    """Return a system call's result, or raise OSError if it failed."""
     if result < 0:
         code = ctypes.get_errno()
         raise OSError(code, f"this system refuses {what}: {os.strerror(code)}")

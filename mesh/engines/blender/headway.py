@@ -1,4 +1,4 @@
-"""How far a frame is, from what Blender says of it and from how long the frame before took."""
+"""Estimates a frame's progress from Blender's status lines and the duration of the previous frame."""
 
 from __future__ import annotations
 
@@ -7,33 +7,33 @@ import re
 _SAMPLES = re.compile(r"(?:Sample|Rendering) (\d+) ?/ ?(\d+)")
 _TILES = re.compile(r"Rendered (\d+)/(\d+) Tiles")
 _NEARLY = 0.95
-"""Nobody knows how long the compositor takes, which comes last."""
+"""The estimate stops here, because the duration of the final compositing is unknown."""
 _CREEP = 1e-5
-"""Of what is left, each time it is asked: whoever works shows some progress."""
+"""The share of the remainder that is added on each call, so that a working renderer always shows progress."""
 
 
 class Headway:
-    """Of one frame after the other. Times are in seconds, from any clock."""
+    """Tracks consecutive frames. Times are in seconds on any one clock."""
 
     def __init__(self, layers: int) -> None:
-        """So many view layers are rendered one after the other."""
+        """`layers` is the number of view layers, which are rendered in sequence."""
         self._layers = layers
         self._before = 0.0
-        """Seconds that the last frame took; 0 where there was none."""
+        """The duration of the previous frame in seconds, or 0 if there was none."""
         self.begin(0.0)
 
     def begin(self, now: float) -> None:
         self._began = now
         self._layer = 0
         self._part = 0.0
-        """Of that view layer."""
+        """The progress within the current view layer."""
         self._fraction = 0.0
 
     def end(self, now: float) -> None:
         self._before = now - self._began
 
     def hear(self, words: str) -> None:
-        """What Blender shows to people: `Fra:1 ... | Rendered 1/4 Tiles, Sample 32/64`."""
+        """Parse a status line, such as `Fra:1 ... | Rendered 1/4 Tiles, Sample 32/64`."""
         if samples := _SAMPLES.search(words):
             tiles = _TILES.search(words)
             done, all_tiles = (int(tiles[1]), int(tiles[2])) if tiles else (0, 1)
@@ -43,7 +43,7 @@ class Headway:
             self._part = part
 
     def fraction(self, now: float) -> float:
-        """Never less than before; 0 while nothing is known."""
+        """Return the progress, which never decreases. It is 0 while nothing is known."""
         said = (self._layer + self._part) / self._layers
         known = min(_NEARLY, said or (now - self._began) / (self._before or float("inf")))
         if known or self._fraction:

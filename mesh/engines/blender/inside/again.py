@@ -1,7 +1,8 @@
-"""Changes a camera or a setting in the open scene, of which Cycles then keeps meshes, pictures and shaders.
+"""Changes a camera or a setting in the open scene, so that Cycles can reuse its meshes, images and
+shaders.
 
-What it keeps must not depend on what changes, and it does not notice everywhere that it does. So scenes are opened anew in which
-anything could.
+The reused data must not depend on the change, and Cycles does not detect every such dependency. A scene
+that might have one is reopened instead.
 """
 
 from __future__ import annotations
@@ -27,7 +28,8 @@ _SEE_THE_CAMERA = (
 
 
 class AsSaved:
-    """A scene as its file has it, in what wishes for a camera, samples and a size change, and in what `change` did."""
+    """Remembers the saved values of the camera, samples and size, and of everything that `change`
+    modifies."""
 
     def __init__(self, scene: Any) -> None:
         places = [
@@ -43,7 +45,8 @@ class AsSaved:
             setattr(holder, name, value)
 
     def change(self, kind: str, name: str, path: str, value: object) -> None:
-        """See `Change` in `changes.py`. Raises RuntimeError where more than a camera or a setting would change."""
+        """Apply a `FieldChange` (see `changes.py`). Raises RuntimeError if it affects more than a camera
+        or a setting."""
         thing = getattr(bpy.data, kind)[name, None]
         if kind == "objects" and thing.type != "CAMERA":
             raise RuntimeError(f"{name} has moved")
@@ -64,7 +67,7 @@ def _read(holder: Any, field: str) -> object:
 
 
 def _is_followed(thing: Any) -> bool:
-    """Whether anything has a camera for its parent, its target or its projector."""
+    """Return whether anything uses this camera as its parent, target or projector."""
     types = bpy.types
     if isinstance(thing, types.Scene):
         return False
@@ -75,14 +78,15 @@ def _is_followed(thing: Any) -> bool:
 
 
 def _depends_on_view(node: Any) -> bool:
-    """Shaders too: Cycles keeps displaced meshes, and its map of where the world is bright."""
+    """Return whether a node depends on the view. Shader nodes matter too, because Cycles caches displaced
+    meshes and the world's importance map."""
     if node.type == "TEX_COORD":
         return any(node.outputs[name].is_linked for name in ("Camera", "Window"))
     return node.bl_idname in _SEE_THE_CAMERA or getattr(node, "attribute_type", "") == "VIEW_LAYER"
 
 
 def check_unconcerned(scene: Any) -> None:
-    """Raises RuntimeError where what is kept of a scene may depend on its camera or its settings."""
+    """Raise RuntimeError if the scene's cached data may depend on its camera or settings."""
     cycles = scene.cycles
     has = {
         "a renderer other than Cycles": scene.render.engine != "CYCLES",
@@ -110,8 +114,8 @@ def check_unconcerned(scene: Any) -> None:
 
 
 def goes_stale(scene: Any) -> bool:
-    """Whether what Cycles keeps may be wrong for another frame: its pattern of samples, its map of the world, or meshes that a
-    shader has displaced, by where they or the camera were then."""
+    """Return whether Cycles' cached data may be wrong for another frame: the sampling pattern, the world's
+    importance map, or meshes displaced by a shader that depends on their position or the camera's."""
     world = _nodes_within(scene.world and scene.world.node_tree)
     return (
         bool(scene.animation_data)
@@ -121,7 +125,7 @@ def goes_stale(scene: Any) -> bool:
 
 
 def _nodes_within(tree: Any) -> Iterator[Any]:
-    """Those of its groups too, each group once."""
+    """Yield the nodes of a tree and of its node groups, visiting each group once."""
     trees = [tree] if tree else []
     for each in trees:
         for node in each.nodes:

@@ -1,6 +1,6 @@
-"""The versions of Blender that render pieces of frames. Whoever plans a job reads this too, so it does without `bpy`."""
+"""The Blender versions that can render a frame in pieces. Job planning imports this, so it avoids `bpy`."""
 
 CUTS_SINCE = (4, 2)
-"""Those before do not say how many samples they have rendered."""
+"""Earlier versions do not report how many samples they have rendered."""
 CUTS_BEFORE = (5, 1)
-"""The first that pieces were not tried with."""
+"""The first version that has not been tested with pieces."""

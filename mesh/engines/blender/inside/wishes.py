@@ -1,4 +1,7 @@
-"""Wishes that Blender would grant, with another picture than people expect. Each is told in a sentence, or by nothing where all is well."""
+"""Detects options that Blender would accept but that give an unexpected image.
+
+Each `against_` function returns a message for the user, or an empty string if there is no problem.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,8 @@ from .settle import percent_for, size_at
 
 
 def against_size(scene: Any, size: tuple[int, int] | None) -> str:
-    """Of a scene as it was saved. At another resolution its strips keep their pixels, and are cropped or get a border."""
+    """Check a resolution against the saved scene. Sequencer strips keep their pixel size, so at another
+    resolution they are cropped or get a border."""
     if not size or not is_sequence(scene):
         return ""
     percent = percent_for(scene, size)
@@ -25,7 +29,8 @@ def against_size(scene: Any, size: tuple[int, int] | None) -> str:
 
 
 def against_layers(scene: Any) -> str:
-    """Of a settled scene, whose view layers were chosen. An EXR with layers holds those that are rendered in any case."""
+    """Check the selected view layers against the compositor. A multilayer EXR always contains the rendered
+    layers."""
     read = _layers_read(scene)
     if not read or any(read.values()) or scene.render.image_settings.file_format == "OPEN_EXR_MULTILAYER":
         return ""
@@ -37,12 +42,12 @@ def against_layers(scene: Any) -> str:
 
 
 def empty_layers(scene: Any) -> list[str]:
-    """The view layers that its compositor reads, and that are not rendered."""
+    """Return the view layers that the compositor reads but that are not rendered."""
     return [name for name, is_rendered in _layers_read(scene).items() if not is_rendered]
 
 
 def _layers_read(scene: Any) -> dict[str, bool]:
-    """Those of its own that the compositor reads, and whether each is rendered."""
+    """Return the scene's own view layers that the compositor reads, and whether each is rendered."""
     nodes = () if is_sequence(scene) else compositing_nodes(scene)
     read = {
         node.layer
