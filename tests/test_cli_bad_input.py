@@ -142,4 +142,4 @@ def test_a_data_folder_that_cannot_be_written_is_one_sentence(
     monkeypatch.setenv("MESH_HOME", str(Path("triangle.bin") / "home"))
     outcome = mesh("join")
     assert outcome.code == ExitCode.REFUSED
-    assert one_sentence(outcome).startswith("The node cannot keep its data in ")
+    assert one_sentence(outcome).startswith("The node cannot write its data to ")

@@ -67,7 +67,7 @@ def test_a_frame_given_up_names_the_command_that_tells_why() -> None:
     )
     narrator.tell(FrameFailed(JOB, 12, "a damaged image"))
     (said,) = journal.newest(5)
-    assert said.text == "frame 12 of film is given up; see: mesh logs 0001-0203 12"
+    assert said.text == "frame 12 of film failed permanently; see: mesh logs 0001-0203 12"
 
 
 def test_lines_never_go_back_in_time(capsys: pytest.CaptureFixture[str]) -> None:

@@ -135,7 +135,7 @@ def test_detaching_without_a_node_says_that_one_is_needed(mesh: Mesh) -> None:
 
 def test_the_job_s_events_are_told_as_they_happen(mesh: Mesh, node: FakeService) -> None:
     before, other = event(1, "render9 is here"), event(3, "not ours", job="ff" * 32)
-    mine = event(2, "what render3 had not finished of triangle is taken up again (2 frames, 80 buckets)")
+    mine = event(2, "render3's unfinished work on triangle was reassigned (2 frames, 80 buckets)")
     node.shown = replace(node.shown, events=(before,))
     looked = node.results
 
@@ -145,6 +145,6 @@ def test_the_job_s_events_are_told_as_they_happen(mesh: Mesh, node: FakeService)
 
     node.results = results  # type: ignore[method-assign]
     outcome = mesh("submit", "triangle.gltf", "--frames", "1-6")
-    assert outcome.out.count("is taken up again (2 frames, 80 buckets)") == 1
+    assert outcome.out.count("was reassigned (2 frames, 80 buckets)") == 1
     assert "render9" not in outcome.out
     assert "not ours" not in outcome.out

@@ -224,4 +224,4 @@ def test_a_log_that_is_nowhere_is_said_to_be(mesh: Mesh, node: FakeService) -> N
     mesh("submit", "triangle.gltf", "--detach")
     node.tried = [AttemptEntry(1, 0, 40, 40, "render2", 0.0, "it broke", node.keep(b"words"), False)]
     node.gone = True
-    assert "    (Frame 1 cannot be had now" in mesh("logs", "triangle").out
+    assert "    (Frame 1 is not available now" in mesh("logs", "triangle").out

@@ -137,12 +137,12 @@ def test_how_a_job_is_to_be_treated_goes_with_it(mesh: Mesh, node: FakeService) 
 
 
 def test_a_job_that_will_not_start_says_so_when_it_is_left_to_the_mesh(mesh: Mesh, node: FakeService) -> None:
-    node.waiting = "no node that is here may render it"
+    node.waiting = "no online node can render it"
     outcome = mesh("submit", "triangle.gltf", "--detach")
     assert outcome.code == ExitCode.DONE
-    assert outcome.err == "Note: no node that is here may render it.\n"
+    assert outcome.err == "Note: no online node can render it.\n"
     assert "Fetch its frames with" in outcome.out
-    assert "is waiting: no node that is here may render it." in mesh("jobs").out
+    assert "is waiting: no online node can render it." in mesh("jobs").out
 
 
 def test_a_job_is_edited_while_it_runs(mesh: Mesh, node: FakeService) -> None:

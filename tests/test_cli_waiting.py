@@ -34,7 +34,7 @@ def test_collect_says_what_it_cannot_have_and_ends_with_the_command_that_fetches
     outcome = mesh("collect", "triangle", "-o", "out")
     # then that is said, and not that all is done
     assert (
-        "waiting: Frame 1 cannot be had now: its holders are gone. The same applies to frame 2."
+        "waiting: Frame 1 is not available now: its holders are gone. The same applies to frame 2."
         in outcome.out
     )
     assert "Retrying for another " in outcome.out
@@ -64,9 +64,9 @@ def test_a_job_that_is_done_and_not_here_tells_how_much_is_written(
 ) -> None:
     clock = iter(range(0, 1000, 11))
     done = job_status("film", done=3, total=3, state=JobState.DONE)
-    look = Looked(done, mesh_status(), 1, "Frame 2 is on its way from ada.")
+    look = Looked(done, mesh_status(), 1, "Frame 2 is being transferred from ada.")
     said = said_by(LineReport("out", 3, now=lambda: next(clock)), [look, look], capsys)
-    assert said[-1] == "1 of 3 frames written, waiting: Frame 2 is on its way from ada."
+    assert said[-1] == "1 of 3 frames written, waiting: Frame 2 is being transferred from ada."
 
 
 def test_a_node_that_is_at_another_job_is_not_called_idle() -> None:

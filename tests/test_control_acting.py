@@ -30,12 +30,15 @@ def test_a_failed_job_can_be_tried_again_and_not_be_cancelled_or_paused() -> Non
 
 def test_a_slip_in_a_name_is_answered_with_the_name_that_was_meant() -> None:
     assert str(UnknownJob("stil-life", ("comp", "still-life", "still-life"))) == (
-        "No job is called 'stil-life'. Did you mean still-life? `mesh jobs` lists those this node knows."
+        "No job is called 'stil-life'. Did you mean still-life? `mesh jobs` lists the jobs that this node knows."
     )
     assert str(UnknownNode("rendr1", ("render1", "render2"))) == (
-        "No node is called 'rendr1'. Did you mean render1 or render2? `mesh nodes` lists those there are."
+        "No node is called 'rendr1'. Did you mean render1 or render2? `mesh nodes` lists all nodes."
     )
 
 
 def test_a_name_like_no_other_is_answered_with_where_names_are_listed() -> None:
-    assert str(UnknownJob("x", ("comp",))) == "No job is called 'x'. `mesh jobs` lists those this node knows."
+    assert (
+        str(UnknownJob("x", ("comp",)))
+        == "No job is called 'x'. `mesh jobs` lists the jobs that this node knows."
+    )

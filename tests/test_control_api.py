@@ -159,7 +159,7 @@ def test_a_node_s_error_keeps_its_sentence_and_exit_code(client: Client, service
     client.submit(request_for())
     blob = client.results("scene", 0).entries[0].pixels
     service.gone = True
-    with pytest.raises(RefusedByNode, match="Frame 1 cannot be had now") as gone:
+    with pytest.raises(RefusedByNode, match="Frame 1 is not available now") as gone:
         next(client.get_blob(blob, "scene"))
     assert gone.value.exit_code == ExitCode.REFUSED
 

@@ -202,7 +202,7 @@ def test_frames_that_are_here_are_written_while_another_is_on_its_way(bench: Ben
     updates = bench.collect(job, (1, 2, 3))
     assert [update.frame for update in updates if isinstance(update, FrameWritten)] == [2, 3, 1]
     told = {update.held_up for update in updates if isinstance(update, Looked)}
-    assert told == {"", "Frame 1 is on its way from render2."}
+    assert told == {"", "Frame 1 is being transferred from render2."}
 
 
 def test_frames_that_wait_for_the_hours_of_a_link_hold_up_no_other_and_are_not_given_up(bench: Bench) -> None:

@@ -18,7 +18,7 @@ NOT_YET = ListenConfig(host="198.51.100.7", port=0)
 
 
 def test_who_sits_at_the_terminal_is_told_at_once() -> None:
-    with pytest.raises(NoSuchAddress, match=r"198\.51\.100\.7 is no address of this machine now"):
+    with pytest.raises(NoSuchAddress, match=r"198\.51\.100\.7 is not currently an address of this machine"):
         trio.run(listening, NodeConfig(listen=NOT_YET))
 
 

@@ -30,19 +30,23 @@ def test_a_job_says_that_it_waits_for_the_hours_of_a_link(tmp_path: Path) -> Non
         status = job_once(nodes["ada"], job, lambda status: "hour" in status.waiting)
 
         assert (
-            status.waiting == "no scene may travel to berlin at this hour; `mesh sites` there says from when"
+            status.waiting
+            == "the link to berlin is outside its transfer hours; `mesh sites` there shows when they begin"
         )
         assert hours in does(nodes["bob"], "sites")
 
         # and so does one that is to leave that site
         job = submit(nodes["bob"], b"another scene", naps, site="paris")
         status = job_once(nodes["bob"], job, lambda status: "hour" in status.waiting)
-        assert status.waiting == "no scene may leave this site at this hour; `mesh sites` says from when"
+        assert (
+            status.waiting
+            == "this site's link is outside its transfer hours; `mesh sites` shows when they begin"
+        )
 
         # and who asks there for what lies elsewhere
         job = submit(nodes["ada"], b"a third scene", naps, site="paris")
         job_once(nodes["ada"], job, is_over)
         with nodes["bob"].connect() as client:
             wait_for(client, lambda _: bool(client.results(job, 0).entries))
-            with pytest.raises(MeshError, match="no blocks travel at this hour"):
+            with pytest.raises(MeshError, match="the link is outside its transfer hours"):
                 list(client.get_blob(client.results(job, 0).entries[0].pixels, job, 0.01))

@@ -85,8 +85,8 @@ def test_progress_and_show_tell_who_is_at_the_last_step(tmp_path: Path) -> None:
         # then it is not called done, and everybody who looks is told why
         assert status.jobs[0].fraction < 1
         progress = text(render_progress(status.jobs[0], status, (), 0, "still.txt", 120), 120)
-        assert any(name in line and "frame 1, its last step" in line for line in progress)
+        assert any(name in line and "frame 1, post-processing" in line for line in progress)
         home = nodes["ada"].home
-        assert f"{name} is working on frame 1, its last step" in mesh_command(home, "show", job).stdout
+        assert f"{name} is working on frame 1, post-processing" in mesh_command(home, "show", job).stdout
         assert "last step" in mesh_command(home, "show", job, "--frames").stdout
         assert mesh_command(home, "cancel", job).returncode == 0

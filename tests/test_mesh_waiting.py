@@ -77,12 +77,12 @@ def test_a_second_submit_says_whose_job_has_the_machine_how_far_that_is_and_by_w
         with command(home, "submit", str(shore), *SHORT, "-o", str(tmp_path / "b")) as (_, second):
             assert f"together with beach ({submitted[1]})" in line_with(second, "no node is running here")
             waits = line_with(second, "waiting: ")
-            assert re.search(rf" is at beach \({submitted[1]}\) of \S+, \d+ % done", waits)
-            assert "; jobs of priority 4 have more turns than this one of 1: mesh edit " in waits
+            assert re.search(rf" is working on beach \({submitted[1]}\) of \S+, \d+ % done", waits)
+            assert "; jobs of priority 4 get more turns than this one of priority 1: mesh edit " in waits
             # and what it proposes changes that
             edited = mesh_command(home, *proposed(waits))
             assert edited.returncode == 0, edited.stderr
-            assert "jobs take turns, and a frame that was begun is finished first" in edited.stderr
+            assert "jobs take turns, and a running frame is finished first" in edited.stderr
 
 
 def test_join_says_that_it_listens_before_it_founds_a_mesh(tmp_path: Path) -> None:
@@ -106,10 +106,12 @@ def test_collect_says_on_whom_it_waits_and_has_the_frames_once_they_are_back(tmp
             output,
         ):
             # then it says who has the frames, since when they are away, and what can be done
-            away = line_with(output, " alone, away for ")
-            assert re.search(r"waiting: \d frames of it are on (ada and grace|grace and ada) alone", away)
+            away = line_with(output, ", away for ")
             assert re.search(
-                r"; that is rendered again in [\d:]+( s)?, or at once with: mesh retry \S+$", away
+                r"waiting: \d frames of it are only on (ada and grace|grace and ada), away", away
+            )
+            assert re.search(
+                r"; that will be rendered again in [\d:]+( s)?, or at once with: mesh retry \S+$", away
             )
             # and has all of them when one is back
             back = start_node("ada", tmp_path / "ada", *LOOPBACK)

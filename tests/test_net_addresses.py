@@ -142,7 +142,7 @@ def test_the_system_tells_by_which_address_others_are_reached(host: str, way: st
         (
             DiscoveryConfig(deny=("lo",)),
             {"lo": LOOPBACK, "eth0": Card("192.0.2.2", isup=False)},
-            "UDP port 7402 on no interface at all: none is up, or [discovery] in mesh.toml allows none",
+            "UDP port 7402 on no interface: none is up, or [discovery] in mesh.toml allows none",
         ),
     ],
 )
@@ -160,8 +160,8 @@ def test_a_node_whose_others_are_silent_says_what_it_tried(monkeypatch: pytest.M
 
     assert what_was_tried(NodeConfig(), 7401, asked) == (
         "Tried 192.0.2.4:7401, [2001:db8::5]:7401, 192.0.2.9:1, 192.0.2.9:2, 2 more, "
-        "and UDP port 7402 on lo (127.0.0.1 ::1). This node goes on looking; if others run, check that no firewall "
-        "stops TCP and UDP 7401 and UDP 7402."
+        "and UDP port 7402 on lo (127.0.0.1 ::1). This node keeps searching. If other nodes are running, check that no firewall "
+        "blocks TCP and UDP 7401 and UDP 7402."
     )
 
 
@@ -171,14 +171,14 @@ def test_who_listens_on_an_address_that_its_machine_has_lost_is_told(
 ) -> None:
     with_cards(monkeypatch, lo=LOOPBACK, eth0=Card(LAN))
     said = what_was_tried(NodeConfig(listen=ListenConfig(host=host)), 7401, [("192.0.2.4", 7401)])
-    assert (f"listen on {host} alone, which is no address of this machine now" in said) is gone
+    assert (f"listens only on {host}, which is not currently an address of this machine" in said) is gone
 
 
 def test_a_joiner_that_hears_nobody_says_what_it_tried() -> None:
     error = NoMeshHeard(seconds=6.0, tried="UDP port 7402 on lo (127.0.0.1)", port=7402)
 
     assert "Tried: UDP port 7402 on lo (127.0.0.1)." in str(error)
-    assert "no firewall stops UDP port 7402" in str(error)
+    assert "no firewall blocks UDP port 7402" in str(error)
 
 
 @pytest.mark.parametrize("address", [("render.example", 7401), ("192.0.2.1", 1), ("2001:db8::1", 65535)])

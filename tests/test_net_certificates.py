@@ -64,7 +64,7 @@ async def _knock_is_refused(identity: Identity, context: ssl.SSLContext) -> None
     async with network() as net:
         node = await net.start(identity, door=door)
         for path in (DESK_PATH, MIRROR_PATH):
-            with pytest.raises(Broken, match=r"hung up|refused"):  # and not by waiting in vain
+            with pytest.raises(Broken, match=r"closed the connection|refused"):  # and not by waiting in vain
                 async with connected(node.address, context) as (stream, _), dialled(stream, path):
                     raise AssertionError("let in")
 

@@ -85,7 +85,7 @@ def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_b
 def test_what_is_no_frame_is_known_by_its_head(head: tuple[int, int, int]) -> None:
     stream = Loop(1000)
     stream.put([struct.pack(">BII", *head)])
-    with pytest.raises(Broken, match="no frame"):
+    with pytest.raises(Broken, match="invalid frame"):
         trio.run(Frames(cast(TlsStream, stream)).receive)
 
 

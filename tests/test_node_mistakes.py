@@ -118,7 +118,7 @@ def test_a_mistake_is_told_once_with_its_story(
             with caplog.at_level(logging.ERROR):
                 mistakes.survive(error, MessageReceived(A, JobWanted(job_id(manifest()))))
     (event,) = journal.newest(10)
-    assert event.text.startswith("a mistake in mesh cost a JobWanted from mallory; all else goes on")
+    assert event.text.startswith("an internal error dropped a JobWanted from mallory; the node continues")
     assert "ZeroDivisionError" in event.text
     (record,) = caplog.records
     assert record.exc_info is not None

@@ -30,8 +30,8 @@ def test_what_an_earlier_life_left_on_the_disk_is_no_news() -> None:
 def test_what_happened_before_it_was_heard_of_stands_at_its_own_time() -> None:
     journal = Journal()
     journal.say("node-up", "ada is here")
-    journal.say("mesh-admitted", "ada founded the mesh", at_ms=1000)
+    journal.say("mesh-admitted", "ada created the mesh", at_ms=1000)
     journal.say("mesh-granted", "by a clock that is fast", at_ms=2**62)
     founded, here, fast = journal.newest(10)
-    assert (founded.text, founded.unix_ms) == ("ada founded the mesh", 1000)
+    assert (founded.text, founded.unix_ms) == ("ada created the mesh", 1000)
     assert here.unix_ms <= fast.unix_ms < 2**62

@@ -252,7 +252,7 @@ def wait_and_retry(bench: Bench, job: JobId) -> None:
     bench.wait(3 * GRACE)
     assert state(bench, job) is JobState.RUNNING
     sentence = Reasons(lambda node: node.hex()[:2], lambda _: None).why(view(bench, job))
-    assert sentence.startswith("a frame of it is on 61 and 62 alone, away for ")
+    assert sentence.startswith("a frame of it is only on 61 and 62, away for ")
     assert "mesh retry" in sentence
     before = len(renders(bench.effects))
     bench.tell(RetryJob(job))

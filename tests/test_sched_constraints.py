@@ -187,7 +187,7 @@ def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
     assert view is not None
     words = Reasons(lambda _: "desk", bench.machine.views.job, lambda node: node != A).why(view)
     assert words.startswith(
-        "it may run only on desk, which renders nothing (mesh join --no-render); let others"
+        "it may run only on desk, which renders nothing (mesh join --no-render); allow other nodes"
     )
 
 
@@ -195,10 +195,13 @@ def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
     ("policy", "expected"),
     [
         (JobPolicy(), ""),
-        (JobPolicy(paused=True), "it is paused; go on with: mesh resume"),
-        (JobPolicy(tags=("big",)), "no node that is here may render it: 1 lacks the tag big;"),
-        (JobPolicy(on=(B,)), "1 is left out as it is for grace only; start one that may, or: mesh edit"),
-        (JobPolicy(memory_bytes=64_000_000_000), "1 has less than 64 GB of memory; start one that may"),
+        (JobPolicy(paused=True), "it is paused; resume it with: mesh resume"),
+        (JobPolicy(tags=("big",)), "no online node can render it: 1 lacks the tag big;"),
+        (
+            JobPolicy(on=(B,)),
+            "1 is left out because the job is restricted to grace; start one that can, or: mesh edit",
+        ),
+        (JobPolicy(memory_bytes=64_000_000_000), "1 has less than 64 GB of memory; start one that can"),
         (JobPolicy(memory_bytes=16_000_000_000_000), "1 has less than 16000 GB of memory"),
     ],
 )
@@ -227,7 +230,7 @@ def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> 
     view = bench.machine.views.job(bench.submit(manifest(), JobPolicy(site="berlin")))
     assert view is not None
     reasons = Reasons(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
-    assert reasons.why(view) == "berlin/lab is out of reach; it goes on by itself once that is back"
+    assert reasons.why(view) == "berlin/lab is unreachable; the job continues when that site is back"
 
 
 def test_a_job_on_a_desk_alone_says_that_nobody_renders() -> None:
@@ -240,10 +243,10 @@ def test_a_job_whose_renderer_was_upgraded_says_how_it_is_rendered_anew() -> Non
     bench.tell(PeerUp(replace(FIT, engines=(LATER,))))
     job = bench.submit(manifest())
     assert sentence(bench, job).startswith("the renderer has changed since it was submitted")
-    assert sentence(bench, job).endswith(f"render it anew with: mesh resubmit {short(job)}")
+    assert sentence(bench, job).endswith(f"render it again with: mesh resubmit {short(job)}")
     bench.tell(PeerUp(replace(FIT, node=B, engines=())))
     assert f"1 lacks {ENGINE.name} {ENGINE.build}" in sentence(bench, job)
-    assert sentence(bench, job).endswith(f"start one that may, or: mesh resubmit {short(job)}")
+    assert sentence(bench, job).endswith(f"start one that can, or: mesh resubmit {short(job)}")
 
 
 def test_a_job_says_which_other_it_waits_for() -> None:
@@ -253,7 +256,7 @@ def test_a_job_says_which_other_it_waits_for() -> None:
     second = bench.submit(manifest("final", frames=4, submitted_ms=2), JobPolicy(after=(first,)))
     assert sentence(bench, second).startswith("it starts when layout (")
     bench.tell(ActOnJob(first, EditName.CANCELLED, number=1))
-    assert "which is cancelled; start it all the same with: mesh edit " in sentence(bench, second)
+    assert "which is cancelled; start it anyway with: mesh edit " in sentence(bench, second)
 
 
 def test_a_job_waits_for_another_only_until_that_is_done() -> None:
@@ -335,7 +338,7 @@ def test_a_reserved_node_takes_only_jobs_that_ask_for_it() -> None:
     common = bench.submit(manifest("common", frames=1))
     wanted = bench.submit(manifest("wanted", frames=1, submitted_ms=2), JobPolicy(tags=("gpu",)))
     assert bench.render().job == wanted
-    assert sentence(bench, common).startswith("no node that is here may render it: 1 works only for jobs")
+    assert sentence(bench, common).startswith("no online node can render it: 1 works only for jobs")
 
 
 def test_a_job_of_one_site_leaves_neither_scene_nor_pixels_elsewhere() -> None:

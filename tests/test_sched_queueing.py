@@ -15,7 +15,7 @@ from tests.sched_bench import ME, A, B, Bench, log_run
 from tools.sim.farm import ENGINE, job_id, manifest
 
 NAMES: dict[NodeId, str] = {ME: "desk", A: "ada", B: "grace"}
-TURNS = "jobs take turns, and a frame that was begun is finished first"
+TURNS = "jobs take turns, and a running frame is finished first"
 
 
 def reason(bench: Bench, job: JobId) -> str:
@@ -44,7 +44,7 @@ def at_work(bench: Bench, node: NodeId, job: JobId, number: int = 1) -> None:
 def test_a_job_says_whose_job_has_the_node_how_far_that_is_and_that_it_will_have_its_turn() -> None:
     bench, first, second = behind_another()
     assert reason(bench, first) == ""
-    name = f"desk is at beach ({short(first)}) of somebody@somewhere"
+    name = f"desk is working on beach ({short(first)}) of somebody@somewhere"
     assert reason(bench, second) == f"{name}, 0 % done; {TURNS}"
     # when half of the first frame of four is rendered
     bench.now = 10.0
@@ -56,7 +56,7 @@ def test_a_job_says_whose_job_has_the_node_how_far_that_is_and_that_it_will_have
 def test_a_job_of_less_priority_says_so_and_how_to_change_it() -> None:
     bench, _, second = behind_another(JobPolicy(priority=4))
     assert reason(bench, second).endswith(
-        f"; jobs of priority 4 have more turns than this one of 1: mesh edit {short(second)} --priority 4"
+        f"; jobs of priority 4 get more turns than this one of priority 1: mesh edit {short(second)} --priority 4"
     )
 
 
@@ -64,7 +64,7 @@ def test_a_job_that_comes_after_one_that_waits_says_what_for() -> None:
     bench, first, second = behind_another()
     third = bench.submit(manifest("film", frames=1, submitted_ms=3), JobPolicy(after=(second,)))
     assert reason(bench, third).startswith(
-        f"it starts when shore ({short(second)}) is done, which waits itself: desk is at beach ({short(first)})"
+        f"it starts when shore ({short(second)}) is done, which is also waiting: desk is working on beach ({short(first)})"
     )
 
 
@@ -76,8 +76,8 @@ def test_idle_nodes_that_may_not_render_it_are_told_with_what_keeps_them_out() -
     second = bench.submit(manifest("shore", frames=1, submitted_ms=2))
     assert reason(bench, second) == "", "ada is idle, and about to begin"
     at_work(bench, A, first)
-    assert reason(bench, second).startswith(f"ada is at beach ({short(first)})")
-    assert reason(bench, second).endswith("; of the idle nodes 1 works only for jobs that ask for it")
+    assert reason(bench, second).startswith(f"ada is working on beach ({short(first)})")
+    assert reason(bench, second).endswith("; of the idle nodes, 1 works only for jobs that ask for it")
 
 
 def test_a_job_whose_user_has_all_nodes_that_one_may_have_says_so() -> None:
@@ -88,7 +88,9 @@ def test_a_job_whose_user_has_all_nodes_that_one_may_have_says_so() -> None:
     second = bench.submit(manifest("shore", frames=1, submitted_ms=2))
     for node in (A, B):
         at_work(bench, node, first)
-    assert "; its user has as many nodes as one may have (user_nodes in mesh.toml); " in reason(bench, second)
+    assert "; its user has reached the limit on nodes per user (user_nodes in mesh.toml); " in reason(
+        bench, second
+    )
 
 
 def test_a_job_under_way_waits_only_once_it_misses_its_turns() -> None:
@@ -104,7 +106,7 @@ def test_a_job_under_way_waits_only_once_it_misses_its_turns() -> None:
     assert reason(bench, first) == ""
     bench.wait(2 * SchedConfig().turn_seconds)
     at_work(bench, A, second, number=2)
-    assert reason(bench, first).startswith("ada is at shore (")
+    assert reason(bench, first).startswith("ada is working on shore (")
 
 
 def test_jobs_whose_nodes_are_not_heard_of_here_are_named_all_the_same() -> None:
@@ -118,4 +120,4 @@ def test_jobs_whose_nodes_are_not_heard_of_here_are_named_all_the_same() -> None
     bench.hear(A, JobSummary(job_id(of), 8, 0, complete=False, done_spans=()))
     # then one that nobody has begun is behind it
     second = bench.submit(manifest("shore", frames=1, submitted_ms=2))
-    assert reason(bench, second).startswith(f"the nodes are at beach ({short(job_id(of))})")
+    assert reason(bench, second).startswith(f"the nodes are working on beach ({short(job_id(of))})")

@@ -70,7 +70,7 @@ def test_a_node_alone_opens_a_scene_once_and_says_what_it_takes_and_what_there_i
     # Then people read why at once
     assert [event.reason for event in told(effects, UnitFailed)] == [REASON]
     assert sentence(bench, job) == (
-        "no node that is here may render it: 1 has 8 GB of memory, and its scene takes 20 GB; start one that may"
+        "no online node can render it: 1 has 8 GB of memory, and its scene takes 20 GB; start one that can"
     )
     # And nothing is tried again, and nothing given up
     bench.wait(3600.0)
@@ -191,7 +191,7 @@ def test_who_has_no_room_for_its_files_leaves_the_job_to_others_until_somebody_s
     assert len(begun(bench)) == 1
     assert (view_of(bench, job).state, view_of(bench, job).buckets_failed) == (JobState.WAITING, 0)
     assert sentence(bench, job).endswith(
-        f"1 has no room on the disk for its scene's files; start one that may, or: make room, then mesh retry {short(job)}"
+        f"1 has too little disk space for its scene's files; start one that can, or: free some disk space, then mesh retry {short(job)}"
     )
     # And a node that has said nothing of the kind gets it
     peer(bench, A, 8 * GB)

@@ -59,9 +59,9 @@ def test_jobs_that_go_on_come_before_those_that_have_ended() -> None:
 
 
 def test_a_job_that_waits_says_why() -> None:
-    film = job_status("film", state=JobState.PAUSED, waiting="it is paused; go on with: mesh resume film")
+    film = job_status("film", state=JobState.PAUSED, waiting="it is paused; resume it with: mesh resume film")
     lines = text(render_status(mesh_status(jobs=(film,)), 80, 24), 80)
-    assert " film is waiting: it is paused; go on with: mesh resume film" in lines
+    assert " film is waiting: it is paused; resume it with: mesh resume film" in lines
 
 
 def test_many_jobs_that_wait_leave_room_for_the_rest() -> None:

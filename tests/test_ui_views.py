@@ -71,7 +71,7 @@ def busy_mesh(nodes: int = 0, jobs: int = 0, events: int = 0) -> MeshStatus:
 
 
 def test_why_a_job_waits_is_told_to_its_end_where_there_is_room() -> None:
-    reason = "no node that is here may render it: 2 lack the tag gpu; start one that may, or: mesh edit 87b8-ca4d --tags ''"
+    reason = "no online node can render it: 2 lack the tag gpu; start one that can, or: mesh edit 87b8-ca4d --tags ''"
     film = job_status("film", state=JobState.WAITING, waiting=reason)
     shown = " ".join(" ".join(text(render_status(mesh_status(jobs=(film,)), 80, 24), 80)).split())
     assert f"film is waiting: {reason}" in shown

@@ -1,7 +1,8 @@
-"""LAN discovery: nodes say where they are, on every interface, in one small datagram every few seconds.
+"""LAN discovery: each node announces its address on every interface, in a small datagram every few
+seconds.
 
-A beacon is a hint and no more: whoever follows it finds out by TLS who is there. Who has just started asks,
-and is answered at once. How a datagram gets onto every interface is for `mesh/net/loudspeaker.py`.
+A beacon is only a hint. A node that follows it verifies the peer with TLS. A node that has just started
+sends a query, which the others answer at once. `mesh/net/loudspeaker.py` sends and receives the datagrams.
 """
 
 from __future__ import annotations
@@ -28,15 +29,15 @@ MAX_DATAGRAM = len(MAGIC) + MAX_BEACON
 FINGERPRINT_SIZE = 8
 
 FIRST_INTERVALS = (0.25, 0.5, 1.0, 2.0)
-"""Seconds between the first beacons; then `INTERVAL`."""
+"""Seconds between the first beacons. Later ones are `INTERVAL` apart."""
 INTERVAL = 5.0
 LEAST_INTERVAL = 0.25
-"""Seconds between two beacons at the least, however many nodes ask."""
+"""Minimum time between two beacons in seconds, however many queries arrive."""
 
 
 @dataclass(frozen=True, slots=True)
 class Beacon:
-    """What a node says of itself."""
+    """A node's announcement of itself."""
 
     mesh: Annotated[bytes, AtMost(FINGERPRINT_SIZE)]
     """The first 8 bytes of the mesh's fingerprint."""
@@ -50,7 +51,7 @@ class Beacon:
 
 @dataclass(frozen=True, slots=True)
 class Heard:
-    """A beacon and where it came from: the host it was sent from and the port it names."""
+    """A received beacon. The address combines the sender's host with the port in the beacon."""
 
     beacon: Beacon
     address: Address
@@ -61,7 +62,7 @@ def encode_beacon(beacon: Beacon) -> bytes:
 
 
 def decode_beacon(data: bytes) -> Beacon | None:
-    """None for whatever else arrives on that port."""
+    """Return the beacon, or None if the datagram is not a valid beacon."""
     if not data.startswith(MAGIC):
         return None
     try:
@@ -72,7 +73,7 @@ def decode_beacon(data: bytes) -> Beacon | None:
 
 
 class Beacons:
-    """A member's beacons, and its ear for those of its own mesh."""
+    """Sends this node's beacons and listens for beacons of the same mesh."""
 
     def __init__(
         self,
@@ -87,13 +88,12 @@ class Beacons:
         self._asks = True
 
     def again(self) -> None:
-        """There may be others to hear, and to be heard by, who were not in reach."""
+        """Query and announce again, because the network has changed and new peers may be reachable."""
         self._asks = True
         self._asked.set()
 
     async def serve(self) -> None:
-        """Sends and listens until cancelled. Returns at once where discovery is off or impossible; a node
-        runs without it."""
+        """Send and listen until cancelled. Returns at once if discovery is disabled or unavailable."""
         if not self._config.enabled:
             return
         async with open_loudspeaker(self._config, MAX_DATAGRAM) as speaker:
@@ -130,8 +130,10 @@ class Beacons:
 async def listen_for_meshes(
     config: DiscoveryConfig, seconds: float, enough: Callable[[Heard], bool] = lambda _heard: False
 ) -> tuple[Heard, ...]:
-    """Every node of any mesh that answers within `seconds`, or until one is `enough`; each once, and by a link-local
-    address only where it has no other."""
+    """Return the nodes of any mesh that answer within `seconds`. Stops early when one satisfies `enough`.
+
+    Each node is listed once. A link-local address is used only if the node has no other.
+    """
     heard: dict[NodeId, Heard] = {}
     if not config.enabled:
         return ()
@@ -147,7 +149,7 @@ async def listen_for_meshes(
                     if beacon is None:
                         continue
                     new = Heard(beacon, (host, beacon.port))
-                    # Such an address cannot be used for a second after its network came up.
+                    # A link-local address is unusable for about a second after its interface comes up.
                     if is_on_link(host):
                         heard.setdefault(beacon.node, new)
                         continue

@@ -1,8 +1,8 @@
-"""One authenticated connection to one peer: messages in, messages out, and what became of them.
+"""One authenticated connection to a peer: sends and receives messages, and tracks their delivery.
 
-Pings do three things at once: they keep the connection open, find out that it is dead, and
-confirm. A pong means that the peer has read everything sent before its ping, so what is unconfirmed when
-the connection breaks is what possibly never arrived.
+Pings keep the connection open, detect that it is dead, and acknowledge messages. A pong means that the
+peer has read everything sent before the ping. When the connection breaks, the unacknowledged messages are
+reported as possibly lost.
 """
 
 from __future__ import annotations
@@ -27,32 +27,32 @@ from mesh.wire.messages import decode_all, decode_apart
 logger = logging.getLogger(__name__)
 
 MAX_BUNDLE = 1024
-"""Messages in one frame."""
+"""Maximum number of messages in one frame."""
 
 _FRAMES_AT_ONCE = 32
 _BYTES_AT_ONCE = 1 << 20
-"""What is read and written before other tasks have their turn. With one frame a turn, a busy node would get ever slower."""
+"""How much to read or write before yielding. Yielding after every frame would slow a busy node down."""
 
 
 class Kind(StrEnum):
-    """What a connection carries. Control messages never queue behind bulk."""
+    """The traffic that a connection carries. Control messages never queue behind bulk data."""
 
     CONTROL = "control"
     BULK = "bulk"
 
     @property
     def protocol(self) -> str:
-        """Its name in TLS's choice of protocols (ALPN, RFC 7301)."""
+        """The ALPN protocol name (RFC 7301)."""
         return f"mesh-{self.value}"
 
     @property
     def limit(self) -> int:
-        """Bytes of the longest frame."""
+        """Maximum frame size in bytes."""
         return 1 << 20 if self is Kind.CONTROL else 2 << 20
 
     @property
     def bundle(self) -> int:
-        """Bytes from which on no further message joins a frame."""
+        """Maximum size in bytes of a frame that bundles several messages."""
         return 64 << 10
 
     @property
@@ -61,44 +61,45 @@ class Kind(StrEnum):
 
     @property
     def queue_bytes(self) -> int:
-        """Bulk holds the answer to one request of 64 blocks."""
+        """Capacity of the send queue. A bulk queue holds the response to one request for 64 blocks."""
         return (8 if self is Kind.CONTROL else 72) << 20
 
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """Seconds."""
+    """Timeouts and intervals of connections, in seconds."""
 
     confirm: float = 0.2
-    """From sending to the ping that confirms it, on a connection that has yet to show that it stands."""
+    """Delay between sending a message and the ping that confirms it, until the peer has first answered."""
     confirm_later: float = 2.0
-    """That delay once the peer has answered: else most of what travels would be pings."""
+    """The same delay after the peer has answered. It is longer so that pings do not dominate the traffic."""
     keepalive: float = 30.0
-    """An idle connection is asked so often whether it still stands; gossip finds out who died long before."""
+    """Ping interval on an idle connection. Gossip detects a dead node much sooner."""
     pong: float = 20.0
-    """Until a peer that does not answer counts as gone."""
+    """How long to wait for a pong before closing the connection."""
     bulk_pong: float = 300.0
-    """The same behind blocks, which may take minutes over a slow link; who is gone is noticed by other connections."""
+    """The pong timeout on bulk connections, where blocks may take minutes over a slow link. The control
+    connection detects a dead peer."""
     idle: float = 120.0
-    """Without a message in either direction until a connection is closed."""
+    """How long a connection stays open without a message in either direction."""
     retire: float = 2.0
-    """Until the loser of two connections is closed: what is on its way has arrived by then."""
+    """How long a duplicate connection stays open so that messages in flight can arrive."""
     straighten: float = 15.0
-    """Between two tries to do without the relay that a connection goes through."""
+    """Interval between attempts to replace a relayed connection with a direct one."""
     first_backoff: float = 0.1
     longest_backoff: float = 5.0
 
 
 @dataclass(frozen=True, slots=True)
 class Outgoing:
-    """A message waiting to be sent, and its bytes."""
+    """A queued message and its encoding."""
 
     message: Message
     data: bytes
     block: bytes = b""
-    """The last field of the message, where it travels apart (`mesh/wire/codec.py`)."""
+    """The message's last field, if it is sent separately (see `mesh/wire/codec.py`)."""
     followed: bool = True
-    """Whether it is remembered until the peer has confirmed it."""
+    """Whether the message is kept until the peer confirms it."""
 
     @property
     def size(self) -> int:
@@ -106,14 +107,14 @@ class Outgoing:
 
 
 Take = Callable[["Connection"], list[Outgoing]]
-"""Gives what to put into the next frame; nothing means wait."""
+"""Returns the messages for the next frame, or an empty list if there is nothing to send."""
 
 OnMessages = Callable[[NodeId, Sequence[Message]], Awaitable[None]]
-"""Takes the messages that came together, in order."""
+"""Receives the messages that arrived together, in order."""
 
 
 class Connection:
-    """Runs until it breaks, falls idle, or is retired."""
+    """A connection that runs until it breaks, becomes idle or is retired."""
 
     def __init__(
         self,
@@ -126,15 +127,16 @@ class Connection:
         pace: Pace | None = None,
         passed: Callable[[int, float], None] = lambda _size, _now: None,
     ) -> None:
-        """`passed` hears how many bytes of messages went over it, either way, and when."""
+        """`passed(size, now)` is called with the size of the messages sent or received."""
         self.peer = peer
         self.kind = kind
         self.dialler = dialler
-        """The end that dialled it, which also closes it once it is idle: some are to stand."""
+        """The node that opened the connection. Only that node closes it when idle, as it may want to keep
+        it."""
         self.relay = relay
-        """Through which it goes, as far as this end knows."""
+        """The relay that carries the connection, if this end knows of one."""
         self.kept = False
-        """It is to stand however idle it is."""
+        """Whether to keep the connection open even when it is idle."""
         self._frames = frames
         self._limit = kind.limit
         self._pace = pace
@@ -142,10 +144,10 @@ class Connection:
         self._timing = timing
         self._scope = trio.CancelScope()
         self._is_abandoned = False
-        """The scope knows that too, but looks at the clock each time that it is asked."""
+        """Mirrors the cancel scope's state, because querying the scope reads the clock each time."""
         self._unconfirmed: deque[Message] = deque()
         self._held: list[Message] = []
-        """Taken to be sent, and not yet let through by the pace."""
+        """Messages taken from the queue that are waiting for the rate limiter."""
         self._sent = trio.Event()
         self._wake = trio.Event()
         self._used = 0.0
@@ -153,19 +155,19 @@ class Connection:
         self._retiring = trio.Event()
         self._has_heard = False
         self._has_turn = False
-        """A message has come since the last one was sent."""
+        """Whether a message has been received since the last one was sent."""
         self.turned_away = False
-        """It ended before the other side had said anything. TLS 1.3 is done at the dialler before the other has looked at its
-        certificate."""
+        """Whether the connection ended before the peer sent anything. This is how a rejected certificate
+        shows: in TLS 1.3 the client completes its handshake before the server checks the certificate."""
         self.hung_up = False
-        """The other side was suddenly gone, after it had said something. Where it had said nothing yet, this stays unset: it has
-        reached us in another way as well, and uses that."""
+        """Whether the peer disconnected abruptly after sending something. A peer that disconnects without
+        sending anything has reached us by another route and uses that one."""
         self.dismissal = b""
-        """Shows who removed this node from the mesh, where that is why it ended."""
+        """The signed proof that this node was removed from the mesh, if the peer closed for that reason."""
 
     @property
     def used(self) -> float:
-        """When a message last went over it, either way."""
+        """The time when a message was last sent or received."""
         return self._used
 
     @property
@@ -173,12 +175,12 @@ class Connection:
         return self._retire_at < math.inf
 
     def wake(self) -> None:
-        """There may be something to take."""
+        """Notify the writer task that the queue may have messages."""
         self._wake.set()
 
     def answer(self, outgoing: Outgoing) -> bool:
-        """Sends it at once, if it is the first message since one has come and nothing is in its way. Whatever follows it waits
-        for the task that writes, and goes together."""
+        """Send the first reply to a received message immediately, if nothing blocks it. Returns whether it
+        was sent. Later messages wait for the writer task, which bundles them."""
         if not self._has_turn or self._is_abandoned or self._pace is not None or self._frames.has_backlog:
             return False
         if outgoing.followed:
@@ -188,18 +190,19 @@ class Connection:
         return True
 
     def retire(self) -> None:
-        """Close soon: once what this end sent is confirmed, and the other end has had time for the same."""
+        """Close once the sent messages are confirmed and the peer has had time to get its own confirmed."""
         self._retire_at = min(self._retire_at, trio.current_time() + self._timing.retire)
         self._retiring.set()
         self._sent.set()
 
     def abandon(self) -> None:
-        """Close now."""
+        """Close immediately."""
         self._is_abandoned = True
         self._scope.cancel()
 
     async def run(self, take: Take, on_messages: OnMessages) -> list[Message]:
-        """Returns what possibly never arrived. Only `on_messages`'s own errors come out of it."""
+        """Run the connection and return the messages that may be lost. Raises only errors of
+        `on_messages`."""
         self._used = trio.current_time()
         with self._scope:
             async with trio.open_nursery() as nursery:
@@ -233,7 +236,7 @@ class Connection:
                     messages += self._decode(data, block)
             except codec.BadMessage as error:
                 logger.warning(
-                    "Node %s sent what is no message (%s); connection closed.", short(self.peer), error
+                    "Node %s sent an invalid message (%s); connection closed.", short(self.peer), error
                 )
                 await self._frames.close()
                 return
@@ -244,7 +247,7 @@ class Connection:
             await on_messages(self.peer, messages)
 
     def _decode(self, data: bytes, block: bytes) -> tuple[Message, ...]:
-        """Raises BadMessage."""
+        """Decode one frame, ignoring unknown message types. Raises BadMessage."""
         try:
             messages = (decode_apart(data, block, self._limit),) if block else decode_all(data, self._limit)
         except codec.UnknownMessage:
@@ -268,7 +271,7 @@ class Connection:
             await self._frames.flush()
 
     def _gather(self, take: Take) -> tuple[list[Frame], int]:
-        """The frames that are to be sent in one go, and their bytes: a single one, where a rate is set."""
+        """Return the next batch of frames and its size. With a rate limit, a batch is a single frame."""
         frames, size = [], 0
         while bundle := take(self):
             frames.append(_frame(bundle))
@@ -280,7 +283,7 @@ class Connection:
         return frames, size
 
     def _put(self, frames: Sequence[Frame], size: int) -> bool:
-        """Tells whether the socket has taken all of them."""
+        """Write frames without waiting. Returns whether the socket accepted all of them."""
         has_left = self._frames.put(*frames)
         self._has_turn = False
         self._sent.set()
@@ -305,7 +308,7 @@ class Connection:
                 with trio.move_on_after(
                     self._timing.confirm_later if self._has_heard else self._timing.confirm
                 ):
-                    await self._retiring.wait()  # then the other end closes soon, and has to confirm before
+                    await self._retiring.wait()  # ping early: the peer is about to close
             self._sent = trio.Event()
             count = len(self._unconfirmed)
             bulk = self.kind is Kind.BULK

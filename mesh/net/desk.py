@@ -1,15 +1,13 @@
-"""What members ask of an admin, over a connection of its own: to renew their certificate, or to admit a joiner.
+"""Requests that members send to an admin node: renew a certificate, or admit a joining node.
 
-    member -> RenewRequest      says nothing: TLS has just proven the member's key, and shown its certificate
-    admin  -> Renewed           a new certificate of the same name, key and role
+    member -> RenewRequest      empty, because TLS has just proven the member's key and certificate
+    admin  -> Renewed           a new certificate with the same name, key and role
 
-    member -> AdmitRequest      what a joiner at its door has said and proven
+    member -> AdmitRequest      the hello and proof that a joining node sent to this member
     admin  -> JoinWelcome, or JoinRefused
 
-    or the admin closes the connection
-
-The connection is made for this alone, so that the certificate it goes by was verified a moment ago: those that carry
-other messages outlive the certificates they began with.
+The admin may also refuse by closing the connection. Each request uses a new connection, so the member's
+certificate has just been verified. Ordinary connections can outlive the certificates they began with.
 """
 
 from __future__ import annotations
@@ -37,11 +35,11 @@ from mesh.wire.base import Message
 logger = logging.getLogger(__name__)
 
 TALKS_EACH = 4
-"""Conversations that one member may have at once, so that none keeps the others out."""
+"""Maximum concurrent requests per member, so that one member cannot block the others."""
 
 
 class Desk:
-    """The admin's end."""
+    """Serves the requests on an admin node."""
 
     def __init__(
         self,
@@ -60,10 +58,10 @@ class Desk:
         self._talking: Counter[NodeId] = Counter()
 
     async def __call__(self, certificate: bytes, websocket: WebSocket) -> None:
-        """One member, who showed `certificate` (DER) when this connection was made. Raises Broken."""
+        """Serve one request from the member that presented `certificate` (DER). Raises Broken."""
         node = check_peer(certificate)
         if self._talking[node] >= TALKS_EACH:
-            raise Broken(f"node {short(node)} asks too much at once")
+            raise Broken(f"node {short(node)} has too many concurrent requests")
         self._talking[node] += 1
         try:
             with trio.fail_after(TALK_SECONDS):
@@ -73,13 +71,13 @@ class Desk:
                 elif self._is_admitted(certificate):
                     answer = self._renew(certificate)
                 else:
-                    raise Broken(f"nobody is known to have let in node {short(node)}")
+                    raise Broken(f"the roster has no admission for node {short(node)}")
                 await say(websocket, answer)
         except trio.TooSlowError:
             raise Broken(f"a member took longer than {TALK_SECONDS:g} s") from None
         finally:
             self._talking[node] -= 1
-            self._talking += Counter()  # forgets who has none
+            self._talking += Counter()  # drops the zero counts
 
     def _renew(self, shown: bytes) -> Renewed:
         try:
@@ -92,16 +90,16 @@ class Desk:
 
 
 Talk = Callable[[NodeId, str], AbstractAsyncContextManager[WebSocket]]
-"""Opens a connection to a node for the path named. Raises Broken."""
+"""Opens a dedicated connection to the given node and path. Raises Broken."""
 
 
 async def ask_to_renew(talk: Talk, admin: NodeId) -> Renewed:
-    """What `admin` answers, to be checked. Raises Broken."""
+    """Ask `admin` for a new certificate, which the caller must verify. Raises Broken."""
     return await _ask(talk, admin, RenewRequest(), Renewed)
 
 
 async def ask_to_admit(talk: Talk, admin: NodeId, request: AdmitRequest) -> Message:
-    """What `admin` answers to a joiner. Raises Broken."""
+    """Forward a join request to `admin` and return the answer. Raises Broken."""
     return await _ask(talk, admin, request, JoinWelcome, JoinRefused)
 
 

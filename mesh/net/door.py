@@ -1,8 +1,9 @@
-"""The door: how a member answers a machine that has an invite code but no certificate yet.
+"""The join endpoint: serves machines that have an invite code but no certificate yet.
 
-The conversation is in `mesh/wire/admission.py`. Every member is a door; who decides is an admin (`mesh/node/admitting.py`).
-It is bounded in time, in bytes and in how many go on at once; wrong proofs are limited in rate. Both are counted by
-address, so that who guesses, or says nothing, keeps nobody else out.
+`mesh/wire/admission.py` defines the exchange. Every member accepts join requests, and an admin node
+decides on them (`mesh/node/admitting.py`). Duration, message size, concurrency and the rate of failed
+proofs are limited. The last two are counted per address, so that a client that guesses codes or stalls
+cannot lock others out.
 """
 
 from __future__ import annotations
@@ -32,36 +33,36 @@ from mesh.wire.messages import decode, encode
 
 TALK_SECONDS = 15.0
 TALK_LIMIT = 64 << 10
-"""Bytes of the longest message at the door."""
+"""Maximum message size in bytes."""
 MAX_GUESTS = 64
 GUESTS_EACH = 8
 GUESSES_PER_MINUTE = 30
-"""Of one address."""
+"""Failed proofs allowed per address."""
 
 Expected = TypeVar("Expected", bound=Message)
 
 Admit = Callable[[JoinHello], Message]
-"""Decides on a joiner that has proven its key and its invite: JoinWelcome or JoinRefused."""
+"""Decides on a joining node that has proven its key and invite. Returns JoinWelcome or JoinRefused."""
 
 
 class Door:
     def __init__(
         self, identity: Callable[[], Identity], ask: Callable[[AdmitRequest], Awaitable[Message]]
     ) -> None:
-        """`identity` is asked at each use, for it may be renewed; `ask` has an admin answer what joiners say, who may be
-        this node's."""
+        """`identity` returns the current identity, which changes on renewal. `ask` gets the decision of an
+        admin node, which may be this node."""
         self._identity = identity
         self._ask = ask
         self._guests = Room(MAX_GUESTS, GUESTS_EACH)
         self._guesses = Guesses(GUESSES_PER_MINUTE)
 
     async def __call__(self, host: str, websocket: WebSocket) -> None:
-        """One joiner from `host`, from hello to welcome. Raises Broken."""
+        """Serve one join attempt from `host`. Raises Broken."""
         try:
             with self._guests.place(host), trio.fail_after(TALK_SECONDS):
                 await say(websocket, await self._talk(host, websocket))
         except trio.TooSlowError:
-            raise Broken(f"a joiner took longer than {TALK_SECONDS:g} s") from None
+            raise Broken(f"a joining node took longer than {TALK_SECONDS:g} s") from None
 
     async def _talk(self, host: str, websocket: WebSocket) -> Message:
         hello = await hear(websocket, JoinHello)
@@ -78,7 +79,8 @@ class Door:
 
 
 def judge(identity: Identity, door: bytes, asked: AdmitRequest, admit: Admit) -> Message:
-    """An admin's answer to a joiner at the door whose certificate (DER) is `door`."""
+    """Verify a join request's proofs, then decide with `admit`. `door` is the certificate (DER) of the
+    member that received the request."""
     hello, proof = asked.hello, asked.proof
     statement = proof_statement(
         asked.nonce, hello.invite, hello.joiner, hello.name, door, identity.fingerprint
@@ -90,15 +92,15 @@ def judge(identity: Identity, door: bytes, asked: AdmitRequest, admit: Admit) ->
 
 
 async def hear(websocket: WebSocket, *expected: type[Expected]) -> Expected:
-    """The next message, which must be of one of the classes. Raises Broken."""
+    """Receive the next message, which must have one of the expected types. Raises Broken."""
     try:
         message = decode(await websocket.receive(), TALK_LIMIT)
     except codec.BadMessage as error:
         await websocket.close(BAD_DATA)
-        raise Broken(f"it sent what is no message: {error}") from None
+        raise Broken(f"it sent an invalid message: {error}") from None
     if not isinstance(message, expected):
         await websocket.close(BAD_DATA)
-        raise Broken(f"it sent {type(message).__name__} out of turn")
+        raise Broken(f"it sent an unexpected {type(message).__name__}")
     return message
 
 

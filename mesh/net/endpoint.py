@@ -1,4 +1,4 @@
-"""The node's port: one number for TCP (TLS connections) and UDP (gossip datagrams), in IPv4 and IPv6."""
+"""The node's port. One port number serves TCP (TLS connections) and UDP (gossip), over IPv4 and IPv6."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from mesh.wire.effects import Address
 MAX_DATAGRAM = 64 << 10
 _TRIES = 16
 NO_SUCH_FAMILY = (errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL)
-"""What the system says where it has no IPv6, or none that is switched on."""
+"""Error numbers that mean IPv6 is unavailable or disabled."""
 
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """The sockets of one port, bound and listening: two for each of `hosts`."""
+    """The bound sockets of one port: a TCP listener and a UDP socket for each of `hosts`."""
 
     hosts: tuple[str, ...]
-    """Numeric addresses; those that stand for all addresses of a family come IPv4 first."""
+    """Numeric addresses. For wildcard addresses, IPv4 comes first."""
     port: int
     listeners: list[trio.SocketListener]
     datagrams: list[trio.socket.SocketType]
@@ -37,8 +37,10 @@ class Endpoint:
 
 
 async def open_endpoint(host: str, port: int) -> Endpoint:
-    """Binds `port` of `host`, or any port that is free for both protocols when it is 0. Raises PortInUse, NoSuchAddress
-    and CannotListen."""
+    """Bind `port` on `host`. Port 0 selects a port that is free for both TCP and UDP.
+
+    Raises PortInUse, NoSuchAddress or CannotListen.
+    """
     for tries_left in range(_TRIES, 0, -1):
         try:
             return await _open(host, port)
@@ -62,7 +64,7 @@ async def _open(host: str, port: int) -> Endpoint:
             try:
                 endpoint = await _bind_too(endpoint, each)
             except OSError as error:
-                # A machine without IPv6 is no mistake of the user's.
+                # Missing IPv6 is not an error unless the user asked for an IPv6 address.
                 if host != ANY_ADDRESS or number == 0 or error.errno not in NO_SUCH_FAMILY:
                     raise
     except OSError:
@@ -72,13 +74,13 @@ async def _open(host: str, port: int) -> Endpoint:
 
 
 async def _numeric(host: str) -> list[str]:
-    """Every address that `host` stands for, each once."""
+    """Resolve `host` to its distinct numeric addresses."""
     found = await trio.socket.getaddrinfo(host, None, type=trio.socket.SOCK_STREAM)
     return list(dict.fromkeys(str(address[0]) for *_, address in found))
 
 
 async def _bind_too(endpoint: Endpoint, host: str) -> Endpoint:
-    """The endpoint with `host` added to it; the first one fixes the port."""
+    """Return the endpoint extended by sockets for `host`. The first host determines the port."""
     (listener,) = await trio.open_tcp_listeners(endpoint.port, host=host)
     port = listener.socket.getsockname()[1]
     datagrams = trio.socket.socket(listener.socket.family, trio.socket.SOCK_DGRAM)
@@ -96,7 +98,7 @@ async def _bind_too(endpoint: Endpoint, host: str) -> Endpoint:
 
 
 def is_name(host: str) -> bool:
-    """Whether somebody has to be asked for its address, which may take long."""
+    """Return whether `host` is a name that needs a DNS lookup, which may be slow."""
     try:
         ipaddress.ip_address(host)
     except ValueError:
@@ -105,13 +107,13 @@ def is_name(host: str) -> bool:
 
 
 def host_of(address: tuple[str, int] | tuple[str, int, int, int]) -> str:
-    """The host in what the system says of a socket, with the zone where the address has one."""
+    """Return the host of a socket address, including its IPv6 zone if it has one."""
     zone = address[3] if len(address) == 4 else 0
     return f"{address[0]}%{zone}" if zone and "%" not in address[0] else address[0]
 
 
 class Datagrams:
-    """Sealed bytes to and from other nodes' ports. Loss is normal, and no error of the network is ours."""
+    """Sends and receives sealed datagrams. Loss is expected, so network errors are ignored."""
 
     def __init__(
         self,
@@ -125,10 +127,10 @@ class Datagrams:
         self._unseal = unseal
         self._on_datagram = on_datagram
         self.refused = 0
-        """Datagrams that could not be unsealed: another mesh's, or an old key's."""
+        """Number of datagrams that could not be unsealed, such as those of another mesh or an old key."""
 
     async def serve(self) -> None:
-        """Hands what can be unsealed to `on_datagram`, until cancelled."""
+        """Pass every datagram that can be unsealed to `on_datagram`, until cancelled."""
         async with trio.open_nursery() as nursery:
             for socket_ in self._sockets.values():
                 nursery.start_soon(self._receive, socket_)
@@ -138,7 +140,7 @@ class Datagrams:
             try:
                 sealed, address = await socket_.recvfrom(MAX_DATAGRAM)
             except OSError:
-                # An ICMP error about something sent earlier.
+                # This reports an ICMP error for an earlier datagram.
                 await trio.lowlevel.checkpoint()
                 continue
             source = host_of(address), address[1]
@@ -149,19 +151,19 @@ class Datagrams:
                 await self._on_datagram(source, data)
 
     async def send(self, to: Address, data: bytes) -> None:
-        """Sends as far as the system lets it; what is lost is told to nobody, as on the network."""
+        """Send a datagram. A failure to send counts as packet loss and is not reported."""
         sealed = self._seal(to, data)
         for socket_ in self._sockets.values():
             if self._may_reach(socket_, to[0]):
                 try:
                     await socket_.sendto(sealed, to)
-                except (OSError, ValueError):  # the latter where the host can be no name
+                except (OSError, ValueError):  # ValueError: the host name is malformed
                     continue
                 return
 
     @staticmethod
     def _may_reach(socket_: trio.socket.SocketType, host: str) -> bool:
-        """A name may stand for either family; an address is of one."""
+        """Return whether the socket's family fits `host`. A name may resolve to either family."""
         if ":" in host:
             return socket_.family == trio.socket.AF_INET6
         return socket_.family == trio.socket.AF_INET or is_name(host)

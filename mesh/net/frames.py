@@ -1,9 +1,10 @@
-"""Messages over a TLS stream, without WebSocket's framing: that copies every block several times.
+"""Message framing over a TLS stream. WebSocket framing is avoided because it copies each block several
+times.
 
-    kind (1 byte)   two lengths (4 bytes each, big-endian)   the data   a block that belongs to it
+    kind (1 byte)   two lengths (4 bytes each, big-endian)   data   attached block
 
-Members talk to each other like this. TLS itself tells such connections from others (`Kind.protocol`), and since TLS goes from
-node to node, no proxy on the way ever wants to see HTTP.
+Members use this framing with each other, and select it by ALPN (`ConnectionKind.protocol`). TLS runs end
+to end between nodes, so no proxy on the route needs to see HTTP.
 """
 
 from __future__ import annotations
@@ -19,11 +20,11 @@ from mesh.net.websocket import CLOSE_SECONDS, MAX_MESSAGE, Broken, Dismissed, Hu
 
 _HEAD = struct.Struct(">BII")
 _AHEAD = 1 << 20
-"""Bytes that are read where they are there, whatever was asked for: what has come together is dealt with together."""
+"""Bytes to read ahead if available, so that frames that arrive together are handled together."""
 
 
 Frame = tuple[bytes, bytes]
-"""Data and their block."""
+"""The encoded messages and the attached block."""
 
 
 class Kind(IntEnum):
@@ -36,11 +37,11 @@ class Kind(IntEnum):
 
 _DATA = Kind.DATA.value
 _LONGEST: dict[int, int] = {Kind.PING: 0, Kind.PONG: 0, Kind.BYE: MAX_MESSAGE}
-"""Bytes of data, of the frames that are about the connection itself."""
+"""Maximum data size in bytes for each kind of control frame."""
 
 
 class _Pieces:
-    """Bytes as they came. They are copied once, when they are taken."""
+    """A receive buffer that copies its bytes only once, when they are taken."""
 
     def __init__(self) -> None:
         self._pieces: deque[bytes | memoryview] = deque()
@@ -51,7 +52,7 @@ class _Pieces:
         self.size += sum(map(len, pieces))
 
     def take(self, size: int) -> bytes:
-        """So many must be there."""
+        """Remove and return `size` bytes, which must be available."""
         self.size -= size
         if size and size == len(self._pieces[0]):
             return bytes(self._pieces.popleft())
@@ -67,42 +68,46 @@ class _Pieces:
 
 
 class Frames:
-    """One end of such a stream."""
+    """One end of a framed stream."""
 
     def __init__(self, stream: TlsStream) -> None:
         self._stream = stream
         self._ahead = _Pieces()
-        """What was read and not asked for yet."""
+        """Bytes that have been read but not yet consumed."""
         self._head: tuple[int, int, int] | None = None
-        """Of the next frame, where it has been taken from there."""
+        """The header of the next frame, if it has already been consumed from the buffer."""
         self._may_hold_more = True
-        """Whether a whole frame may be there without reading."""
+        """Whether the buffer may contain a complete frame."""
         self._awaited: deque[trio.Event] = deque()
-        """For each ping that is not answered yet."""
+        """One event for each unanswered ping."""
         self._pongs = 0
         self._pinged = trio.Event()
 
     @classmethod
     async def dialled(cls, stream: TlsStream) -> Frames:
-        """The end that has dialled, and has reached whom it wanted. Raises Broken."""
+        """Start the client side by sending HELLO, after the peer's identity has been verified. Raises
+        Broken."""
         frames = cls(stream)
         await frames._say(Kind.HELLO)
         return frames
 
     @classmethod
     async def answered(cls, stream: TlsStream, seconds: float) -> Frames:
-        """The other end, once the dialler confirms that it has reached whom it wanted. It may have been looking for a node
-        with the same private address at another site, or have tried several ways at once. Raises Broken."""
+        """Start the server side by waiting for the client's HELLO. Raises Broken.
+
+        A client may connect and then leave: it was looking for a node with the same private address at
+        another site, or it tried several routes at once.
+        """
         frames = cls(stream)
         with trio.move_on_after(seconds):
             while frames._ahead.size < _HEAD.size:
                 await frames._read()
             if frames._ahead.take(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):
                 return frames
-        raise Broken("it did not say hello")
+        raise Broken("it sent no hello frame")
 
     def put(self, *frames: Frame) -> bool:
-        """Sends them in one go, as far as that takes no waiting, and tells whether that was all; the rest goes with `flush`."""
+        """Write frames without waiting. Returns whether all were sent; `flush` sends the rest."""
         pieces: list[bytes] = []
         for data, block in frames:
             pieces += (_HEAD.pack(_DATA, len(data), len(block)), data, block)
@@ -114,14 +119,14 @@ class Frames:
         return bool(self._stream.backlog)
 
     async def flush(self) -> None:
-        """Returns once all is sent. Raises HungUp."""
+        """Wait until everything has been sent. Raises HungUp."""
         try:
             await self._stream.flush()
         except (trio.BrokenResourceError, trio.ClosedResourceError):
-            raise HungUp("it hung up") from None
+            raise HungUp("it closed the connection") from None
 
     async def receive(self, most: int = 1) -> list[Frame]:
-        """The next one, and up to `most` in all of those that have come with it. Raises HungUp, Broken."""
+        """Wait for a frame, and return up to `most` frames that are available. Raises HungUp or Broken."""
         while True:
             if self._may_hold_more:
                 await trio.lowlevel.checkpoint()
@@ -131,7 +136,8 @@ class Frames:
                 return frames
 
     def _take(self, most: int) -> list[Frame]:
-        """Those that are here in full. Whatever else follows them waits until they are dealt with: a pong says that they are."""
+        """Return the complete data frames in the buffer, up to the next control frame. That frame waits
+        until they have been handled, because a pong confirms them."""
         ahead = self._ahead
         frames: list[Frame] = []
         self._may_hold_more = False
@@ -145,7 +151,7 @@ class Frames:
             if not is_data and frames:
                 break
             if not is_data and (of_block or length > _LONGEST.get(kind, -1)):
-                raise Broken("it sent what is no frame")
+                raise Broken("it sent an invalid frame")
             if ahead.size < length + of_block:
                 return frames
             self._head = None
@@ -157,7 +163,7 @@ class Frames:
         return frames
 
     def _hear(self, kind: int, data: bytes) -> None:
-        """What is about the connection itself. Raises Broken."""
+        """Handle a control frame. Raises Broken."""
         match kind:
             case Kind.PING:
                 self._pongs += 1
@@ -167,11 +173,13 @@ class Frames:
             case Kind.BYE:
                 raise Dismissed(data) if data else Broken("closed")
             case _:
-                raise Broken("it sent what is no frame")
+                raise Broken("it sent an invalid frame")
 
     async def tend(self) -> None:
-        """Answers pings until cancelled. A task of its own, since reading must never wait for writing: both ends might.
-        Raises Broken."""
+        """Answer pings until cancelled. Raises Broken.
+
+        This needs its own task. If reading waited for writing, both ends could deadlock.
+        """
         while True:
             await self._pinged.wait()
             self._pinged = trio.Event()
@@ -180,8 +188,7 @@ class Frames:
                 await self._say(Kind.PONG)
 
     async def ping(self, seconds: float) -> None:
-        """Returns once the other side has read everything sent before. Raises Broken, also when that takes longer than
-        `seconds`."""
+        """Wait until the peer has read everything sent so far. Raises Broken, also after `seconds`."""
         answered = trio.Event()
         self._awaited.append(answered)
         try:
@@ -192,8 +199,10 @@ class Frames:
             raise Broken(f"no answer for {seconds:g} s") from None
 
     async def close(self, dismissal: bytes = b"") -> None:
-        """Says goodbye, to whom `dismissal` is shown for good, if that can be done soon. Behind a backlog it is not said:
-        the other end is to get nothing more of that."""
+        """Send BYE if that is possible quickly. `dismissal` is the proof that the peer was removed.
+
+        If there is a backlog, nothing is sent, because the peer should not receive the rest of it.
+        """
         if self.has_backlog:
             return
         with trio.move_on_after(CLOSE_SECONDS):
@@ -208,11 +217,11 @@ class Frames:
         await self.flush()
 
     async def _read(self) -> None:
-        """Whatever comes next. Raises HungUp."""
+        """Read the next available bytes into the buffer. Raises HungUp."""
         try:
             pieces = await self._stream.receive_pieces(_AHEAD)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             pieces = []
         if not any(pieces):
-            raise HungUp("it hung up")
+            raise HungUp("it closed the connection")
         self._ahead.add(pieces)

@@ -1,4 +1,4 @@
-"""This machine's addresses as they are now: those that beacons use, by the node's configuration, and all."""
+"""Lists this machine's current network addresses, and those that discovery is configured to use."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ class Interface:
 
     name: str
     address: str
-    """IPv6 link-local ones without the zone, which is the interface."""
+    """IPv6 link-local addresses have no zone here, since `name` identifies the interface."""
     broadcast: str
-    """Empty for IPv6, and where the interface has no broadcast, such as a tunnel."""
+    """Empty for IPv6 and for interfaces without broadcast, such as tunnels."""
 
     @property
     def is_ipv6(self) -> bool:
@@ -27,7 +27,7 @@ class Interface:
 
 
 def all_interfaces() -> list[Interface]:
-    """Those that are up, in the system's order."""
+    """Return the addresses of all interfaces that are up, in the system's order."""
     up = {name for name, state in psutil.net_if_stats().items() if state.isup}
     found = []
     for name, addresses in psutil.net_if_addrs().items():
@@ -39,7 +39,7 @@ def all_interfaces() -> list[Interface]:
 
 
 def usable_interfaces(config: DiscoveryConfig) -> list[Interface]:
-    """Those that the lists allow to beacons; loopback always counts, unless denied."""
+    """Return the addresses that the allow and deny lists permit. Loopback is permitted unless denied."""
     return [each for each in all_interfaces() if _allowed(each, config)]
 
 
@@ -52,7 +52,7 @@ def _allowed(interface: Interface, config: DiscoveryConfig) -> bool:
 
 
 def _broadcast(address: str, netmask: str | None, broadcast: str | None) -> str:
-    """Loopback has one although the system does not list it."""
+    """Return the broadcast address. Loopback has one even though the system does not list it."""
     if ipaddress.ip_address(address).version == 6:
         return ""
     if broadcast:
@@ -63,13 +63,13 @@ def _broadcast(address: str, netmask: str | None, broadcast: str | None) -> str:
 
 
 def describe_search(config: DiscoveryConfig) -> str:
-    """Where beacons are sent and heard, for a person whose nodes do not find each other."""
+    """Describe where beacons are sent and received, for a user whose nodes do not find each other."""
     if not config.enabled:
         return "no beacons, since discovery is off"
     names: dict[str, list[str]] = {}
     for interface in usable_interfaces(config):
         names.setdefault(interface.name, []).append(interface.address)
     if not names:
-        return f"UDP port {config.port} on no interface at all: none is up, or [discovery] in mesh.toml allows none"
+        return f"UDP port {config.port} on no interface: none is up, or [discovery] in mesh.toml allows none"
     where = ", ".join(f"{name} ({' '.join(addresses)})" for name, addresses in names.items())
     return f"UDP port {config.port} on {where}"

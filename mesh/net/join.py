@@ -1,7 +1,9 @@
-"""The joiner: finds a member, proves that it knows the invite code, and becomes a node.
+"""The client side of joining: find a member, prove knowledge of the invite code, and store the new
+identity.
 
-It believes nothing before it has seen a chain of certificates from the door's own up to a root with the
-code's fingerprint, and signs nothing that could be used at another door or for another key.
+The client trusts nothing until it has verified a chain from the member's certificate to a root that
+matches the code's fingerprint. Its proof is bound to that member and its own key, so it cannot be
+replayed.
 """
 
 from __future__ import annotations
@@ -45,21 +47,21 @@ from mesh.wire.effects import Address
 from mesh.wire.roster import RosterRecord
 
 LISTEN_SECONDS = 6.0
-"""A little longer than beacons are apart, for the mesh that does not hear the question."""
+"""Slightly longer than the beacon interval, in case the members do not receive our query."""
 
 JOIN_SECONDS = 30.0
 _NO_LINKS = SiteConfig()
 
 
 class KeyRemoved(Exception):
-    """An admin has put this machine's key out of the mesh."""
+    """An admin has removed this machine's key from the mesh."""
 
 
 @dataclass(frozen=True, slots=True)
 class Joined:
     identity: Identity
     peers: tuple[Peer, ...]
-    """Members to talk to first; the door is among them."""
+    """Members to contact first, including the one that handled the join."""
 
 
 async def join_mesh(
@@ -70,17 +72,19 @@ async def join_mesh(
     discovery: DiscoveryConfig,
     site: SiteConfig = _NO_LINKS,
 ) -> Joined:
-    """Joins the mesh the code is for, at the given address, else wherever it is heard, else by the links of this `site`; keeps the
-    identity in `folder`, in place of any that was there.
+    """Join the invite's mesh and store the identity in `folder`, replacing any previous one.
 
-    Raises NoMeshHeard, CannotReach, WrongMesh, NotInvited, InviteExpired, InviteSpent, DoorBusy or NoIssuerInReach,
-    and leaves the folder as it was. A repeated try after any of these does not spend the invite twice.
+    Connects to `at` if given. Otherwise uses LAN discovery, and then the links of `site`.
+
+    Raises NoMeshHeard, CannotReach, WrongMesh, NotInvited, InviteExpired, InviteSpent, DoorBusy or
+    NoIssuerInReach, and leaves the folder unchanged. Retrying after an error does not use the invite
+    twice.
     """
     doors = await _doors(code, at, discovery, site)
     try:
         return await _join_somewhere(folder, code, own_key(folder), node_name, doors)
     except KeyRemoved:
-        # Nothing brings a removed key back: whoever is invited again comes as a new node.
+        # A removed key stays removed, so a machine that is invited again joins as a new node.
         return await _join_somewhere(folder, code, Ed25519PrivateKey.generate(), node_name, doors)
 
 
@@ -98,15 +102,15 @@ async def _join_somewhere(
                 return await _join_at(folder, code, key, node_name, door, proxy)
             except (CannotReach, DoorBusy, NoIssuerInReach) as error:
                 failures.setdefault(door, error)
-    raise failures.popitem()[1]  # of the last door, by the likeliest way
+    raise failures.popitem()[1]  # the last member's error on its preferred route
 
 
 async def _doors(
     code: InviteCode, at: Address | None, discovery: DiscoveryConfig, site: SiteConfig
 ) -> dict[Address, Proxies]:
-    """Where to knock, and through which proxies. Raises NoMeshHeard."""
+    """Return the addresses to try, each with its proxies. Raises NoMeshHeard."""
     links = {link.url: site.proxies_to(link.url) for link in site.links}
-    if at is not None:  # where no link names it, it may be a neighbour
+    if at is not None:  # an address that no link names may be on the local network
         return {at: links.get(at) or tuple(dict.fromkeys((*site.proxies_to(at), None)))}
     try:
         return dict.fromkeys(await _hear_doors(code, discovery), NO_PROXY)
@@ -127,7 +131,7 @@ async def _hear_doors(code: InviteCode, discovery: DiscoveryConfig) -> list[Addr
     doors = [heard.address for heard in sorted(everyone, key=is_best, reverse=True) if is_ours(heard)]
     if not doors:
         others = sorted({heard.beacon.mesh_name for heard in everyone})
-        heard_instead = f"; heard were only {', '.join(others)}" if others else ""
+        heard_instead = f"; found only {', '.join(others)}" if others else ""
         raise NoMeshHeard(
             seconds=LISTEN_SECONDS, tried=describe_search(discovery) + heard_instead, port=discovery.port
         )
@@ -174,7 +178,7 @@ async def _talk(
 
 
 async def _hear(websocket: WebSocket, expected: type[Expected], where: str) -> Expected:
-    """The door's next message. A refusal is raised as what a person reads of it."""
+    """Receive the member's next message. A refusal is raised as an error for the user."""
     answer: Message = await hear(websocket, expected, JoinRefused)
     if answer == JoinRefused(JoinRefusal.REMOVED):
         raise KeyRemoved
@@ -184,7 +188,7 @@ async def _hear(websocket: WebSocket, expected: type[Expected], where: str) -> E
 
 
 def _check_door(code: InviteCode, door_certificate: bytes, challenge: JoinChallenge, where: str) -> bytes:
-    """The fingerprint of the root that vouches for the door. Raises WrongMesh unless it is the code's."""
+    """Verify the member's chain and return its root's fingerprint. Raises WrongMesh or CannotReach."""
     try:
         root = parse_der(challenge.root)
         fingerprint = fingerprint_of(root)
@@ -197,7 +201,7 @@ def _check_door(code: InviteCode, door_certificate: bytes, challenge: JoinChalle
 
 
 def _keep(folder: Path, code: InviteCode, key: Ed25519PrivateKey, welcome: JoinWelcome) -> Joined:
-    """Raises Untrusted when the certificates are not what was asked for."""
+    """Store the new identity. Raises Untrusted if the certificates do not match the request."""
     node, issuer, root = (parse_der(each) for each in (welcome.node, welcome.issuer, welcome.root))
     check_chain(node, issuer, root, utc_now())
     if not matches(code, fingerprint_of(root)):

@@ -1,8 +1,8 @@
-"""What is to be sent to one peer over one kind of connection, and over which connection. Does no I/O.
+"""The send queue for one peer and connection kind, and the choice of connection. Performs no I/O.
 
-Two nodes that dial each other at the same moment end up with two connections. Both ends prefer the one
-dialled by the node with the smaller id, let the other drain, and so lose nothing. Of two connections from
-one dialler the older is a leftover, or goes through a relay that is not needed any more.
+Two nodes that dial each other at the same time end up with two connections. Both prefer the one dialled by
+the node with the smaller id and let the other drain, so no message is lost. If one node has dialled twice,
+the older connection is stale or uses a relay that is no longer needed, and is closed.
 """
 
 from __future__ import annotations
@@ -22,21 +22,21 @@ class Lane:
         self.kind = kind
         self.dialling = False
         self.doubtful = False
-        """The peer was suddenly gone: a dial is to show whether it is still there."""
+        """The peer disconnected abruptly, so dial it to find out whether it is still running."""
         self.kept = False
-        """A connection is to stand, whether there is anything to send or not."""
+        """Keep a connection open even when there is nothing to send."""
         self.retry_at = 0.0
-        """Before this time (trio's clock) no dial is tried."""
+        """The earliest time (on trio's clock) for the next dial."""
         self.dialled_at = 0.0
-        """When the straight way was last tried."""
+        """The time of the last attempt at a direct connection."""
         self._timing = timing
         self._backoff = timing.first_backoff
         self._queue: deque[Outgoing] = deque()
         self._queued_bytes = 0
         self._connections: list[Connection] = []
-        """The preferred one first."""
+        """The open connections, with the preferred one first."""
         self._room: trio.Event | None = None
-        """Where somebody waits for some."""
+        """Exists while a sender is waiting for space in the queue."""
 
     @property
     def connected(self) -> bool:
@@ -48,12 +48,12 @@ class Lane:
 
     @property
     def has_dialled_us(self) -> bool:
-        """Whether the peer keeps a connection to us that it has dialled itself."""
+        """Whether there is an open connection that the peer dialled."""
         return any(connection.dialler == self.peer for connection in self._connections)
 
     @property
     def relay(self) -> NodeId | None:
-        """Through which the peer is reached at present."""
+        """The relay that currently carries the connection, if any."""
         return self._connections[0].relay if self._connections else None
 
     def keep(self, *, kept: bool) -> None:
@@ -72,7 +72,7 @@ class Lane:
             await self._room.wait()
 
     def answer(self, outgoing: Outgoing) -> bool:
-        """Whether it has gone at once, without being queued."""
+        """Try to send a reply immediately, without queueing it. Returns whether it was sent."""
         if self._queue or not self._connections:
             return False
         return self._connections[0].answer(outgoing)
@@ -84,7 +84,7 @@ class Lane:
             self._connections[0].wake()
 
     def take(self, connection: Connection) -> list[Outgoing]:
-        """The next frame's messages, if `connection` is the one to send over."""
+        """Return the messages for the next frame, or none if `connection` is not the preferred one."""
         if not self._queue or connection is not self._connections[0]:
             return []
         taken = [self._queue.popleft()]
@@ -97,7 +97,7 @@ class Lane:
         return taken
 
     def take_all(self) -> list[Message]:
-        """Empties the queue, for there is no way to send it."""
+        """Empty the queue and return its messages, which cannot be sent."""
         messages = [outgoing.message for outgoing in self._queue]
         self._queue.clear()
         self._queued_bytes = 0
@@ -109,8 +109,11 @@ class Lane:
         return bool(self._queue or self.doubtful or self.kept) and not (self._connections or self.dialling)
 
     def wants_straight_way(self, now: float) -> bool:
-        """Whether it is time to try without the relay. Bulk waits for a pause: blocks that are on their way would be lost with the
-        old connection, and missed only much later."""
+        """Return whether it is time to try a direct connection instead of the relay.
+
+        Bulk connections wait for a pause. Blocks in flight would be lost with the old connection, and the
+        loss would be noticed only much later.
+        """
         if self.relay is None:
             return False
         busy_at = self._connections[0].used if self.kind is Kind.BULK else 0.0
@@ -135,17 +138,17 @@ class Lane:
             self._connections[0].wake()
 
     def abandon(self, dialler: NodeId | None = None) -> None:
-        """Closes every connection, or those that `dialler` made."""
+        """Close all connections, or only those that `dialler` opened."""
         for connection in self._connections:
             if dialler in (None, connection.dialler):
                 connection.abandon()
 
     def reached(self) -> None:
-        """The peer has talked to us, so that it may be dialled at any time."""
+        """Reset the backoff, because the peer has responded."""
         self._backoff, self.retry_at = self._timing.first_backoff, 0.0
 
     def back_off(self, now: float) -> None:
-        """A dial failed."""
+        """Delay the next dial after a failure."""
         self.retry_at = now + self._backoff
         self._backoff = min(2 * self._backoff, self._timing.longest_backoff)
 

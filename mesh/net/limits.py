@@ -1,4 +1,4 @@
-"""Room for those who have not shown who they are: so much in all, and so much for one address, that none keeps others out."""
+"""Limits for unauthenticated clients, in total and per address, so that one client cannot lock others out."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ class Room:
 
     @contextmanager
     def place(self, host: str) -> Iterator[Place]:
-        """A place for somebody from `host`, until it is left. Raises Broken where there is none."""
+        """Reserve a slot for a connection from `host`. Raises Broken if a limit is reached."""
         origin = origin_of(host)
         if self._inside.total() >= self._total or self._inside[origin] >= self._each:
-            raise Broken(f"too many connections of strangers from {origin}")
+            raise Broken(f"too many unauthenticated connections from {origin}")
         self._inside[origin] += 1
         place = Place(self._inside, origin)
         try:
@@ -39,15 +39,15 @@ class Place:
         self._left = False
 
     def leave(self) -> None:
-        """It is somebody else's now: whoever had it has shown who he is, or is gone."""
+        """Release the slot, because the client has authenticated or disconnected."""
         if not self._left:
             self._left = True
             self._inside[self._origin] -= 1
-            self._inside += Counter()  # forgets who has none
+            self._inside += Counter()  # drops the zero counts
 
 
 class Guesses:
-    """Wrong guesses of the last minute, by address."""
+    """Counts the failed join attempts of the last minute, per address."""
 
     def __init__(self, most: int) -> None:
         self._most = most
@@ -69,7 +69,7 @@ class Guesses:
 
 
 def origin_of(host: str) -> str:
-    """Who an address stands for: in IPv6 everybody has a whole network of them."""
+    """Return the key under which `host` is counted. An IPv6 client controls a whole /64 network."""
     try:
         address = ipaddress.ip_address(host.partition("%")[0])
     except ValueError:

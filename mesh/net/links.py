@@ -1,9 +1,8 @@
-"""Connections to other nodes: dialled when there is something to send, answered when others dial.
+"""Manages connections to other nodes: dials when there is something to send, and accepts incoming ones.
 
-Every pair of nodes has at most one control and one bulk connection in steady use. `send` never waits and
-never raises for what the network does: what could not be sent, or possibly never arrived, comes back
-through `on_send_failed`. Blocks are not followed that far: who asked
-for them asks again.
+In steady state, a pair of nodes has at most one control and one bulk connection. `send` never blocks and
+never raises for network errors. Messages that were not sent, or may have been lost, are reported through
+`on_send_failed`. Blocks are not tracked after sending, because the requester asks for them again.
 """
 
 from __future__ import annotations
@@ -39,13 +38,13 @@ from mesh.wire.relays import Called, CallThrough
 logger = logging.getLogger(__name__)
 
 KEEP_SECONDS = 1.0
-"""Between two looks whether connections that are to stand do."""
+"""Interval between checks of the connections that must stay open."""
 
 _CALLS = (Called, CallThrough)
 
 
 class TooLong(ValueError):
-    """A message that no frame can carry: a mistake of ours."""
+    """A message exceeds the frame size. This is a bug in the sender."""
 
 
 class Links:
@@ -66,12 +65,17 @@ class Links:
         asking: Collection[type[Message]] = (),
         on_bulk_lost: Callable[[NodeId], None] = lambda _node: None,
     ) -> None:
-        """`directions` knows how a node may be reached; `bulk` are the types that travel on bulk connections, and `asking`
-        those that ask for them: where there is no such connection these open it, for who answers may not be able to
-        dial us, and where there is one they do not wait behind what it carries. `on_refused`
-        hears of those at whose address nobody listens, as soon as a connection to them breaks or is wanted. `pace` says how fast blocks may go to a
-        node, and come from it. While `on_messages` waits, nothing more is
-        read from that connection. `on_bulk_lost` hears that blocks from a node may have been lost with their connection."""
+        """Create the manager. Nothing is sent or accepted until `serve` runs.
+
+        `directions` returns the routes to a node, and `pace` returns the rate limiter for its blocks.
+
+        `bulk` lists the message types sent on bulk connections, and `asking` the types that request them.
+        A request opens the bulk connection if there is none, because the responder may be unable to dial
+        us. Otherwise it uses the control connection, so that it does not queue behind blocks.
+
+        A connection is not read while `on_messages` is running. `on_refused` is called when a node's
+        address refuses a connection. `on_bulk_lost` is called when blocks from a node may have been lost.
+        """
         self._me = identity.node_id
         self._on_messages = on_messages
         self._on_send_failed = on_send_failed
@@ -96,7 +100,7 @@ class Links:
         self.use(identity)
 
     def use(self, identity: Identity) -> None:
-        """From now on show this certificate; it was renewed. Connections that stand go on."""
+        """Use a renewed certificate for new connections. Open connections are not affected."""
         self._reception.context = identity.server_context()
         self._reception.context.set_alpn_protocols(PROTOCOLS)
         self._client_context = identity.client_context()
@@ -107,7 +111,7 @@ class Links:
     async def serve(
         self, endpoint: Endpoint, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
-        """Answers at `endpoint` and sends, until cancelled. `send` works once this has started."""
+        """Accept connections at `endpoint` and send messages until cancelled. Start this before `send`."""
         with self._failures, self._failed:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
@@ -119,7 +123,8 @@ class Links:
     # --- sending ------------------------------------------------------------------------------------
 
     def send(self, node: NodeId, message: Message) -> None:
-        """Queues `message` for `node`. A full queue is a failed sending, and so is asking for blocks outside of a link's hours."""
+        """Queue `message` for `node`. Sending fails if the queue is full, or if the message requests
+        blocks outside the link's hours."""
         lane, outgoing = self._prepare(node, message)
         pace = self._pace(node) if type(message) in self._asking else None
         if pace is not None and not pace.is_open:
@@ -133,16 +138,16 @@ class Links:
             self._fail(node, [message])
 
     async def send_when_room(self, node: NodeId, message: Message) -> None:
-        """Queues `message` once the queue has room, for whoever has much to send."""
+        """Wait for space in the queue, then queue `message`. Use this for large amounts of data."""
         lane, outgoing = self._prepare(node, message)
         while not lane.has_room(outgoing.size):
             await lane.wait_for_room(outgoing.size)
-            lane = self._lane(node, lane.kind)  # it may have been forgotten meanwhile
+            lane = self._lane(node, lane.kind)  # the queue may have been discarded meanwhile
         lane.put(outgoing)
         self._dial_if_needed(lane)
 
     def drop(self, node: NodeId) -> None:
-        """Closes every connection to `node` now; what was queued for it has failed."""
+        """Close all connections to `node` and report its queued messages as failed."""
         for kind in Kind:
             lane = self._lanes.get((node, kind))
             if lane is not None:
@@ -150,7 +155,8 @@ class Links:
                 self._fail(node, lane.take_all())
 
     def follow(self, node: NodeId) -> None:
-        """It is reached at another address now: what was dialled before leads nowhere, and would stand for long."""
+        """Close the connections that we dialled to a node whose address changed. They would take long to
+        time out."""
         for kind in Kind:
             lane = self._lanes.get((node, kind))
             if lane is not None:
@@ -158,13 +164,13 @@ class Links:
                 lane.retry_at = 0.0
 
     def redial(self) -> None:
-        """This machine's network is another: no connection can be relied on, and everybody may be in reach again."""
+        """Close all connections and reset all backoffs, because this machine's network has changed."""
         for lane in self._lanes.values():
             lane.abandon()
             lane.retry_at = 0.0
 
     def peers(self) -> set[NodeId]:
-        """To whom connections stand, or are wanted."""
+        """Return the nodes that have an open or pending connection."""
         return {node for node, _ in self._lanes}
 
     def connected(self, node: NodeId, kind: Kind = Kind.CONTROL) -> bool:
@@ -200,7 +206,7 @@ class Links:
     # --- dialling -----------------------------------------------------------------------------------
 
     def keep(self, nodes: Iterable[NodeId]) -> None:
-        """From now on keep connections to these: over them others can call us."""
+        """Keep connections to these nodes open, so that they can relay calls to us."""
         kept = frozenset(nodes) - {self._me}
         for node in kept:
             self._lane(node, Kind.CONTROL)
@@ -224,12 +230,12 @@ class Links:
                     del self._lanes[key]
 
     def relay_to(self, node: NodeId) -> NodeId | None:
-        """Through which relay `node` is reached at present; None where it is reached directly, or not at all."""
+        """Return the relay that carries the connection to `node`, or None if it is direct or not open."""
         lane = self._lanes.get((node, Kind.CONTROL))
         return None if lane is None else lane.relay
 
     def rates(self) -> Counter[NodeId]:
-        """Bytes a second between this node and others at present, both ways together."""
+        """Return the current throughput per peer, in bytes per second for both directions together."""
         return self._meter.rates(trio.current_time())
 
     def _has_dialled_us(self, node: NodeId) -> bool:
@@ -238,7 +244,7 @@ class Links:
 
     @asynccontextmanager
     async def talk(self, node: NodeId, path: str) -> AsyncIterator[WebSocket]:
-        """A connection of its own, such as to an admin's desk. Raises Broken."""
+        """Open a dedicated WebSocket connection to `node`, such as for an admin request. Raises Broken."""
         async with (
             self._ways.connected(node, self._client_context) as (stream, _certificate, _relay),
             dialled(stream, path) as websocket,
@@ -246,7 +252,7 @@ class Links:
             yield websocket
 
     async def reach(self, node: NodeId) -> NodeId | None:
-        """Connects to `node` for a moment, and tells through which relay, if through any. Raises Broken."""
+        """Make a test connection to `node` and return the relay that it used, if any. Raises Broken."""
         async with self._ways.connected(node, self._client_context) as (_stream, _certificate, relay):
             return relay
 
@@ -271,7 +277,7 @@ class Links:
             async with self._ways.connected(lane.peer, context) as (stream, certificate, relay):
                 frames = await Frames.dialled(stream)
                 if not self._gate.belongs(certificate):
-                    raise Broken("its certificate does not count any more")
+                    raise Broken("its certificate is no longer valid")
                 reached, lane.dialling = True, False
                 await self._run(lane, self._me, frames, relay)
         except Broken as error:
@@ -281,7 +287,7 @@ class Links:
         self._settle(lane)
 
     async def _straighten(self, node: NodeId, kind: Kind) -> None:
-        """Replaces a connection through a relay, if there is a way without one by now. That there is none is no news."""
+        """Try to replace a relayed connection with a direct one. Failure is expected and ignored."""
         with suppress(Broken):
             async with self._ways.connected(node, self._contexts[kind], hops=0) as (stream, certificate, _):
                 frames = await Frames.dialled(stream)
@@ -298,12 +304,12 @@ class Links:
             self._tell_unreachable(lane, error)
 
     def _tell_unreachable(self, lane: Lane, error: Broken) -> None:
-        """Who talks to us over another connection is there, whatever the dial says."""
+        """Report a refused connection, unless another connection shows that the peer is running."""
         if isinstance(error, Refused) and not any(self.connected(lane.peer, kind) for kind in Kind):
             self._on_refused(lane.peer)
 
     async def _run(self, lane: Lane, dialler: NodeId, frames: Frames, relay: NodeId | None = None) -> None:
-        """Uses a connection until it ends."""
+        """Run a connection until it ends."""
         pace = self._pace(lane.peer) if lane.kind is Kind.BULK else None
         connection = Connection(
             lane.peer,
@@ -329,21 +335,21 @@ class Links:
                 self._gate.dismissed(lane.peer, connection.dismissal)
         replaced = connection.retired and lane.connected
         if lane.kind is Kind.BULK and not (replaced or connection.turned_away):
-            # Each end asks again for all that it lacks, so what is still queued would travel twice.
+            # Both ends request their missing blocks again, so queued blocks would be sent twice.
             self._fail(lane.peer, lane.take_all())
             self._on_bulk_lost(lane.peer)
 
     def _settle(self, lane: Lane) -> None:
-        """After a connection has ended: dials again for what still waits, or forgets the lane."""
+        """After a connection ends, dial again if messages are waiting, or discard the queue."""
         self._dial_if_needed(lane)
         key = lane.peer, lane.kind
         if lane.forgettable and trio.current_time() >= lane.retry_at and self._lanes.get(key) is lane:
             del self._lanes[key]
 
-    # --- what comes in ------------------------------------------------------------------------------
+    # --- receiving ----------------------------------------------------------------------------------
 
     async def _hear(self, sender: NodeId, messages: Sequence[Message]) -> None:
-        """Calls are for the relay in this node; the rest is for its machines."""
+        """Pass relay calls to this node's relay, and all other messages to `on_messages`."""
         assert self._nursery is not None, "serve() has started"
         others = []
         for message in messages:
@@ -355,7 +361,7 @@ class Links:
             await self._on_messages(sender, others)
 
     async def welcome(self, node: NodeId, kind: Kind, frames: Frames) -> None:
-        """A member has dialled us."""
+        """Run a connection that a member has dialled."""
         lane = self._lane(node, kind)
         try:
             await self._run(lane, node, frames)
@@ -363,5 +369,5 @@ class Links:
             self._settle(lane)
 
     async def join(self, stream: trio.SocketStream, known: Callable[[], None]) -> None:
-        """One end of a call."""
+        """Pass an incoming stream to the relay call that it belongs to."""
         await self._meetings.arrive(stream, known)

@@ -1,8 +1,8 @@
-"""Datagrams to everyone on every usable interface, and what everyone says there.
+"""Sends datagrams to all hosts on every usable interface, and receives theirs.
 
-Everything goes out by IPv4 multicast, by broadcast and by IPv6 multicast, since networks tend to drop one or
-the other. On loopback multicast and broadcast work too (127.255.255.255), so that several nodes on one machine
-hear each other with no network at all. Knows nothing of what is said.
+Each datagram is sent by IPv4 multicast, IPv4 broadcast and IPv6 multicast, because many networks drop one
+of them. Multicast and broadcast (127.255.255.255) also work on loopback, so nodes on one machine find each
+other without a network. This module does not interpret the datagrams.
 """
 
 from __future__ import annotations
@@ -44,24 +44,24 @@ from mesh.net.interfaces import Interface, usable_interfaces
 logger = logging.getLogger(__name__)
 
 GROUP = "239.255.74.1"
-"""Of the range that stays within an organisation (RFC 2365)."""
+"""An administratively scoped multicast group (RFC 2365)."""
 GROUP_IPV6 = "ff15::72:656e:6465:72"
-"""A transient group of site-local scope (RFC 4291, 2.7), so that senders show an address others can reach."""
+"""A transient site-local group (RFC 4291, section 2.7). With this scope, senders use a routable address."""
 
 _QUEUE = 64
-"""Datagrams waiting to be looked at; what comes beyond waits in the system's own, bounded buffer."""
+"""Capacity of the receive queue. Further datagrams wait in the socket's bounded buffer."""
 
 
 class _Family(Protocol):
-    """What differs between IPv4 and IPv6."""
+    """The operations that differ between IPv4 and IPv6."""
 
     socket: SocketType
 
     def join(self, interface: Interface) -> None:
-        """Hear the group on `interface`. Raises OSError."""
+        """Join the multicast group on `interface`. Raises OSError."""
 
     def targets(self, interface: Interface) -> Sequence[str]:
-        """Where to send so that everyone on `interface` hears it. Raises OSError."""
+        """Select `interface` for sending and return the destination addresses. Raises OSError."""
 
 
 class _IPv4:
@@ -95,7 +95,7 @@ class _IPv6:
 
 
 class Loudspeaker:
-    """Hears and reaches all usable interfaces; they may come and go."""
+    """Sends and receives on all usable interfaces, which may appear and disappear at any time."""
 
     def __init__(self, families: Sequence[_Family], config: DiscoveryConfig, most: int) -> None:
         self._families = {isinstance(family, _IPv6): family for family in families}
@@ -111,10 +111,10 @@ class Loudspeaker:
                 for target in family.targets(interface):
                     await self._send_to(family, interface, target, data)
             except OSError as error:
-                logger.debug("No beacon on %s: %s.", interface.name, error.strerror)
+                logger.debug("Cannot send a beacon on %s: %s.", interface.name, error.strerror)
 
     def _interfaces(self) -> list[Interface]:
-        """Those to send on. IPv6 counts interfaces and not addresses: one of several is enough."""
+        """Return the interfaces to send on. For IPv6, one address per interface is enough."""
         found: dict[tuple[str, str], Interface] = {}
         for interface in sorted(usable_interfaces(self._config)):
             if interface.is_ipv6 in self._families:
@@ -122,7 +122,7 @@ class Loudspeaker:
         return list(found.values())
 
     async def receive(self) -> tuple[bytes, str]:
-        """A datagram and the host it came from."""
+        """Return the next datagram and its sender's host."""
         return await self._heard.receive()
 
     async def listen(self, family: _Family) -> None:
@@ -139,25 +139,25 @@ class Loudspeaker:
         try:
             await family.socket.sendto(data, (target, self._config.port))
         except OSError as error:
-            # A cable is out, a firewall says no: the other ways may still do.
-            logger.debug("No beacon to %s on %s: %s.", target, interface.name, error.strerror)
+            # An unplugged cable or a firewall may affect only this target, so keep trying the others.
+            logger.debug("Cannot send a beacon to %s on %s: %s.", target, interface.name, error.strerror)
 
     @staticmethod
     def _join(family: _Family, interface: Interface) -> None:
-        """Done each time, since the system forgets it where an interface vanishes and comes back under its name."""
+        """Join the group before every send, because membership is lost when an interface is recreated."""
         try:
             family.join(interface)
         except OSError as error:
-            if error.errno != errno.EADDRINUSE:  # which says that it is done already
-                logger.debug("No multicast on %s: %s.", interface.name, error.strerror)
+            if error.errno != errno.EADDRINUSE:  # EADDRINUSE means already joined
+                logger.debug("Cannot join the multicast group on %s: %s.", interface.name, error.strerror)
 
 
 async def _bound(kind: Callable[[], _Family], host: str, port: int) -> _Family | None:
-    """A socket bound to `port`; None where the machine does not have that family. Raises OSError."""
+    """Return a socket bound to `port`, or None if the address family is unavailable. Raises OSError."""
     family = None
     try:
         family = kind()
-        # Several nodes of one machine share the port: multicast and broadcast reach all of them.
+        # Nodes on one machine share the port. Multicast and broadcast datagrams reach all of them.
         family.socket.setsockopt(SOL_SOCKET, SO_REUSEADDR, 1)
         await family.socket.bind((host, port))
     except OSError as error:
@@ -171,7 +171,8 @@ async def _bound(kind: Callable[[], _Family], host: str, port: int) -> _Family |
 
 @asynccontextmanager
 async def open_loudspeaker(config: DiscoveryConfig, most: int) -> AsyncIterator[Loudspeaker | None]:
-    """None where the port cannot be had. Datagrams of more than `most` bytes are cut."""
+    """Open the channel, or yield None if the port cannot be bound. Datagrams over `most` bytes are
+    truncated."""
     families: list[_Family] = []
     try:
         for kind, everywhere in ((_IPv4, "0.0.0.0"), (_IPv6, "::")):
@@ -179,7 +180,7 @@ async def open_loudspeaker(config: DiscoveryConfig, most: int) -> AsyncIterator[
             if family is not None:
                 families.append(family)
     except OSError as error:
-        logger.warning("No discovery on UDP port %d: %s.", config.port, error.strerror)
+        logger.warning("Discovery is unavailable on UDP port %d: %s.", config.port, error.strerror)
         for family in families:
             family.socket.close()
         yield None

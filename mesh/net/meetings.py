@@ -1,8 +1,9 @@
-"""Where streams meet that belong to one call: of two nodes that this one joins, or of one that was asked to dial this node.
+"""Matches incoming streams to calls. A call either joins two nodes through this relay, or asks a node to
+dial back.
 
-Whoever dials for a call shows its number (`CALL`), and goes on (`GO`) once it has heard that the call is known there (`HERE`):
-another machine may have the same private address, and several ways may lead to the right one. The message that asks for the call
-and the streams travel on different connections, so any of them may be first.
+The dialling node sends `CALL` and the call id, waits for `HERE`, and confirms with `GO`. The handshake is
+needed because another machine may have the same private address, and several routes may lead to the right
+one. The call request and the streams use different connections, so they can arrive in any order.
 """
 
 from __future__ import annotations
@@ -18,22 +19,23 @@ from mesh.net.websocket import Broken
 from mesh.wire.relays import CALL_SIZE
 
 CALL = b"mesh call 1\n"
-"""Begins a stream that belongs to a call; then comes the number of the call. No TLS stream begins with this."""
+"""Starts a stream that belongs to a call, followed by the call id. No TLS stream starts with these bytes."""
 KNOCK = b"knock 1\n"
-"""Begins a stream that was dialled for a call; then comes the id of who is wanted. Members may say that they listen anywhere, so
-without an answer to this they could talk to whatever the dialler's machine reaches."""
+"""Starts a stream that was dialled for a call, followed by the id of the expected node. A member can
+advertise any address, so without this check it could talk to any service that the dialling machine
+reaches."""
 HERE, GO = b"here\n", b"\n"
 
 MEET_SECONDS = 10.0
-"""Until all ends of a call are there."""
+"""How long to wait for all streams of a call."""
 MOST_COMERS = 8
-"""Streams that may come for one call: two ends, by a few ways each."""
+"""Maximum number of streams for one call: two ends with a few routes each."""
 
 
 @dataclass(slots=True)
 class Meeting:
     wanted: int = 0
-    """Streams; known once a member has asked for the call."""
+    """The number of streams needed. It is known once a member has requested the call."""
     comers: int = 0
     ends: list[trio.SocketStream] = field(default_factory=list)
     asked_for: trio.Event = field(default_factory=trio.Event)
@@ -52,10 +54,11 @@ class Meetings:
 
     @contextmanager
     def hold(self, call: bytes, wanted: int) -> Iterator[Meeting]:
-        """A meeting of so many streams, which stay open until this is left. Raises Broken where there was one already."""
+        """Register a call with `wanted` streams, which stay open until the block exits. Raises Broken if
+        the call is already registered."""
         meeting = self._meetings.setdefault(call, Meeting())
         if meeting.asked_for.is_set():
-            raise Broken("a call is made once")
+            raise Broken("the call id is already in use")
         meeting.wanted = wanted
         meeting.asked_for.set()
         try:
@@ -65,18 +68,21 @@ class Meetings:
             meeting.over.set()
 
     async def expect(self, call: bytes) -> trio.SocketStream:
-        """The stream of the one who was asked to dial this node. Raises Broken."""
+        """Wait for the stream of a node that was asked to dial back. Raises Broken."""
         with self.hold(call, 1) as meeting:
             with trio.move_on_after(MEET_SECONDS):
                 await meeting.complete.wait()
             if not meeting.ends:
-                raise Broken("it was asked to dial this node, and has not")
-            # The listener closes its socket when `arrive` returns; this is another name for the same connection.
+                raise Broken("it did not dial back")
+            # The listener closes its socket when `arrive` returns, so keep a duplicate.
             return trio.SocketStream(meeting.ends[0].socket.dup())
 
     async def arrive(self, stream: trio.SocketStream, known: Callable[[], None]) -> None:
-        """One end of a call, of which `CALL` is still to be read, until that is over; calls `known` once a member turns out to
-        have asked for it. Raises Broken where none has, and where that end came another way."""
+        """Serve an incoming stream that starts with `CALL`, until the call ends.
+
+        Calls `known` once a member has requested the call. Raises Broken if none does, or if the caller
+        chose another route.
+        """
         call = b""
         try:
             with trio.fail_after(MEET_SECONDS):
@@ -85,10 +91,10 @@ class Meetings:
                 await meeting.asked_for.wait()
         except (trio.TooSlowError, trio.BrokenResourceError) as error:
             self._meetings.pop(call, None)
-            raise Broken("a call that nobody has asked for") from error
+            raise Broken("no member requested this call") from error
         meeting.comers += 1
         if meeting.comers > MOST_COMERS:
-            raise Broken("too many have come for one call")
+            raise Broken("too many streams for one call")
         known()
         await _say_here(stream)
         if not meeting.complete.is_set():
@@ -97,8 +103,7 @@ class Meetings:
 
 
 async def show(stream: trio.SocketStream, words: bytes) -> None:
-    """Begins a stream with `CALL` or `KNOCK` and what belongs to that; returns once the other end says that it is meant. Raises
-    Broken."""
+    """Send a `CALL` or `KNOCK` preamble and wait for the peer to accept it. Raises Broken."""
     try:
         with trio.fail_after(MEET_SECONDS):
             await stream.send_all(words)
@@ -106,32 +111,32 @@ async def show(stream: trio.SocketStream, words: bytes) -> None:
                 return
     except (trio.TooSlowError, trio.BrokenResourceError):
         pass
-    raise Broken("no answer came from the node that was called")
+    raise Broken("the called node did not answer")
 
 
 async def answer_knock(stream: trio.SocketStream, me: NodeId) -> None:
-    """Of which `KNOCK` is still to be read. Raises Broken where another node is wanted."""
+    """Read and answer a `KNOCK` preamble. Raises Broken if it names another node."""
     try:
         with trio.fail_after(MEET_SECONDS):
             if await _read(stream, len(KNOCK + me)) == KNOCK + me:
                 return await stream.send_all(HERE)
     except (trio.TooSlowError, trio.BrokenResourceError):
         pass
-    raise Broken("it has knocked for somebody else")
+    raise Broken("it asked for a different node")
 
 
 async def _say_here(stream: trio.SocketStream) -> None:
-    """Returns once the other end goes on. Raises Broken where it does not."""
+    """Send `HERE` and wait for `GO`. Raises Broken if it does not arrive."""
     try:
         with trio.fail_after(MEET_SECONDS):
             await stream.send_all(HERE)
             await _read(stream, len(GO))
     except (trio.TooSlowError, trio.BrokenResourceError) as error:
-        raise Broken("it came another way") from error
+        raise Broken("it used another route") from error
 
 
 async def _read(stream: trio.SocketStream, size: int) -> bytes:
-    """Just so many bytes: what follows is not ours."""
+    """Read exactly `size` bytes. Whatever follows belongs to the relayed connection."""
     data = b""
     while len(data) < size:
         more = await stream.receive_some(size - len(data))

@@ -1,4 +1,4 @@
-"""How much goes between this node and each other one at present."""
+"""Measures the current throughput between this node and each peer."""
 
 from __future__ import annotations
 
@@ -7,20 +7,20 @@ from collections import Counter, defaultdict, deque
 from mesh.model.ids import NodeId
 
 SECONDS = 5
-"""The last so many whole seconds count."""
+"""Rates are averaged over this many complete seconds."""
 
 
 class Meter:
     def __init__(self) -> None:
         self._seconds: deque[tuple[int, dict[NodeId, int]]] = deque()
-        """The newest last."""
+        """Bytes per peer for each recent second, oldest first."""
         self._passed: dict[NodeId, int] = {}
-        """In the newest second,"""
+        """Bytes per peer in the current second."""
         self._until = 0
-        """which ends then."""
+        """The time when the current second ends."""
 
     def add(self, node: NodeId, size: int, now: float) -> None:
-        """So many bytes went there, or came from there."""
+        """Count `size` bytes sent to or received from `node`."""
         if now >= self._until:
             self._forget(now)
             self._passed, self._until = defaultdict(int), int(now) + 1
@@ -28,7 +28,7 @@ class Meter:
         self._passed[node] += size
 
     def rates(self, now: float) -> Counter[NodeId]:
-        """Bytes a second, both ways together."""
+        """Return bytes per second for each peer, both directions together."""
         self._forget(now)
         total: Counter[NodeId] = Counter()
         for second, passed in self._seconds:

@@ -1,6 +1,7 @@
-"""How other sites see a node: it asks one of their nodes where it seems to come from, and whether it can be dialled there.
+"""The reachability check: a node asks a peer at another site for its public address and for a test
+connection.
 
-Both ends of that conversation. It needs a connection that goes through no relay, since it is the way that is looked at.
+This module has both sides. The public address is only visible on a direct connection, not through a relay.
 """
 
 from __future__ import annotations
@@ -30,11 +31,11 @@ LOOK_SECONDS = 12.0
 DIAL_SECONDS = 4.0
 LOOKS_AT_ONCE = 16
 LOOKS_EACH = 1
-"""Members that are dialled back at the same time, in all and for one of them."""
+"""Maximum concurrent checks, in total and per member."""
 
 
 class Mirror:
-    """The end that looks."""
+    """Serves reachability checks by dialling the requester back."""
 
     def __init__(
         self,
@@ -42,17 +43,18 @@ class Mirror:
         reached: Callable[[NodeId, Address], None],
         directions: Callable[[NodeId], Directions | None] = lambda _node: None,
     ) -> None:
-        """`identity` is asked at each use, for it is renewed; `reached(node, address)` hears where others have dialled this node;
-        `directions` knows through which proxies they are dialled."""
+        """`identity` returns the current identity, which changes on renewal. `reached(node, address)`
+        reports the address at which a peer dialled this node. `directions` provides the proxies for
+        dialling back."""
         self._identity = identity
         self._reached = reached
         self._directions = directions
         self._looking: Counter[NodeId] = Counter()
 
     async def __call__(self, host: str, node: NodeId, websocket: WebSocket) -> None:
-        """One member that came from `host`. Raises Broken."""
+        """Serve one check for a member that connected from `host`. Raises Broken."""
         if self._looking[node] >= LOOKS_EACH or self._looking.total() >= LOOKS_AT_ONCE:
-            raise Broken(f"node {short(node)} is to be looked at too often")
+            raise Broken(f"node {short(node)} requested too many reachability checks")
         self._looking[node] += 1
         try:
             with trio.fail_after(LOOK_SECONDS):
@@ -63,13 +65,14 @@ class Mirror:
                 places = dict.fromkeys((*asked.places, (seen, asked.port)))
                 await say(websocket, Sight(seen, await self._dial_back(node, places)))
         except trio.TooSlowError:
-            raise Broken(f"a look took longer than {LOOK_SECONDS:g} s") from None
+            raise Broken(f"a reachability check took longer than {LOOK_SECONDS:g} s") from None
         finally:
             self._looking[node] -= 1
-            self._looking += Counter()  # forgets who has none
+            self._looking += Counter()  # drops the zero counts
 
     async def _dial_back(self, node: NodeId, places: Iterable[Address]) -> Address:
-        """The first of `places` at which it answers. All are tried at once, since a closed port may be silent."""
+        """Return the first of `places` at which `node` answers. All are dialled at once, because a
+        firewall may drop packets silently."""
         answers = {place: False for place in places if place[1]}
 
         async def attempt(place: Address, proxy: Proxy | None) -> None:
@@ -95,8 +98,10 @@ async def look(
     places: Sequence[Address],
     proxy: Proxy | None = None,
 ) -> tuple[Sight, float]:
-    """How `node`, which can be dialled `at` that address, sees this one, which listens on `port` and may be reached at one of
-    `places`; and the seconds of a round trip to it. Raises Broken."""
+    """Ask `node` at address `at` whether it can dial this node, on `port` or at one of `places`.
+
+    Returns its answer and the round-trip time in seconds. Raises Broken.
+    """
     try:
         with trio.fail_after(LOOK_SECONDS):
             started = trio.current_time()
@@ -113,7 +118,7 @@ async def look(
 
 
 async def look_from_afar(node: NodeId, talk: Talk, places: Sequence[Address]) -> Sight:
-    """Where `node`, which we reach only through relays, can dial this one. Raises Broken."""
+    """Ask `node` through a relay whether it can dial this node at one of `places`. Raises Broken."""
     try:
         with trio.fail_after(LOOK_SECONDS):
             async with talk(node, MIRROR_PATH) as websocket:

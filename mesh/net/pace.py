@@ -1,7 +1,7 @@
-"""How fast blocks may go over a link to other sites, and when: what its owner has set in mesh.toml.
+"""Enforces the rate limit and the transfer hours that mesh.toml sets for a link to another site.
 
-Whoever sends waits before a block, whoever receives reads the next one later, so that TCP slows the other end down. Both ways share
-one rate. Outside of the hours no block is sent, and none is asked for.
+The sender waits before each block. The receiver delays its next read, so that TCP slows the sender down.
+Both directions share one rate. Outside the hours, no blocks are sent or requested.
 """
 
 from __future__ import annotations
@@ -20,9 +20,10 @@ class Pace:
         rate: int,
         hours: Hours | None,
         sharers: Callable[[], int],
-        clock: Callable[[], time] = lambda: datetime.now().time(),  # hours are the machine's own
+        clock: Callable[[], time] = lambda: datetime.now().time(),  # hours are in local time
     ) -> None:
-        """`rate` in bytes a second, 0 for any; `sharers` tells how many nodes share it, this one among them."""
+        """`rate` is in bytes per second, or 0 for no limit. `sharers` returns how many nodes share the
+        rate, including this one."""
         self._rate = rate
         self._hours = hours
         self._sharers = sharers
@@ -30,7 +31,7 @@ class Pace:
         self._free_at = 0.0
 
     async def take(self, size: int) -> None:
-        """Returns when `size` more bytes may be on their way."""
+        """Wait until `size` more bytes may be transferred."""
         if not self._rate:
             return
         begins = max(trio.current_time(), self._free_at)
@@ -39,13 +40,13 @@ class Pace:
 
     @property
     def is_open(self) -> bool:
-        """Whether blocks may travel at this hour."""
+        """Whether blocks may be transferred at this time of day."""
         return self._hours is None or not self._hours.seconds_until(self._clock())
 
     async def opened(self) -> None:
-        """Returns within the hours in which blocks may travel."""
+        """Wait until the link's transfer hours begin."""
         while self._hours is not None:
             seconds = self._hours.seconds_until(self._clock())
             if not seconds:
                 return
-            await trio.sleep(min(seconds, 60.0))  # clocks are set, and tell nobody
+            await trio.sleep(min(seconds, 60.0))  # check again in case the clock was changed

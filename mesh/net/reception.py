@@ -1,6 +1,7 @@
-"""What becomes of incoming connections: members' go to their lanes, others to the door, the desk, or the relay.
+"""Accepts incoming connections and dispatches them to the connection manager, a request endpoint or the
+relay.
 
-Whatever an incoming connection does wrong costs it the connection and nothing else.
+An error on an incoming connection closes that connection and has no other effect.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ logger = logging.getLogger(__name__)
 
 MAX_STRANGERS = 512
 STRANGERS_EACH = 64
-"""Connections that have not yet shown who they are, in all and from one address; more are turned away."""
+"""Maximum number of unauthenticated connections, in total and per address. Further ones are closed."""
 
 JOIN_PATH = "/v1/join"
 DESK_PATH = "/v1/desk"
@@ -36,38 +37,37 @@ PROTOCOLS = [kind.protocol for kind in Kind]
 _KINDS = {kind.protocol: kind for kind in Kind}
 
 OnJoiner = Callable[[str, WebSocket], Awaitable[None]]
-"""Talks to a joiner from that host (`mesh/net/door.py`). Raises Broken."""
+"""Serves a join attempt from the given host (`mesh/net/door.py`). Raises Broken."""
 
 OnAsked = Callable[[bytes, WebSocket], Awaitable[None]]
-"""Talks to a member that showed this certificate, DER, and wants what only admins can do (`mesh/net/desk.py`). Raises
-Broken."""
+"""Serves an admin request from the member with this DER certificate (`mesh/net/desk.py`). Raises Broken."""
 
 
 OnLook = Callable[[str, NodeId, WebSocket], Awaitable[None]]
-"""Tells a member that came from that host what is seen of it (`mesh/net/mirror.py`). Raises Broken."""
+"""Serves a reachability check for a member at the given host (`mesh/net/mirror.py`). Raises Broken."""
 
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """Who belongs to the mesh, beyond what TLS has verified."""
+    """Membership checks beyond the certificate chain that TLS has verified."""
 
     belongs: Callable[[bytes], bool] = lambda _certificate: True
-    """Whether a certificate (DER) of this mesh still counts."""
+    """Returns whether a certificate (DER) of this mesh is still valid."""
     dismissal: Callable[[NodeId], bytes | None] = lambda _node: None
-    """What shows a node that it was removed; None where it was not."""
+    """Returns the proof that a node was removed, or None if it was not."""
     dismissed: Callable[[NodeId, bytes], None] = lambda _node, _proof: None
-    """Hears that another node has shown us the like."""
+    """Called when a peer presents proof that this node was removed."""
 
 
 class Hosts(Protocol):
-    """Those who take over what has arrived."""
+    """Takes over accepted connections."""
 
     async def welcome(self, node: NodeId, kind: Kind, frames: Frames) -> None:
-        """A member's connection, until it ends."""
+        """Run a member's connection until it ends."""
 
     async def join(self, stream: trio.SocketStream, known: Callable[[], None]) -> None:
-        """A stream that begins with `CALL` (`mesh/net/relay.py`), until it ends; `known` is to be called once a member has
-        vouched for it. Raises Broken."""
+        """Serve a stream that starts with `CALL` (`mesh/net/relay.py`) until it ends. Calls `known` once a
+        member has requested the call. Raises Broken."""
 
 
 class Reception:
@@ -88,10 +88,10 @@ class Reception:
         self._gate = gate
         self._strangers = Room(MAX_STRANGERS, STRANGERS_EACH)
         self.context: ssl.SSLContext
-        """To be set before anybody comes."""
+        """Must be set before the first connection is accepted."""
 
     async def answer(self, plain: trio.SocketStream) -> None:
-        """One incoming connection, until it ends."""
+        """Serve one incoming connection until it ends."""
         try:
             host = host_of(plain.socket.getpeername())
             with self._strangers.place(host) as place:
@@ -121,7 +121,7 @@ class Reception:
             frames = None if kind is None else await Frames.answered(stream, HANDSHAKE_SECONDS)
             dismissal = self._gate.dismissal(node)
             if node == self._me or (dismissal is None and not self._gate.belongs(certificate)):
-                raise Broken(f"node {short(node)} is not welcome")
+                raise Broken(f"node {short(node)} is not a valid peer")
             if kind is not None and frames is not None:
                 if dismissal is not None:
                     await frames.close(dismissal)
@@ -141,7 +141,7 @@ class Reception:
 
 
 async def _first_byte(plain: trio.SocketStream) -> bytes:
-    """Looks at it and leaves it there. Raises Broken where none comes."""
+    """Peek at the first byte without consuming it. Raises Broken on timeout."""
     with trio.move_on_after(HANDSHAKE_SECONDS):
         return await plain.socket.recv(1, trio.socket.MSG_PEEK)
-    raise Broken(f"it said nothing for {HANDSHAKE_SECONDS:g} s")
+    raise Broken(f"it sent nothing for {HANDSHAKE_SECONDS:g} s")

@@ -1,11 +1,12 @@
-"""The relay: joins two streams whose ends cannot dial each other, and passes on bytes that it cannot read.
+"""The relay: connects two nodes that cannot dial each other, and forwards bytes that it cannot decrypt.
 
-    caller --CallThrough--> relay                     over the connection that they have
-                            relay --Called--> callee  over the one that the callee keeps to its relays
+    caller --CallThrough--> relay                     on their existing connection
+                            relay --Called--> callee  on the connection that the callee keeps open
     caller ==stream, call=> relay <=stream, call== callee
 
-The two ends then speak TLS with each other, as if one had dialled the other. Where the callee keeps no connection to this relay,
-the relay looks for a way to it itself: so a node that reaches nobody outside but its own relay gets everywhere through that.
+The two nodes then run TLS with each other as if one had dialled the other. If the callee has no connection
+to this relay, the relay finds its own route to it. A node that can reach only its own relay can therefore
+reach every node.
 """
 
 from __future__ import annotations
@@ -29,23 +30,23 @@ logger = logging.getLogger(__name__)
 
 MOST_CALLS = 1024
 CALLS_EACH = 128
-"""Joined streams and those waiting, in all and asked for by one member."""
+"""Maximum number of active and pending calls, in total and per member."""
 CHUNK = 256 << 10
-"""Bytes read at once."""
+"""Maximum size of one read, in bytes."""
 _KEEPALIVE = {trio.socket.TCP_KEEPIDLE: 60, trio.socket.TCP_KEEPINTVL: 15, trio.socket.TCP_KEEPCNT: 4}
 """Seconds of silence before an end is asked, between questions, and how many it may leave unanswered."""
 
 
 @dataclass(slots=True)
 class Flow:
-    """Two joined streams."""
+    """A relayed connection."""
 
     caller: NodeId
     callee: NodeId
     since: float
-    """By trio's clock."""
+    """The start time on trio's clock."""
     passed: int = 0
-    """Bytes, both ways together."""
+    """Bytes forwarded in both directions."""
 
 
 class Relay:
@@ -57,8 +58,8 @@ class Relay:
         has_dialled_us: Callable[[NodeId], bool],
         answer: Callable[[trio.SocketStream], Awaitable[None]],
     ) -> None:
-        """`has_dialled_us` tells whether a connection to a node stands that it has dialled, over which `say` reaches
-        it; `answer` takes streams that others have dialled to this node."""
+        """`has_dialled_us` returns whether a node has an open connection to us, which `say` then uses.
+        `answer` serves a relayed stream as an incoming connection."""
         self._ways = ways
         self._meetings = meetings
         self._say = say
@@ -66,12 +67,12 @@ class Relay:
         self._answer = answer
         self._calls: Counter[NodeId] = Counter()
         self.flows: dict[bytes, Flow] = {}
-        """Streams joined at present, by their calls."""
+        """The active relayed connections, by call id."""
 
     async def hear(self, sender: NodeId, message: CallThrough | Called) -> None:
-        """Does what a member asks for; returns when that is over. Whatever goes wrong ends the streams and nothing else."""
+        """Serve a member's call until it ends. An error closes the call's streams and has no other effect."""
         if len(message.call) != CALL_SIZE or (isinstance(message, CallThrough) and message.to == sender):
-            return  # who calls itself could send its call round among relays that it names, at their cost
+            return  # a call to oneself could be looped through relays to waste their bandwidth
         try:
             if isinstance(message, CallThrough):
                 with self._place(sender):
@@ -79,13 +80,12 @@ class Relay:
             else:
                 await self._answer_call(sender, message.call)
         except Broken as error:
-            logger.debug("A call by node %s came to nothing: %s.", short(sender), error)
+            logger.debug("A call by node %s failed: %s.", short(sender), error)
 
     async def _answer_call(self, relay: NodeId, call: bytes) -> None:
-        """Somebody calls this node, and `relay` is to join us: what comes is an incoming connection like any other."""
-        with self._place(
-            relay
-        ):  # while we dial: whoever is called through one relay by many has room for all
+        """Accept a call through `relay`, and serve it like any other incoming connection."""
+        # Hold the slot only while dialling, so that one relay can carry many calls to this node.
+        with self._place(relay):
             stream = await self._ways.answer(relay, call)
         try:
             await self._answer(stream)
@@ -93,7 +93,7 @@ class Relay:
             await trio.aclose_forcefully(stream)
 
     async def _join(self, caller: NodeId, wanted: CallThrough) -> None:
-        """Joins the caller's stream with the callee's, or with one that we open, until either hangs up."""
+        """Connect the caller's stream to the callee's, and forward data until either side closes."""
         with self._meetings.hold(wanted.call, 2) as meeting:
             try:
                 with trio.move_on_after(MEET_SECONDS):
@@ -103,7 +103,7 @@ class Relay:
                         meeting.add(await self._ways.open(wanted.to, wanted.hops))
                     await meeting.complete.wait()
                 if not meeting.complete.is_set():
-                    raise Broken(f"not both ends of a call to {short(wanted.to)} have come")
+                    raise Broken(f"one end of a call to {short(wanted.to)} did not connect")
                 for end in meeting.ends:
                     _look_after(end)
                     tune(end)
@@ -123,7 +123,7 @@ class Relay:
             yield
         finally:
             self._calls[member] -= 1
-            self._calls += Counter()  # forgets who has none
+            self._calls += Counter()  # drops the zero counts
 
 
 def _look_after(stream: trio.SocketStream) -> None:
@@ -134,7 +134,7 @@ def _look_after(stream: trio.SocketStream) -> None:
 
 
 async def _join_streams(one: trio.SocketStream, other: trio.SocketStream, flow: Flow) -> None:
-    """Passes on what either sends until one ends. Nodes never close half of a stream, so then all has been said."""
+    """Forward data in both directions until one stream ends. Nodes never half-close, so no data is lost."""
 
     async def copy(source: trio.SocketStream, to: trio.SocketStream) -> None:
         try:

@@ -1,4 +1,4 @@
-"""TLS streams between nodes: who is at the other end is known before the first byte of a message."""
+"""Opens TLS streams between nodes. The peer is authenticated before any message is exchanged."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ CONNECT_SECONDS = 10.0
 async def connected(
     address: Address, context: ssl.SSLContext, proxy: Proxy | None = None
 ) -> AsyncIterator[tuple[TlsStream, bytes]]:
-    """A stream to whoever listens at `address`, and its certificate (DER). Raises Refused, Broken."""
+    """Connect to `address`, and yield the stream and the peer's certificate (DER). Raises Refused or
+    Broken."""
     stream, certificate = await shaken(await dial(address, proxy), context)
     with closing(stream):
         yield stream, certificate
@@ -34,19 +35,20 @@ async def connected(
 async def accepted(
     plain: trio.SocketStream, context: ssl.SSLContext
 ) -> AsyncIterator[tuple[TlsStream, bytes | None]]:
-    """The server's end of `plain`, and the client's certificate (DER) if it showed one. Raises Broken."""
+    """Run the server handshake, and yield the stream and the client's certificate (DER), if any. Raises
+    Broken."""
     stream = await _shake(plain, context, server_side=True)
     with closing(stream):
         yield stream, stream.certificate
 
 
 async def dial(address: Address, proxy: Proxy | None = None) -> trio.SocketStream:
-    """A stream without TLS to whoever listens at `address`, through `proxy` if there is one. Raises Refused, Broken."""
+    """Open a plain TCP stream to `address`, through `proxy` if given. Raises Refused or Broken."""
     if proxy is None:
         return await _dial(address)
     try:
         plain = await _dial((proxy.host, proxy.port))
-    except Refused as error:  # says nothing of who is behind it
+    except Refused as error:  # the proxy refused, so the target may well be running
         raise Broken(f"the proxy {proxy.host} does not answer: {error}") from None
     try:
         with trio.fail_after(CONNECT_SECONDS):
@@ -54,7 +56,7 @@ async def dial(address: Address, proxy: Proxy | None = None) -> trio.SocketStrea
     except BaseException as error:
         plain.socket.close()
         if isinstance(error, trio.TooSlowError):
-            raise Broken(f"the proxy {proxy.host} does not answer for {CONNECT_SECONDS:g} s") from None
+            raise Broken(f"the proxy {proxy.host} did not answer within {CONNECT_SECONDS:g} s") from None
         raise
     return plain
 
@@ -66,30 +68,30 @@ async def _dial(address: Address) -> trio.SocketStream:
     except trio.TooSlowError:
         raise Broken(f"no answer for {CONNECT_SECONDS:g} s") from None
     except ValueError as error:
-        raise Broken(f"{address[0]!r} is no name of a host") from error
+        raise Broken(f"{address[0]!r} is not a valid host name") from error
     except OSError as error:
         kind = Refused if _is_refusal(error) else Broken
         raise kind(error.strerror or str(error)) from None
 
 
 def _is_refusal(error: OSError) -> bool:
-    """trio tries every address of a host, and tells what came of each in the cause."""
+    """Return whether every address of the host refused. trio lists the attempts in the error's cause."""
     causes = error.__cause__
     tries = causes.exceptions if isinstance(causes, ExceptionGroup) else (error,)
     return all(isinstance(each, ConnectionRefusedError) for each in tries)
 
 
 async def shaken(plain: trio.SocketStream, context: ssl.SSLContext) -> tuple[TlsStream, bytes]:
-    """The client's end of `plain`, and the other's certificate (DER). Closes it and raises Broken where there is none."""
+    """Run the client handshake, and return the stream and the server's certificate (DER). Raises Broken."""
     stream = await _shake(plain, context, server_side=False)
     if stream.certificate is None:
         stream.close()
-        raise Broken("it showed no certificate")
+        raise Broken("it presented no certificate")
     return stream, stream.certificate
 
 
 async def _shake(plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool) -> TlsStream:
-    """Takes `plain` over. Raises Broken, with all closed."""
+    """Take over `plain` and run the handshake. On failure, closes the socket and raises Broken."""
     stream = None
     try:
         stream = TlsStream(plain, context, server_side=server_side)
@@ -105,16 +107,16 @@ async def _shake(plain: trio.SocketStream, context: ssl.SSLContext, *, server_si
             cause = error.__cause__
             if isinstance(cause, ssl.SSLError) and cause.reason and not isinstance(cause, ssl.SSLEOFError):
                 raise Broken(f"the TLS handshake failed: {cause.reason}") from None
-            raise Broken("the connection ended before it had said a word") from None
+            raise Broken("the connection closed during the TLS handshake") from None
         raise
 
 
 def check_peer(certificate: bytes, wanted: NodeId | None = None) -> NodeId:
-    """Whose certificate this is. Raises Broken when it is not a node's, or not that of `wanted`."""
+    """Return the node that owns `certificate`. Raises Broken if it is not a node, or not `wanted`."""
     try:
         node = peer_of(certificate)
     except Untrusted as error:
         raise Broken(str(error)) from None
     if wanted is not None and node != wanted:
-        raise Broken(f"node {short(node)} answers there instead of {short(wanted)}")
+        raise Broken(f"node {short(node)} answered instead of {short(wanted)}")
     return node

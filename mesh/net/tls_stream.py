@@ -1,7 +1,7 @@
-"""One end of a TLS connection that trio waits for. OpenSSL reads and writes the socket itself.
+"""A TLS stream for trio in which OpenSSL reads and writes the socket directly.
 
-`trio.SSLStream` runs over any stream, so it copies all bytes through buffers of its own and takes several locks for each read
-and write: that is more than half of what a byte costs, and of a small message. Ours are always sockets.
+`trio.SSLStream` works over any stream, so it copies all data through its own buffers and takes several
+locks for each read and write. Our streams are always sockets and can avoid that overhead.
 """
 
 from __future__ import annotations
@@ -16,29 +16,29 @@ import trio
 from mesh.net.tuning import tune
 
 _RECORD = 16 << 10
-"""Bytes of the longest TLS record (RFC 8446, section 5.1): OpenSSL gives no more at once."""
+"""The maximum TLS record size (RFC 8446, section 5.1). OpenSSL returns at most one record per read."""
 
 
 class TlsStream(trio.abc.Stream):
-    """One task may read while others write. Raises BrokenResourceError for whatever goes wrong."""
+    """One task may read while others write. Every failure is raised as BrokenResourceError."""
 
     def __init__(
         self, plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool = False
     ) -> None:
-        """Takes over the socket of `plain`, of which nothing is left."""
+        """Take over the socket of `plain`, which cannot be used afterwards."""
         tune(plain)
         self.backlog: deque[bytes | memoryview] = deque()
-        """What the socket has not taken yet."""
+        """Data that the socket has not yet accepted."""
         self._flushing = trio.Lock()
         self._may_hold_more = True
-        """OpenSSL keeps the rest of a record for which there was no room."""
+        """Whether OpenSSL may have buffered the rest of a record that did not fit the last read."""
         bare = socket.socket(fileno=plain.socket.detach())
         try:
             bare.setblocking(False)
             self._socket = context.wrap_socket(
                 bare, server_side=server_side, do_handshake_on_connect=False, suppress_ragged_eofs=True
             )
-        except OSError as error:  # the other end may be gone already
+        except OSError as error:  # the peer may already have disconnected
             bare.close()
             raise trio.BrokenResourceError from error
 
@@ -53,20 +53,20 @@ class TlsStream(trio.abc.Stream):
 
     @property
     def certificate(self) -> bytes | None:
-        """The other end's (DER), if it showed one."""
+        """The peer's certificate (DER), if it presented one."""
         return self._socket.getpeercert(binary_form=True)
 
     @property
     def protocol(self) -> str | None:
-        """What both ends chose (ALPN)."""
+        """The protocol negotiated by ALPN."""
         return self._socket.selected_alpn_protocol()
 
     async def receive_some(self, max_bytes: int | None = None) -> bytes:
-        """What is there, at least one byte; nothing at the end."""
+        """Return at least one byte, or no bytes at the end of the stream."""
         return b"".join(await self.receive_pieces(_RECORD if max_bytes is None else max_bytes))
 
     async def receive_pieces(self, room: int) -> list[bytes]:
-        """The same as it comes, for whoever puts it together with more."""
+        """Like `receive_some`, but return the records separately to save the caller a copy."""
         if self._may_hold_more and self._socket.pending():
             await trio.lowlevel.checkpoint()
         else:
@@ -91,8 +91,10 @@ class TlsStream(trio.abc.Stream):
         await self.flush()
 
     def put(self, pieces: Sequence[bytes | bytearray | memoryview]) -> None:
-        """Sends what the socket takes of them at once, without a copy of the long ones. The rest is the `backlog`, so they must
-        not change until that is gone. What goes wrong is raised by `flush`."""
+        """Send as much as the socket accepts without waiting, and add the rest to `backlog`.
+
+        Large pieces are not copied, so they must not change until they are sent. `flush` raises any error.
+        """
         if sum(map(len, pieces)) > _RECORD:
             self.backlog += filter(None, _in_records(pieces))
         elif joined := b"".join(pieces):
@@ -100,14 +102,14 @@ class TlsStream(trio.abc.Stream):
         self._write()
 
     async def flush(self) -> None:
-        """Returns once there is no backlog; where there is none, without a turn for other tasks."""
+        """Wait until the backlog is sent. Does not yield to other tasks if it is already empty."""
         if self.backlog:
             async with self._flushing:
                 while (objection := self._write()) is not None:
                     await self._give_way(objection)
 
     def _write(self) -> OSError | None:
-        """As much as the socket takes. Gives what it has objected to the rest."""
+        """Write the backlog. Returns the error that stopped the write, or None if all was written."""
         backlog = self.backlog
         while backlog:
             try:
@@ -123,7 +125,7 @@ class TlsStream(trio.abc.Stream):
         await self._wait(trio.lowlevel.wait_writable)
 
     async def _give_way(self, objection: OSError) -> None:
-        """Until the socket may let that be done which it has just objected to."""
+        """Wait until the operation that raised `objection` can be retried."""
         if isinstance(objection, ssl.SSLWantReadError):
             await self._wait(trio.lowlevel.wait_readable)
         elif isinstance(objection, ssl.SSLWantWriteError):
@@ -137,11 +139,12 @@ class TlsStream(trio.abc.Stream):
         try:
             await until(self._socket)
         except trio.BusyResourceError as error:
-            # A reader has to write or the reverse, for new keys that no node of ours asks for.
+            # A reader needs to write, or the reverse. Only a key update causes this, and nodes send none.
             raise trio.BrokenResourceError from error
 
     def close(self) -> None:
-        """At once, and without TLS's own goodbye, which adds nothing: the end of a message was seen, or the stream is broken."""
+        """Close immediately. TLS close_notify is unnecessary because the framing detects truncated
+        messages."""
         if self._socket.fileno() != -1:
             trio.lowlevel.notify_closing(self._socket)
             self._socket.close()
@@ -152,7 +155,8 @@ class TlsStream(trio.abc.Stream):
 
 
 def _in_records(pieces: Sequence[bytes | bytearray | memoryview]) -> Iterator[memoryview]:
-    """The same bytes in runs that fill their records, but for the last: a short one tells the reader that no more is there."""
+    """Regroup the data so that every record but the last is full. The reader takes a short record to mean
+    that no more data is waiting."""
     begun = bytearray()
     for piece in (memoryview(each) for each in pieces):
         room = _RECORD - len(begun)

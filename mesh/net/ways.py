@@ -1,9 +1,10 @@
-"""Tries the ways to another node (`mesh/sites/ways.py`): straight to one of its addresses; by asking it to dial us; or through relays.
+"""Connects to a node by trying its routes (`mesh/sites/ways.py`): directly, by dial-back, or through
+relays.
 
-They are tried in turn. The next begins when one has failed, or has taken a moment; the first that
-reaches the node is taken (as RFC 8305 does with addresses). What answers at an address may be somebody else, such as a
-printer that has the same private address here, so a way counts only once TLS has shown the node's certificate; to a relay, once
-that says that it knows of the call.
+As in Happy Eyeballs (RFC 8305), the next attempt starts when the previous one fails or after a short
+delay, and the first to succeed is used. Another device, such as a printer, may have the same private
+address. An attempt therefore succeeds only when TLS shows the node's certificate, or when a relay confirms
+the call.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
 from mesh.wire.relays import CALL_SIZE, MOST_HOPS, Called, CallThrough
 
 PATIENCE = 1.0
-"""Seconds that one way has before the next is tried as well; a busy node needs some."""
+"""Seconds before the next route is tried in parallel. A busy node needs this long to answer."""
 
 T = TypeVar("T")
 
@@ -40,8 +41,9 @@ class Ways:
         say: Callable[[NodeId, CallThrough | Called], None],
         has_dialled_us: Callable[[NodeId], bool],
     ) -> None:
-        """`directions` knows how a node may be reached, if it is known at all; `has_dialled_us` tells whether a connection stands
-        that it has dialled, over which `say` reaches it; `meetings` is where those arrive who were called."""
+        """`directions` returns the routes to a node, if known. `has_dialled_us` returns whether a node has
+        an open connection to us, which `say` then uses. `meetings` receives the streams of nodes that dial
+        back."""
         self._me = me
         self._directions = directions
         self._meetings = meetings
@@ -52,15 +54,18 @@ class Ways:
     async def connected(
         self, node: NodeId, context: ssl.SSLContext, hops: int = MOST_HOPS
     ) -> AsyncIterator[tuple[TlsStream, bytes, NodeId | None]]:
-        """A stream to `node` over `hops` relays at most, its certificate (DER), and the first of these, if any. Raises Refused
-        where its machine answers that nobody listens, else Broken."""
+        """Connect to `node` through at most `hops` relays. Yields the stream, the certificate (DER) and
+        the first relay, if any.
+
+        Raises Refused if the node's machine refuses the connection, and Broken for other failures.
+        """
         tries = [partial(self._secured, each, node, context) for each in self._to(node, hops)]
         stream, certificate, relay = await first_of(tries, _close)
         with closing(stream):
             yield stream, certificate, relay
 
     async def open(self, node: NodeId, hops: int) -> trio.SocketStream:
-        """A stream without TLS to who answers as `node`, over `hops` relays at most. Raises Broken."""
+        """Open a stream without TLS to `node`, through at most `hops` relays. Raises Broken."""
         return await first_of([partial(self._plain, each, node) for each in self._to(node, hops)], _hang_up)
 
     async def _secured(
@@ -75,8 +80,11 @@ class Ways:
         return stream, certificate, way.relay if isinstance(way, Through) else None
 
     async def _plain(self, way: Way, node: NodeId, call: bytes = b"") -> trio.SocketStream:
-        """A stream to `node`, which knows of `call` if there is one. An address is knocked at first: whatever listens there is to
-        hear nothing that a member has made up, such as the number of a call. Raises Broken."""
+        """Open a stream to `node`, and present `call` if given. Raises Broken.
+
+        A dialled address is probed first. An unrelated service there must never receive bytes chosen by a
+        member, such as a call id.
+        """
         stream = await self._go(way, node)
         try:
             if isinstance(way, Dial):
@@ -89,13 +97,13 @@ class Ways:
         return stream
 
     def _to(self, node: NodeId, hops: int) -> list[Way]:
-        """Raises Broken where there is none."""
+        """Return the routes to `node`. Raises Broken if there are none."""
         known = self._directions(node)
         if known is None:
             raise Broken("no address is known")
         ways = ways_to(node, self._me, known, hops, has_dialled_us=self._has_dialled_us(node))
         if not ways:
-            raise Broken("no way to it is known")
+            raise Broken("no route to it is known")
         return ways
 
     async def _go(self, way: Way, node: NodeId) -> trio.SocketStream:
@@ -108,7 +116,7 @@ class Ways:
                 return await self._through(way.relay, node, way.hops)
 
     async def _call(self, node: NodeId) -> trio.SocketStream:
-        """A stream that `node` dials, since we ask it to."""
+        """Ask `node` to dial back, and return that stream."""
         call = secrets.token_bytes(CALL_SIZE)
         self._say(node, Called(call))
         return await self._meetings.expect(call)
@@ -119,19 +127,19 @@ class Ways:
         return await self.answer(relay, call, hops)
 
     async def answer(self, relay: NodeId, call: bytes, hops: int = 0) -> trio.SocketStream:
-        """A stream to `relay` that belongs to a call: it is joined with the other end's, or is what `relay` itself asked for.
+        """Open a stream to `relay` for a call. The relay either forwards it or is itself the caller.
         Raises Broken."""
         tries = [partial(self._plain, each, relay, call) for each in self._to(relay, hops)]
         try:
             stream = await first_of(tries, _hang_up)
-        except Refused as error:  # says nothing of who is behind it
+        except Refused as error:  # the relay refused, so the target may well be running
             raise Broken(f"the relay does not answer: {error}") from None
         try:
             await stream.send_all(GO)
         except BaseException as error:
             await trio.aclose_forcefully(stream)
             if isinstance(error, trio.BrokenResourceError):
-                raise Broken("the relay hung up") from None
+                raise Broken("the relay closed the connection") from None
             raise
         return stream
 
@@ -145,8 +153,10 @@ def _close(reached: tuple[TlsStream, bytes, NodeId | None]) -> None:
 
 
 async def first_of(tries: Sequence[Callable[[], Awaitable[T]]], dispose: Callable[[T], None]) -> T:
-    """What the first of `tries` to succeed returns; what others return is disposed of. Where all fail, raises Refused if that
-    is why all did, else what the first one raised."""
+    """Return the result of the first attempt that succeeds, and pass later results to `dispose`.
+
+    If all fail, raises the first error other than Refused, or Refused if all were refused.
+    """
     if len(tries) == 1:
         return await tries[0]()
     results: list[T] = []

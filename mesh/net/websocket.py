@@ -1,7 +1,7 @@
-"""One WebSocket over one TLS stream: dialled or answered, with every wait bounded. Knows no messages.
+"""A WebSocket over a TLS stream, as client or server, with a timeout on every wait.
 
-The only importer of trio_websocket. Its handshake waits for ever when the other side hangs up, and what
-goes wrong in its reader comes out of a nursery; here both become `Broken`.
+This is the only module that imports trio_websocket. That library's handshake hangs if the peer
+disconnects, and its reader's errors surface in a nursery. Both cases become `Broken` here.
 """
 
 from __future__ import annotations
@@ -17,35 +17,35 @@ from wsproto.utilities import ProtocolError
 from mesh.net.tls_stream import TlsStream
 
 RECEIVE_BUFFER = 256 << 10
-"""trio_websocket's default of 4 KiB reads costs most of the throughput."""
+"""trio_websocket's default read size of 4 KiB would cost most of the throughput."""
 
 MAX_MESSAGE = 2 << 20
-"""Bytes of the longest message anybody may send; kinds of connections have smaller limits of their own."""
+"""Maximum message size in bytes. Some kinds of connection have lower limits."""
 
 HANDSHAKE_SECONDS = 10.0
 CLOSE_SECONDS = 2.0
 BAD_DATA = 1007
-"""RFC 6455, section 7.4.1: what was received does not fit the type of message."""
+"""Close code for invalid payload data (RFC 6455, section 7.4.1)."""
 
 GONE = 410
-"""RFC 9110, section 15.5.11: what was here will not be back."""
+"""HTTP status for a resource that is permanently gone (RFC 9110, section 15.5.11)."""
 
 ABNORMAL = 1006
-"""The same section: there was no goodbye."""
+"""Close code for a connection that ended without a close frame (RFC 6455, section 7.4.1)."""
 
 T = TypeVar("T")
 
 
 class Broken(Exception):
-    """The connection could not be made, or is no more. `str()` says why, for logs and errors."""
+    """The connection failed or ended. `str()` gives the reason for logs and error messages."""
 
 
 class Refused(Broken):
-    """Nobody listens there: the machine answered that itself."""
+    """The host refused the connection, so no process listens on that port."""
 
 
 class Dismissed(Broken):
-    """We are no member any more: `proof` shows who said so."""
+    """This node was removed from the mesh. `proof` is the admin's signed statement."""
 
     def __init__(self, proof: bytes) -> None:
         super().__init__("this node was removed from the mesh")
@@ -53,24 +53,24 @@ class Dismissed(Broken):
 
 
 class HungUp(Broken):
-    """The other side is gone without a word, as when its process was killed."""
+    """The peer disconnected without closing properly, as when its process is killed."""
 
 
 class WebSocket:
-    """A connection that takes and gives whole messages of bytes."""
+    """A connection that sends and receives binary messages."""
 
     def __init__(self, connection: trio_websocket.WebSocketConnection) -> None:
         self._connection = connection
 
     async def send(self, data: bytes) -> None:
-        """Raises Broken."""
+        """Send one message. Raises Broken."""
         try:
             await self._connection.send_message(data)
         except (trio_websocket.ConnectionClosed, ProtocolError) as error:
             raise Broken(_reason(error)) from None
 
     async def receive(self) -> bytes:
-        """The next message. Raises HungUp, or Broken, also for text, which we never speak."""
+        """Return the next message. Raises HungUp or Broken. A text message is an error."""
         try:
             message = await self._connection.get_message()
         except trio_websocket.ConnectionClosed as error:
@@ -81,8 +81,7 @@ class WebSocket:
         return message
 
     async def ping(self, seconds: float) -> None:
-        """Returns once the other side has read everything sent before. Raises Broken, also when that takes
-        longer than `seconds`."""
+        """Wait until the peer has read everything sent so far. Raises Broken, also after `seconds`."""
         try:
             with trio.fail_after(seconds):
                 await self._connection.ping()
@@ -92,7 +91,7 @@ class WebSocket:
             raise Broken(_reason(error)) from None
 
     async def close(self, code: int = 1000) -> None:
-        """Says goodbye, for a short time only, and not at all when cancelled: then nobody reads answers."""
+        """Send a close frame and wait briefly for the reply. Does nothing if the task is cancelled."""
         with trio.move_on_after(CLOSE_SECONDS):
             try:
                 await self._connection.aclose(code)
@@ -102,7 +101,7 @@ class WebSocket:
 
 @asynccontextmanager
 async def dialled(stream: TlsStream, path: str) -> AsyncIterator[WebSocket]:
-    """The client's side; closes the connection at the end, but not the stream. Raises Broken."""
+    """Open the client side. On exit, closes the WebSocket but not the stream. Raises Broken."""
     watched = _Watched(stream)
     async with _session() as nursery:
         connection = await _unless_hung_up(
@@ -124,8 +123,11 @@ async def dialled(stream: TlsStream, path: str) -> AsyncIterator[WebSocket]:
 async def answered(
     stream: TlsStream, paths: Collection[str], dismissal: bytes | None = None
 ) -> AsyncIterator[tuple[str, WebSocket]]:
-    """The server's side: the path that was asked for, and the connection. Any other path is refused before
-    a message is read, and all are to whom a dismissal is to be shown. Raises Broken."""
+    """Open the server side, and yield the requested path and the connection. Raises Broken.
+
+    A path not in `paths` is rejected before any message is read. If `dismissal` is given, every request is
+    rejected with it.
+    """
     watched = _Watched(stream)
     async with _session() as nursery:
         request = await _unless_hung_up(
@@ -148,7 +150,7 @@ async def answered(
 
 @asynccontextmanager
 async def _session() -> AsyncIterator[trio.Nursery]:
-    """A nursery for trio_websocket's reader, whose errors come out as Broken; ours pass unchanged."""
+    """Open a nursery for trio_websocket's reader, and convert its errors to Broken. Ours pass unchanged."""
     try:
         async with trio.open_nursery() as nursery:
             yield nursery
@@ -171,7 +173,7 @@ async def _closing(websocket: WebSocket) -> AsyncIterator[WebSocket]:
 
 
 async def _unless_hung_up(watched: _Watched, handshake: Callable[[], Awaitable[T]]) -> T:
-    """The result of `handshake`. Raises Broken when the stream ends or time runs out before."""
+    """Run `handshake` and return its result. Raises Broken if the stream ends or it times out."""
     result: list[T] = []
 
     async def cancel_when_ended() -> None:
@@ -184,12 +186,14 @@ async def _unless_hung_up(watched: _Watched, handshake: Callable[[], Awaitable[T
             result.append(await handshake())
             nursery.cancel_scope.cancel()
     if not result:
-        raise Broken("it hung up" if watched.ended.is_set() else f"no answer for {HANDSHAKE_SECONDS:g} s")
+        raise Broken(
+            "it closed the connection" if watched.ended.is_set() else f"no answer for {HANDSHAKE_SECONDS:g} s"
+        )
     return result[0]
 
 
 class _Watched(trio.abc.Stream):
-    """A stream that tells when there is nothing more to read from it."""
+    """A stream wrapper that sets `ended` when nothing more can be read."""
 
     def __init__(self, stream: TlsStream) -> None:
         self._stream = stream
@@ -209,7 +213,7 @@ class _Watched(trio.abc.Stream):
         try:
             await self._stream.send_all(data)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
-            self.ended.set()  # trio_websocket reads no more after this, so nobody would notice the end
+            self.ended.set()  # trio_websocket stops reading after this and would miss the end
             raise
 
     async def wait_send_all_might_not_block(self) -> None:
@@ -221,7 +225,7 @@ class _Watched(trio.abc.Stream):
 
 
 def _single(error: BaseException) -> BaseException:
-    """What is in groups of one; several errors stay together."""
+    """Unwrap exception groups that contain a single exception."""
     while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
         error = error.exceptions[0]
     return error

@@ -1,7 +1,8 @@
-"""Where others reach this node. Networks come late, change and go, so that is looked at again and again.
+"""Chooses the address that this node advertises, and updates it when the network changes.
 
-Others are told one address. Which of several it should be depends on where the others are: on the cable, behind a
-tunnel. The system knows by which of its addresses it would reach each of them, and there they reach this node.
+A node advertises one address. The best one depends on where its peers are, such as on the LAN or behind a
+VPN. The routing table gives the source address for each peer, and peers can reach this node at that
+address.
 """
 
 from __future__ import annotations
@@ -16,16 +17,16 @@ from mesh.net.interfaces import all_interfaces
 from mesh.wire.effects import Address
 
 _ASKED = 16
-"""Others to whom the way is looked up."""
+"""Maximum number of peers whose routes are looked up."""
 _ANYWHERE = ("198.51.100.1", "2001:db8::1")
-"""Addresses that nobody has (RFC 5737, RFC 3849): the way to them is the way to the world."""
+"""Documentation addresses (RFC 5737, RFC 3849), used to look up the default route."""
 _DISCARD = 9
-"""Any port will do, since nothing is sent."""
+"""The port does not matter, because nothing is sent."""
 
 
 def way_to(host: str) -> str | None:
-    """The address of this machine that packets to `host` would carry. None where there is no way, and for a name, since
-    nobody is asked what it stands for."""
+    """Return the source address for packets to `host`, or None if there is no route. Names are not
+    resolved and also give None."""
     try:
         version = ipaddress.ip_address(host).version
         with socket.socket(socket.AF_INET6 if version == 6 else socket.AF_INET, socket.SOCK_DGRAM) as probe:
@@ -36,19 +37,21 @@ def way_to(host: str) -> str | None:
 
 
 def leads_outside(address: str) -> bool:
-    """Whether other machines can use it. They cannot use a link-local one: they would have to know which of their
-    interfaces leads to it."""
+    """Return whether other machines can use `address`. A link-local address does not qualify, because they
+    would have to know which of their interfaces to use."""
     parsed = ipaddress.ip_address(address)
     return not parsed.is_loopback and not parsed.is_link_local
 
 
 def best_address(bound: Sequence[str], mine: Sequence[str], ways: Sequence[str], told: str | None) -> str:
-    """The address that others are told. The node is bound to the addresses `bound`; its machine has the addresses `mine`, and
-    reaches each of the others by one of them, as `ways` says; `told` is what others were told last.
+    """Return the address to advertise.
 
-    A node that is bound to one address tells that. One that is bound to every address tells the one by which it reaches most
-    others; to change what it told, it takes twice as many. Without any network it tells the same as before, which may well
-    come back.
+    `bound` lists the node's bound addresses, `mine` the machine's addresses, and `ways` the source address
+    for each peer. `told` is the address advertised so far.
+
+    A node bound to one address advertises it. A node bound to all addresses advertises the one that
+    reaches the most peers, and switches only to one that reaches more than twice as many. Without a
+    network it keeps the previous address, which may well return.
     """
     if not ipaddress.ip_address(bound[0]).is_unspecified:
         return bound[0]
@@ -64,7 +67,8 @@ class Whereabouts:
     def __init__(
         self, listen: ListenConfig, bound: Sequence[str], port: int, others: Iterable[Address]
     ) -> None:
-        """The node is bound to `port` of the addresses `bound`; `others` are where members may be."""
+        """The node is bound to `port` on the addresses `bound`. `others` are the likely addresses of
+        peers."""
         self._advertised = listen.advertise
         self._bound = bound
         self._port = port
@@ -74,11 +78,11 @@ class Whereabouts:
 
     @property
     def address(self) -> Address:
-        """What others are told."""
+        """The advertised address."""
         return self._advertised or (self._host or "", self._port)
 
     def look(self, others: Iterable[Address]) -> bool:
-        """Looks again. Returns whether others are to be told anew, or may have come into reach."""
+        """Check the network. Returns whether the address changed or the network came back."""
         mine = [each.address for each in all_interfaces()]
         hosts = [host for host, _ in others][:_ASKED]
         ways = [way for way in map(way_to, hosts) if way and leads_outside(way)]

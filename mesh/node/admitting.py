@@ -1,4 +1,4 @@
-"""Lets joiners in: this node decides where it is an admin's, and asks one that is where it is not."""
+"""Handles join requests. An admin node decides itself; any other node forwards the request to an admin."""
 
 from __future__ import annotations
 
@@ -51,9 +51,8 @@ class Admitting:
         talk: Talk,
         peers: Callable[[], Sequence[Peer]],
     ) -> None:
-        """`say` puts a statement into the roster; `admins` are the others in reach, to whom `talk`
-        connects; `peers` are members worth telling a
-        newcomer of, this node among them."""
+        """`say` adds a statement to the roster. `admins` returns the other reachable admin nodes, and
+        `talk` connects to one. `peers` returns the members to list for a new node, including this one."""
         self._identity = identity
         self._roster = roster
         self._say = say
@@ -62,7 +61,7 @@ class Admitting:
         self._peers = peers
 
     async def ask(self, request: AdmitRequest) -> Message:
-        """An admin's answer to somebody at this node's door."""
+        """Get an admin's decision on a join request that this node received."""
         identity = self._identity()
         answer = judge(identity, der(identity.certificate), request, self.admit)
         if answer != _NOBODY:
@@ -78,7 +77,7 @@ class Admitting:
         return _NOBODY
 
     def admit(self, hello: JoinHello) -> Message:
-        """This node's own answer to whoever has proven its key and its invite."""
+        """Decide on a joining node that has proven its key and its invite."""
         identity, standing = self._identity(), self._roster.standing
         joiner = node_id_of(hello.joiner)
         if not identity.can_issue:
@@ -88,7 +87,7 @@ class Admitting:
         try:
             role = check_invite(standing, hello.invite, joiner, time.time_ns() // 1_000_000)
             inviter = standing.invites[hello.invite].author
-            # Any admin can sign an invite for admins, and is not to have the root key make one by that.
+            # Any admin can sign an admin invite. Only the root key's holder may create admins that way.
             if role is Role.ADMIN and not (inviter == identity.public_key and has_root_key(identity.folder)):
                 return _NOBODY
             certificate = identity.issue(hello.joiner, hello.name, role)

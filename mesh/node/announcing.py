@@ -1,4 +1,4 @@
-"""Has the scheduler and the other nodes know what this node offers and what it is at, as that changes."""
+"""Keeps the scheduler and the other nodes informed of this node's capacity and current activity."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Announcing:
         self._has_closed_link = has_closed_link
 
     def offer(self, engines: Sequence[Installed]) -> None:
-        """These are the renderers from now on."""
+        """Announce a new set of installed engines."""
         self._presence.offer(engines)
         self._rendering.offer(engines)
         self._tell_capacity()
@@ -51,18 +51,18 @@ class Announcing:
         self._revision.bump()
 
     def room_changed(self) -> None:
-        """The disk takes nothing any more, or takes what is written again."""
+        """Announce that the disk has become full or writable again."""
         self._tell_capacity()
         self.look()
 
     def reached(self, reach: ReachChanged) -> None:
-        """Other sites reach this node in another way, or it stands elsewhere."""
+        """Announce a change of this node's site, or of how other sites reach it."""
         self._presence.reached(reach)
         self._tell_others()
         self._tell_capacity()
 
     def look(self) -> None:
-        """Tells others what this node is doing, where that is something else than before."""
+        """Announce this node's activity if it has changed."""
         membership, views = self._core.membership, self._core.scheduler.views
         mine = [view for view in views.activities() if view.node == membership.me]
         in_office = bool(membership.offices())
@@ -87,7 +87,7 @@ class Announcing:
         return Stage.READY if self._exploring.done else Stage.EXPLORING
 
     def _tell_capacity(self) -> None:
-        """What the scheduler may count on here."""
+        """Report this node's capacity to the scheduler."""
         self._feed(self._presence.capacity(full=self._stores.room.fault is not None))
 
     def _tell_others(self) -> None:

@@ -1,4 +1,4 @@
-"""Blobs that somebody on this node waits for: asked of the machines, answered when they say what became of them."""
+"""Lets tasks request a blob from the fetcher and wait until it arrives or fails."""
 
 from __future__ import annotations
 
@@ -15,18 +15,19 @@ from mesh.wire.effects import BlobFailed, BlobReady, Fetch
 class _Wait:
     over: trio.Event = field(default_factory=trio.Event)
     reason: str | None = None
-    """Why the blob cannot be had."""
+    """Why the fetch failed, if it did."""
 
 
 class Awaited:
-    """`feed(event)` hands an event to the node's machines."""
+    """Tracks the waiting tasks. `feed(event)` passes an event to the node's state machines."""
 
     def __init__(self, feed: Callable[[object], None]) -> None:
         self._feed = feed
         self._waits: dict[Digest, list[_Wait]] = {}
 
     async def fetch(self, root: Digest, holders: Sequence[NodeId]) -> str | None:
-        """Have the whole blob on this disk. Returns None, or the reason why it cannot be had."""
+        """Fetch the whole blob to this node's disk. Returns None on success, or the reason for the
+        failure."""
         wait = _Wait()
         self._waits.setdefault(root, []).append(wait)
         self._feed(Fetch(root, tuple(holders)))
@@ -37,13 +38,13 @@ class Awaited:
         return wait.reason
 
     def _forget(self, root: Digest, wait: _Wait) -> None:
-        """Whoever waited has been answered, or has gone; what was asked for may still come."""
+        """Remove a waiter that was answered or cancelled. The fetch itself continues."""
         others = [one for one in self._waits.pop(root, []) if one is not wait]
         if others:
             self._waits[root] = others
 
     def settle(self, news: BlobReady | BlobFailed) -> None:
-        """A blob is here, or cannot be had for now; mostly nobody waits for it."""
+        """Wake the tasks that wait for this blob. Most blobs have none."""
         for wait in self._waits.pop(news.root, ()):
             wait.reason = news.reason if isinstance(news, BlobFailed) else None
             wait.over.set()

@@ -1,4 +1,4 @@
-"""This node's own place in the mesh, as the roster has it: a member, an admin's, or out. Keeps the roster on disk."""
+"""Applies the roster to this node, which may be a member, an admin or removed. Saves the roster to disk."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class RemovedFromMesh(MeshError):
 
 
 def kept_statements(identity: Identity) -> tuple[Statement, ...]:
-    """The roster as this node last had it. A mesh begins with its founder, who has the root key."""
+    """Return the saved roster. For the creator of a new mesh, adds the founding statements."""
     kept = _read(identity.folder) or ()
     granted = {one.key for one in kept if one.deed is Deed.GRANTED}
     if identity.can_issue and has_root_key(identity.folder) and identity.public_key not in granted:
@@ -47,7 +47,7 @@ def kept_statements(identity: Identity) -> tuple[Statement, ...]:
 
 
 def _read(folder: Path) -> tuple[Statement, ...] | None:
-    """None where the roster is damaged; the other nodes have it, too."""
+    """Read the saved statements, or return None if the file is damaged. Other nodes have copies."""
     path = folder / ROSTER_FILE
     if not path.exists():
         return ()
@@ -59,7 +59,7 @@ def _read(folder: Path) -> tuple[Statement, ...] | None:
 
 
 def keep_statements(identity: Identity, statements: tuple[Statement, ...]) -> None:
-    """Raises OSError."""
+    """Save the roster. Raises OSError."""
     write_private(identity.folder / ROSTER_FILE, encode_record(RosterRecord(statements)))
 
 
@@ -72,8 +72,8 @@ class Belonging:
         renew: Callable[[], None],
         out: Callable[[], None],
     ) -> None:
-        """`cut` closes the connections to all nodes of a kind, `renew` has this node's certificate looked at now, and `out` ends this
-        node, which was removed."""
+        """`cut(predicate)` closes the connections to matching nodes. `renew` triggers a certificate check.
+        `out` stops this node after it has been removed."""
         self._seals = seals
         self._journal = journal
         self._cut = cut
@@ -81,19 +81,19 @@ class Belonging:
         self._out = out
         self._ended: frozenset[bytes] = frozenset()
         self.removal: Statement | None = None
-        """What put this node out."""
+        """The statement that removed this node, if any."""
         self.damage = ""
-        """What is wrong with this node's keys on its disk."""
+        """A description of any damage to this node's key files."""
 
     def look_at_keys(self) -> bool:
-        """Whether they are no longer as they were."""
+        """Check the key files, and return whether their condition has changed."""
         before, self.damage = self.damage, damage(self._seals.identity).rstrip(".")
         if self.damage not in ("", before):
             self._journal.warn("keys-damaged", self.damage)
         return self.damage != before
 
     def notice(self, changed: RosterChanged) -> None:
-        """Called before anybody else hears of it."""
+        """Apply a roster change. This runs before other components are notified."""
         identity = self._seals.identity
         try:
             keep_statements(identity, changed.statements)
@@ -101,12 +101,12 @@ class Belonging:
             logger.warning("The roster cannot be saved in %s: %s.", identity.folder, error.strerror)
         self._cut(lambda node: node in changed.out)
         if changed.standing.ended - self._ended:
-            # That admin may have certified some without a word. Who is only not heard of yet dials again.
+            # The revoked admin may have certified nodes in secret. Valid nodes simply reconnect.
             self._cut(lambda node: node not in changed.standing.admitted)
         self.settle(changed.standing, changed.statements)
 
     def settle(self, standing: Standing, statements: tuple[Statement, ...]) -> None:
-        """Takes the place that the roster gives this node."""
+        """Apply this node's status in the roster: stop, change admin rights, or renew the certificate."""
         identity = self._seals.identity
         self._ended = standing.ended
         self.removal = standing.removed.get(identity.node_id)
@@ -132,7 +132,7 @@ class Belonging:
 
 
 def check_member(identity: Identity) -> None:
-    """Raises RemovedFromMesh where this node knows that it was put out."""
+    """Raise RemovedFromMesh if the saved roster shows that this node was removed."""
     statements = kept_statements(identity)
     standing = judge(root_of(identity), {name_of(one): one for one in statements})
     removal = standing.removed.get(identity.node_id)
@@ -148,17 +148,16 @@ def check_member(identity: Identity) -> None:
 
 
 def has_let_in(folder: Path) -> bool:
-    """Whether anybody ever came into the mesh of this identity folder by an invite; so it is taken to be where the roster is
-    damaged."""
+    """Return whether any node ever joined this mesh by invite. Assumes so if the roster is damaged."""
     kept = _read(folder)
     return kept is None or any(one.deed is Deed.ADMITTED and one.invite for one in kept)
 
 
 def is_void(identity: Identity, standing: Standing) -> bool:
-    """Whether whoever signed this node's certificate may not sign any more."""
+    """Return whether the issuer of this node's certificate has been revoked."""
     return signed_by(identity.certificate, standing.ended) is not None
 
 
 def root_of(identity: Identity) -> bytes:
-    """The public key that makes admins."""
+    """Return the root public key, which grants admin rights."""
     return key_in(identity.root)

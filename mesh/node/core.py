@@ -1,11 +1,11 @@
-"""The machines of one node, wired together: itself a machine, run by the node and by the simulator alike.
+"""Combines a node's state machines into one, which both the real node and the simulator run.
 
-It decides nothing. An event goes to the machine whose business it is; what a machine tells the others by
-`Notify` becomes an event for them; everything that needs the world comes out as effects. `Notify` effects
-come out as well, for the event log and for whoever watches.
+The core makes no decisions. It routes each event to the responsible machine, turns `Notify` effects into
+events for the other machines, and returns the effects that need I/O. `Notify` effects are returned too,
+for the event log and for clients.
 
-Where a machine raises, which is a mistake of ours, that costs the event: the machine forgets what may be half changed and
-begins anew with what it is certain of, and the others notice nothing.
+If a machine raises, which is a bug, the event is dropped. The machine discards state that may be
+inconsistent and restarts from what it can trust. The other machines are not affected.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ from mesh.wire.sched import SCHED_MESSAGES
 
 
 class Room(Enum):
-    """Which machine."""
+    """Identifies one of the state machines."""
 
     GOSSIP = "gossip"
     SCHED = "sched"
@@ -69,7 +69,7 @@ class Room(Enum):
 
 @dataclass(frozen=True, slots=True)
 class RoomTimer:
-    """A machine's timer token, and whose it is."""
+    """A timer token together with the machine that set it."""
 
     room: Room
     token: Token
@@ -79,7 +79,7 @@ class Machine(Protocol):
     def handle(self, event: Any, now: float) -> list[Any]: ...
 
     def begin_anew(self, now: float) -> list[Any]:
-        """After `handle` has raised."""
+        """Recover after `handle` has raised."""
         ...
 
     def check(self) -> None: ...
@@ -160,7 +160,7 @@ _ROOM_OF_EVENT: dict[type[object], Room] = {
 
 
 class NodeCore:
-    """`handle(event, now)` takes any machine's event; timers carry `RoomTimer` tokens."""
+    """`handle(event, now)` accepts the events of every machine. Timers carry `RoomTimer` tokens."""
 
     def __init__(
         self,
@@ -172,8 +172,8 @@ class NodeCore:
         reach: Reachability,
         on_mistake: Callable[[Exception, object], None] | None = None,
     ) -> None:
-        """`on_mistake` is told what a machine raised, and of which event; without it that comes out of `handle`, as
-        tests and simulations want it."""
+        """`on_mistake(error, event)` is called when a machine raises. Without it the exception propagates
+        from `handle`, which tests and simulations rely on."""
         self._on_mistake = on_mistake
         self.membership = membership
         self.keyring = keyring
@@ -192,7 +192,7 @@ class NodeCore:
         self._inbox: deque[tuple[Room, object]] = deque()
 
     def handle(self, event: object, now: float) -> list[Any]:
-        """The effects of `event`, in the order in which they are to be carried out."""
+        """Return the effects of `event`, in the order in which they must be performed."""
         effects: list[Any] = []
         for one in event.events if isinstance(event, Together) else (event,):
             self._inbox += self._address(one)
@@ -216,14 +216,18 @@ class NodeCore:
         return effects
 
     def _ask(self, room: Room, event: object, now: float, *, again: bool = True) -> list[Any]:
-        """The effects of `event` on one machine. Where it raises, it begins anew and is told `again`: events that came together
-        one by one, and any that this node's own disk or engine will not send twice. A message that came alone is dropped."""
+        """Pass `event` to one machine and return its effects.
+
+        If the machine raises, it recovers. With `again`, batched events are then retried one at a time,
+        and so are local events, which the disk or engine will not repeat. A single network message is
+        dropped.
+        """
         machine = self._machines[room]
         if self._on_mistake is None:
             return machine.handle(event, now)
         try:
             return machine.handle(event, now)
-        except Exception as error:  # noqa: BLE001  # whatever it is, it costs the event and no more
+        except Exception as error:  # noqa: BLE001  # any bug must cost only this event
             self._on_mistake(error, event)
             effects = machine.begin_anew(now)
         if room is Room.GOSSIP:
@@ -234,7 +238,7 @@ class NodeCore:
         return effects
 
     def _introduce_all(self) -> None:
-        """Tells the scheduler who is here: word of a member that came or went may have been lost."""
+        """Resend the member list to the scheduler, because membership events may have been lost."""
         alive = self.membership.alive()
         for node in alive:
             self._introduce(node, sched.PeerChanged)
@@ -242,14 +246,14 @@ class NodeCore:
             self._forget(node)
 
     def _all_for(self, room: Room, first: object) -> object:
-        """`first`, and what comes right after it for the same machine."""
+        """Batch `first` with the queued events for the same machine that directly follow it."""
         events = [first]
         while self._inbox and self._inbox[0][0] is room:
             events.append(self._inbox.popleft()[1])
         return Together(tuple(events)) if len(events) > 1 else first
 
     def _senders(self, event: DatagramReceived) -> Iterator[NodeId]:
-        """The members that say they sent this datagram."""
+        """Yield the members that the datagram names as its senders."""
         for message in event.messages:
             if isinstance(message, Ping | Ack | PingRequest | Nack):
                 node = self.membership.node_of(message.sender)
@@ -257,13 +261,13 @@ class NodeCore:
                     yield node
 
     def check(self) -> None:
-        """The invariants of all machines. Raises AssertionError."""
+        """Check the invariants of all machines. Raises AssertionError."""
         for machine in self._machines.values():
             machine.check()
 
     def _address(self, event: object) -> Iterator[tuple[Room, object]]:
-        """The machine that `event` is for, and what it is told. A message that is for none, as those between a joiner and
-        the door, is not heard."""
+        """Yield each machine that `event` concerns, with the event to pass to it. Messages that no machine
+        handles, such as join messages, are ignored."""
         if isinstance(event, TimerFired):
             assert isinstance(event.token, RoomTimer)
             yield event.token.room, TimerFired(event.token.token)
@@ -279,7 +283,7 @@ class NodeCore:
                 yield Room.BLOCKS, blocks.PeerAt(self.membership.me, event.site, dialled=False)
 
     def _introduce(self, node: NodeId, news: type[sched.PeerUp | sched.PeerChanged]) -> None:
-        """Queues what others need to know of a member."""
+        """Queue the events that describe a member to the other machines."""
         member = self.membership.view(node)
         if member is None or member.out_of_reach:
             return
@@ -314,7 +318,7 @@ class NodeCore:
         self._inbox.append((Room.SITES, sites.PeerAway(node) if away else sites.PeerGone(node)))
 
     def _pass_on(self, news: object) -> None:
-        """Queues what one machine's news means to the others."""
+        """Translate one machine's notification into events for the others."""
         match news:
             case gossip.MemberUp(node=node):
                 self._introduce(node, sched.PeerUp)

@@ -1,4 +1,4 @@
-"""What admins do to the mesh, as signed statements for its roster (`mesh/roster`)."""
+"""Builds the signed roster statements (`mesh/roster`) that record admin actions."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _FOR_EVERY_RELEASE = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED, Deed.ADMITTED, D
 
 
 def founding(identity: Identity) -> tuple[Statement, ...]:
-    """What a mesh begins with: its founder is a member and an admin."""
+    """Return the first statements of a new mesh, which make its creator a member and an admin."""
     role = role_in(identity.certificate)
     return (
         admission(identity, identity.public_key, identity.node_name, role, invite=b""),
@@ -33,7 +33,7 @@ def founding(identity: Identity) -> tuple[Statement, ...]:
 
 
 def grant(identity: Identity, public_key: bytes, name: str, takes_back: tuple[bytes, ...] = ()) -> Statement:
-    """Makes whoever has `public_key` an admin. Raises RootKeyAway."""
+    """Make the owner of `public_key` an admin. Raises RootKeyAway."""
     root_key = load_root_key(identity.folder)
     key = Ed25519PublicKey.from_public_bytes(public_key)
     issuer = der(make_issuer(root_key, identity.root, key, utc_now()))
@@ -47,7 +47,8 @@ def grant(identity: Identity, public_key: bytes, name: str, takes_back: tuple[by
 def admission(
     identity: Identity, joiner: bytes, name: str, role: Role, invite: bytes, inviter: bytes = b""
 ) -> Statement:
-    """Lets in whoever has the public key `joiner`, by the invite of that public key, which `inviter` has signed."""
+    """Admit the owner of the public key `joiner`. `invite` is the invite's public key, signed by
+    `inviter`."""
     plain = _statement(Deed.ADMITTED, node_id_of(joiner), identity.public_key, name)
     return _by(identity, replace(plain, key=joiner, invite=invite, role=role.value, behind=inviter))
 
@@ -58,37 +59,39 @@ def invitation(identity: Identity, invite: bytes, role: Role, uses: int, until_m
 
 
 def withdrawal(identity: Identity, invite: Statement) -> Statement:
-    """Is forgotten together with the invite."""
+    """Withdraw an invite. The statement expires together with the invite."""
     plain = _statement(Deed.WITHDRAWN, invite.subject, identity.public_key)
     return _by(identity, replace(plain, until_ms=invite.until_ms))
 
 
 def rotation(identity: Identity, number: int) -> Statement:
-    """Of the mesh key; kept for people to read."""
+    """Record a rotation of the mesh key. The statement is informational only."""
     return _by(identity, replace(_statement(Deed.ROTATED, b"", identity.public_key), uses=number))
 
 
 def removal(identity: Identity, node: NodeId, name: str, known: tuple[Statement, ...]) -> list[Statement]:
-    """Puts `node` out; `known` are all statements that count."""
+    """Remove `node` from the mesh. `known` holds all valid statements."""
     plain = _statement(Deed.REMOVED, node, identity.public_key, name)
     return _ending(identity, plain, keys_granted(node, known), known)
 
 
 def revocation(identity: Identity, key: bytes, name: str, known: tuple[Statement, ...]) -> list[Statement]:
-    """Takes an admin's right from whoever has it by the issuing key `key`."""
+    """Revoke the admin rights of the issuing key `key`."""
     return _ending(identity, _statement(Deed.REVOKED, key, identity.public_key, name), [key], known)
 
 
 def keys_granted(node: NodeId, known: tuple[Statement, ...]) -> list[bytes]:
-    """The issuing keys that a node has or ever had: one that has ended can still answer whoever ended it."""
+    """Return every issuing key that `node` ever had. Even a revoked key can counter its own revocation."""
     return [one.key for one in known if one.deed is Deed.GRANTED and one.subject == node]
 
 
 def _ending(
     identity: Identity, plain: Statement, keys: list[bytes], known: tuple[Statement, ...]
 ) -> list[Statement]:
-    """Ends issuing keys, if any, in as many statements as it takes to name all that they have signed. By the root key where that is
-    here: who is ended by it can do nothing about it."""
+    """Revoke the issuing keys `keys`, using as many statements as needed to list everything they signed.
+
+    Signs with the root key if this machine has it, because such a revocation cannot be countered.
+    """
     names = tuple(name_of(one) for one in known if one.author in keys)
     parts = [
         replace(plain, standing=names[at : at + MOST_STANDING])

@@ -1,4 +1,4 @@
-"""What this node knows nodes and jobs by: their names, and where nodes are reached."""
+"""Looks up the names of nodes and jobs, and the sites and addresses of nodes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from mesh.wire.admission import Peer
 from mesh.wire.roster import Statement
 
 _PEERS = 15
-"""So many others a joiner is told of."""
+"""Maximum number of other members that are listed for a joining node."""
 
 
 class Directory:
@@ -45,28 +45,29 @@ class Directory:
         return short(node) if admitted is None else admitted.name
 
     def author(self, statement: Statement) -> str:
-        """Who signed it."""
+        """Return a display name for the signer of `statement`."""
         if statement.author == self._trust.root:
             return f"the root key on {self.node_name(node_id_of(statement.behind))}"
         return self.node_name(node_id_of(statement.author))
 
     def renders(self, node: NodeId) -> bool:
-        """Whether it renders at all, as far as is known: `mesh join --no-render` does not."""
+        """Return whether `node` renders, as far as is known. Nodes started with `--no-render` do not."""
         member = self._membership.view(node)
         return member is None or bool(member.meta.slots)
 
     def sites(self) -> list[str]:
-        """The paths of those at which somebody lives."""
+        """Return the paths of the sites that have a live node."""
         return self._sites_where(lambda member: bool(member.meta.site))
 
     def off_hours(self, among: Collection[NodeId]) -> list[str]:
-        """The sites at which one of these waits for the hours of a link; anybody, where none is named."""
+        """Return the sites where a node is waiting for a link's transfer hours. `among` limits the nodes
+        considered, unless it is empty."""
         return self._sites_where(
             lambda one: one.meta.stage == Stage.OFF_HOURS and (not among or one.node in among)
         )
 
     def out_of_reach(self) -> list[str]:
-        """The sites that are."""
+        """Return the sites that are currently unreachable."""
         return self._sites_where(lambda member: member.out_of_reach)
 
     def _sites_where(self, somebody: Callable[[Member], bool]) -> list[str]:
@@ -79,8 +80,8 @@ class Directory:
         return [member.node for member in self._living() if is_in(group, member.meta.site)]
 
     def root_keys(self) -> frozenset[NodeId]:
-        """Members whose disks have the root key, by their own last words. Of a node that is known no more it is supposed
-        where it founded the mesh."""
+        """Return the members that last reported having the root key. For a node that is no longer known,
+        assume that it has the key if it created the mesh."""
         standing = self._trust.standing
         told = {member.node: member.meta.root_key for member in self._membership.members()}
         return frozenset(
@@ -90,19 +91,19 @@ class Directory:
         )
 
     def absence(self, node: NodeId) -> str:
-        """`away for 1:35`; empty where it is here."""
+        """Return text such as `away for 1:35`, or an empty string if the node is online."""
         member = self._membership.view(node)
         if member is None or member.state in (NodeState.ALIVE, NodeState.SUSPECT):
             return ""
         return "away" if member.seen is None else f"away for {duration(member.seen)}"
 
     def admins(self) -> tuple[NodeId, ...]:
-        """The others that are admins and alive."""
+        """Return the other admin nodes that are alive."""
         alive = frozenset(self._membership.alive()) - {self._me}
         return tuple(node for node in self._trust.issuers.values() if node in alive)
 
     def peers_for_joiner(self) -> tuple[Peer, ...]:
-        """This node first, and others that live."""
+        """Return this node, followed by other live members."""
         alive = sorted(self._membership.alive(), key=lambda node: node != self._me)
         members = map(self._membership.view, alive[: 1 + _PEERS])
         return tuple(Peer(member.node, *member.address) for member in members if member)
@@ -112,6 +113,6 @@ class Directory:
         return short(job) if manifest is None else manifest.name
 
     def buckets(self, job: JobId) -> int:
-        """In one frame."""
+        """Return the number of buckets in one frame of `job`."""
         manifest = self._jobs.manifest(job)
         return 1 if manifest is None else manifest.grid.count

@@ -1,7 +1,7 @@
-"""The node's disk work: the block store and the records, driven from trio, done in threads.
+"""Runs the node's disk I/O on the block store and the record store, in worker threads.
 
-Carries out the effects of the machines that touch the disk and hands their answers back as events. Records
-are written in the order in which they came, many at a time, and again until the disk takes them.
+Performs the effects that touch the disk, and passes their results back as events. Records are written in
+order and in batches, and are retried until the write succeeds.
 """
 
 from __future__ import annotations
@@ -33,17 +33,17 @@ from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist,
 logger = logging.getLogger(__name__)
 
 THREADS = 4
-"""Disk operations under way at once."""
+"""Maximum number of concurrent disk operations."""
 
 GATHER_SECONDS = 0.02
-"""Records are gathered for so long before they are written: a commit costs the same for many."""
+"""How long records are collected before a write. A commit costs the same for one record or many."""
 
 READ_CHUNK = 1 << 20
 
 
 class NodeDisk:
-    """`answer(event)` hands an event to the node's machines; `refused(fault)` hears, before that, what the disk did not
-    take."""
+    """`answer(event)` passes an event to the node's state machines. A failed write is first reported to
+    `refused(fault)`."""
 
     def __init__(
         self,
@@ -58,21 +58,21 @@ class NodeDisk:
         self.refused = refused
         self._limiter = trio.CapacityLimiter(THREADS)
         self._unpackers = trio.CapacityLimiter(THREADS)
-        """A scene may take very long to unpack, and nothing else is to wait for that."""
+        """Unpacking a scene can take very long, so it has its own threads and blocks no other I/O."""
         self._nursery: trio.Nursery | None = None
         self.gathering = Gathering(store, self._limiter, answer, refused)
         self.exchange = Exchange(store, self._limiter, answer, refused)
         self._to_write: dict[tuple[JobId, tuple[str, ...]], object | None] = {}
-        """Records by their keys, in the order in which they came: of one key, the last is all that counts."""
+        """Pending records by key, in arrival order. Only the latest record for a key is written."""
         self._news = trio.Event()
         self._batch_over = trio.Event()
-        """Set when what is now in `_to_write` was written, or could not be."""
+        """Set when the write of the records now in `_to_write` has succeeded or failed."""
         self._under_way = trio.Event()
-        """The same of the batch before that one."""
+        """The same event for the previous batch."""
         self._under_way.set()
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve until cancelled; what was asked for before is written all the same."""
+        """Serve until cancelled. Pending records are still written on cancellation."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             nursery.start_soon(self.gathering.run)
@@ -93,7 +93,7 @@ class NodeDisk:
         self._news.set()
 
     async def records_written(self) -> None:
-        """Returns once the records asked for before are on the disk, or `refused` has heard why they are not yet."""
+        """Wait until all pending records are on disk, or their failure has been reported to `refused`."""
         await (self._batch_over if self._to_write else self._under_way).wait()
 
     async def _write_records(self) -> None:
@@ -109,7 +109,7 @@ class NodeDisk:
                 await trio.to_thread.run_sync(self._write_batch, batch, limiter=self._limiter)
             except DiskFault as error:
                 self.refused(error)
-                # Of one key the newer counts, and where a job was forgotten meanwhile that comes after what was.
+                # Newer records replace the failed ones, and a job's deletion must stay after its records.
                 older = {name: record for name, record in batch.items() if name not in self._to_write}
                 self._to_write = older | self._to_write
                 pause = AGAIN_SECONDS
@@ -144,7 +144,7 @@ class NodeDisk:
             self.refused(error)
 
     def start(self, task: Callable[..., object], *args: object) -> None:
-        """Do something that waits, for as long as the disk is in use."""
+        """Run a background task for as long as the disk is in use."""
         assert self._nursery is not None
         self._nursery.start_soon(task, *args)  # type: ignore[arg-type]
 
@@ -167,16 +167,16 @@ class NodeDisk:
             mine = await at_most(effect.most, self.read_blob(effect.again))
             theirs = await at_most(effect.most, self.read_blob(effect.pixels))
         except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault):
-            return  # an audit less
+            return  # skip this audit
         if len(theirs) == FRAME_IN_MEMORY:
-            return  # it may be honest all the same
+            return  # too large to compare, and it may be correct
         equal = await trio.to_thread.run_sync(_same_piece, theirs, effect, mine, limiter=self._limiter)
         self._answer(Compared(effect.job, effect.renderer, effect.pixels, effect.piece, equal))
 
     # --- whole blobs ----------------------------------------------------------------------------------
 
     async def put_stream(self, chunks: AsyncIterator[bytes]) -> tuple[Digest, int]:
-        """Store bytes as they come. Returns (root, size). Raises DiskFault."""
+        """Store a stream of bytes as a blob. Returns (root, size). Raises DiskFault."""
 
         async def next_chunk() -> bytes | None:
             return await anext(chunks, None)
@@ -188,7 +188,7 @@ class NodeDisk:
         return await trio.to_thread.run_sync(lambda: self.store.put_blob(pull()), limiter=self._limiter)
 
     async def put_file(self, path: Path) -> tuple[Digest, int]:
-        """Store a file's bytes. Returns (root, size). Raises DiskFault, OSError."""
+        """Store a file as a blob. Returns (root, size). Raises DiskFault or OSError."""
 
         def put() -> tuple[Digest, int]:
             with path.open("rb") as file:
@@ -197,8 +197,8 @@ class NodeDisk:
         return await trio.to_thread.run_sync(put, limiter=self._limiter)
 
     async def get_file(self, root: Digest, path: Path, most: int) -> None:
-        """Write a blob of at most so many bytes to a file. Raises BlockAbsent, BlockCorrupt, BadRecipe, and OSError
-        where there are more."""
+        """Write a blob to a file. Raises BlockAbsent, BlockCorrupt, BadRecipe, or OSError if it exceeds
+        `most` bytes."""
 
         def get() -> None:
             size = 0
@@ -211,35 +211,37 @@ class NodeDisk:
         await trio.to_thread.run_sync(get, limiter=self._limiter)
 
     async def put_tree(self, entries: tuple[TreeEntry, ...]) -> Digest:
-        """Store a scene's table of files. Raises BadTree, DiskFault."""
+        """Store a scene's file table. Raises BadTree or DiskFault."""
         return await trio.to_thread.run_sync(self.store.put_tree, entries, limiter=self._limiter)
 
     async def whole(self, root: Digest) -> bool:
-        """Whether all of a blob, or of a scene and its files, is here. Raises BadRecipe, BadTree."""
+        """Return whether a blob, or a scene with all its files, is complete here. Raises BadRecipe or
+        BadTree."""
         return not await trio.to_thread.run_sync(self.store.missing, root, limiter=self._limiter)
 
     async def take_up(self, root: Digest) -> bool:
-        """Whether all of a blob is here, which then counts as just stored."""
+        """Return whether a blob is complete here, and if so mark it as just stored."""
         try:
             return await trio.to_thread.run_sync(self.store.take_up, root, limiter=self._limiter)
         except BadRecipe:
             return False
 
     def room(self) -> int:
-        """Bytes that the store could hold if nothing was pinned: its limit, or less where the disk is smaller."""
+        """Return how many bytes the store could hold with nothing pinned, given its limit and the disk's
+        size."""
         usage = self.store.usage()
         return min(usage.capacity, usage.bytes + shutil.disk_usage(self.store.folder).free)
 
     async def tree(self, root: Digest) -> tuple[TreeEntry, ...]:
-        """The files of scene `root`. Raises what BlockStore.tree raises."""
+        """Return the files of the scene `root`. Raises the errors of `BlockStore.tree`."""
         return await trio.to_thread.run_sync(self.store.tree, root, limiter=self._limiter)
 
     async def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None) -> None:
-        """As `BlockStore.materialise`."""
+        """Run `BlockStore.materialise` in a thread."""
         await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._unpackers)
 
     async def read_blob(self, root: Digest) -> AsyncGenerator[bytes, None]:
-        """The bytes of a blob that is here. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
+        """Yield the bytes of a locally stored blob. Raises BlockAbsent, BlockCorrupt or BadRecipe."""
         source = self.store.read_blob(root)
         while True:
             chunk = await trio.to_thread.run_sync(next, source, None, limiter=self._limiter)
@@ -249,7 +251,8 @@ class NodeDisk:
 
 
 async def at_most(most: int, chunks: AsyncGenerator[bytes, None]) -> bytes:
-    """The first so many bytes of another node's payload, `FRAME_IN_MEMORY` at most: a few blocks that list each other are a terabyte."""
+    """Read at most `most` bytes of a peer's payload, and never more than `FRAME_IN_MEMORY`. A few
+    malicious blocks that reference each other can expand to a terabyte."""
     most, data = min(most, FRAME_IN_MEMORY), bytearray()
     async with aclosing(chunks):
         async for chunk in chunks:
@@ -260,7 +263,7 @@ async def at_most(most: int, chunks: AsyncGenerator[bytes, None]) -> bytes:
 
 
 def _same_piece(whole: bytes, effect: Compare, piece: bytes) -> bool:
-    from mesh.render.pixels import same_piece  # brings numpy, 10 MB that a node without audits is spared
+    from mesh.render.pixels import same_piece  # numpy costs 10 MB, so load it only for audits
 
     return same_piece(whole, effect.unit, piece, effect.piece, effect.tolerance)
 
@@ -268,7 +271,7 @@ def _same_piece(whole: bytes, effect: Compare, piece: bytes) -> bool:
 def _encoded(
     batch: Mapping[tuple[JobId, tuple[str, ...]], object | None],
 ) -> Iterator[tuple[JobId, tuple[str, ...], bytes | None]]:
-    """A record that breaks its own declaration is a mistake of ours, and costs no more than itself."""
+    """Encode a batch. A record that violates its declared limits is a bug, and is logged and skipped."""
     for (job, key), record in batch.items():
         try:
             data = None if record is None else encode_record(record)

@@ -1,4 +1,4 @@
-"""What can go wrong with this machine's node as a whole, and with what people call things by."""
+"""Errors of the local node, and errors in the names of nodes, jobs and frames that users give."""
 
 from __future__ import annotations
 
@@ -10,21 +10,22 @@ from mesh.model.status import JobState
 
 
 class AlreadyRunning(MeshError):
-    """A node already runs with the data folder {home} (process {pid}). Use that one, or set MESH_HOME to
-    another folder to run a second node here."""
+    """A node is already running with the data folder {home} (process {pid}). Use that node, or set
+    MESH_HOME to another folder to run a second one."""
 
     kind = "AlreadyRunning"
 
 
 class HomeUnwritable(MeshError):
-    """The node cannot keep its data in {home}: {reason}. Make room there, or the folder writable, or set MESH_HOME to
-    another."""
+    """The node cannot write its data to {home}: {reason}. Free some space, make the folder writable, or
+    set MESH_HOME to another folder."""
 
     kind = "HomeUnwritable"
 
 
 class HomeFull(HomeUnwritable):
-    """The disk of the node's data in {home} is full: {reason}. Make room there, or set MESH_HOME to another folder."""
+    """The disk that holds the node's data folder {home} is full: {reason}. Free some space, or set
+    MESH_HOME to another folder."""
 
     kind = "HomeFull"
 
@@ -37,14 +38,15 @@ class JobTooNew(MeshError):
 
 
 class TooMuchSubmitted(MeshError):
-    """This machine has submitted as many jobs as all others remember of one. Put more frames into one job, submit on another
-    machine, or wait: a job is forgotten {days:g} days after its end (`keep_days` under [jobs] in mesh.toml)."""
+    """This machine has reached the limit on the number of jobs from one machine. Put more frames into each
+    job, submit from another machine, or wait: a job is forgotten {days:g} days after it ends (`keep_days`
+    under [jobs] in mesh.toml)."""
 
     kind = "TooMuchSubmitted"
 
 
 class UnknownNode(MeshError):
-    """No node is called {text!r}.{hint} `mesh nodes` lists those there are."""
+    """No node is called {text!r}.{hint} `mesh nodes` lists all nodes."""
 
     kind = "UnknownNode"
     exit_code = ExitCode.USAGE
@@ -54,14 +56,14 @@ class UnknownNode(MeshError):
 
 
 class AmbiguousNode(MeshError):
-    """{text!r} may mean several nodes: {candidates}. Use a longer part of the id."""
+    """{text!r} matches several nodes: {candidates}. Use a longer part of the id."""
 
     kind = "AmbiguousNode"
     exit_code = ExitCode.USAGE
 
 
 class UnknownJob(MeshError):
-    """No job is called {text!r}.{hint} `mesh jobs` lists those this node knows."""
+    """No job is called {text!r}.{hint} `mesh jobs` lists the jobs that this node knows."""
 
     kind = "UnknownJob"
     exit_code = ExitCode.USAGE
@@ -71,7 +73,7 @@ class UnknownJob(MeshError):
 
 
 class AmbiguousJob(MeshError):
-    """{text!r} may mean several jobs: {candidates}. Use the id instead."""
+    """{text!r} matches several jobs: {candidates}. Use the id instead."""
 
     kind = "AmbiguousJob"
     exit_code = ExitCode.USAGE
@@ -85,12 +87,12 @@ class JobHasEnded(MeshError):
     def __init__(self, name: str, state: JobState, action: str) -> None:
         ended = "has failed" if state is JobState.FAILED else f"is {state.value}"
         wanted = state is JobState.CANCELLED and action in ("resume", "retry")
-        instead = " `mesh resubmit` renders it anew." if wanted else ""
+        instead = " `mesh resubmit` renders it again." if wanted else ""
         super().__init__(name=name, ended=ended, action=action, instead=instead)
 
 
 class BlobUnavailable(MeshError):
-    """{what} cannot be had now: {reason}.{hint}"""
+    """{what} is not available now: {reason}.{hint}"""
 
     kind = "BlobUnavailable"
 
@@ -99,27 +101,28 @@ class BlobUnavailable(MeshError):
 
 
 class BlobOnItsWay(MeshError):
-    """{what} is on its way from {names}."""
+    """{what} is being transferred from {names}."""
 
     kind = "BlobOnItsWay"
 
 
 class BlobWaitsForHours(BlobOnItsWay):
-    """{what} is on {names}, from where no blocks travel at this hour; `mesh sites` says from when."""
+    """{what} is on {names}, and the link is outside its transfer hours. `mesh sites` shows when they
+    begin."""
 
     kind = "BlobWaitsForHours"
 
 
 class NotYourJob(MeshError):
-    """{name} was submitted on {owner}: only that node, and nodes that can invite others, may {action} it. Run the
-    command on one of them."""
+    """{name} was submitted on {owner}. Only that node and admin nodes may {action} it. Run the command on
+    one of them."""
 
     kind = "NotYourJob"
 
 
 class MayNotSubmit(MeshError):
-    """This machine only renders: it was let into the mesh as a worker. Submit on another one; or have an admin remove it,
-    and let it in again with `mesh invite --role artist`."""
+    """This machine only renders, because it joined the mesh as a worker. Submit from another machine, or
+    ask an admin to remove this one and invite it again with `mesh invite --role artist`."""
 
     kind = "MayNotSubmit"
 
@@ -132,19 +135,21 @@ class UnknownFrame(MeshError):
 
 
 class LogUnavailable(MeshError):
-    """The log cannot be had now: {reason}. It is on {names}, as far as known; ask again when that is back."""
+    """The log is not available now: {reason}. It was last stored on {names}. Try again when that node is
+    back."""
 
     kind = "LogUnavailable"
 
 
 class SceneNotKept(MeshError):
-    """The scene's {size:.1f} MB do not fit into this node's cache in {folder}, which has room for {room:.1f} MB. Free
-    disk space there, or raise `limit` under `[cache]` in mesh.toml, or name a `folder` on a larger disk there."""
+    """The scene ({size:.1f} MB) does not fit into this node's cache in {folder}, which has space for
+    {room:.1f} MB. Free some disk space, or under `[cache]` in mesh.toml raise `limit` or set `folder` to a
+    larger disk."""
 
     kind = "SceneNotKept"
 
 
 def _near(text: str, known: Iterable[str]) -> str:
-    """A hint at what `text` may be meant to be."""
+    """Suggest known names that are similar to `text`."""
     close = difflib.get_close_matches(text, list(dict.fromkeys(known)), n=2)
     return f" Did you mean {' or '.join(close)}?" if close else ""

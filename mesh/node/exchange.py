@@ -1,7 +1,8 @@
-"""Blocks between this node's disk and other nodes, many at a time.
+"""Saves received blocks and serves requested blocks, in batches.
 
-The way to a thread and back costs more than checking and writing a block. So what comes while others are saved goes with the
-next, and blocks that a peer asks for are read together: the busier a node is, the less each block costs it.
+Handing work to a thread costs more than verifying and writing one block. Blocks that arrive during a save
+therefore form the next batch, and the blocks of one request are read together. The busier the node, the
+lower the cost per block.
 """
 
 from __future__ import annotations
@@ -22,19 +23,19 @@ from mesh.wire.blocks import BlockData, BlockMissing, BlockRequest
 from mesh.wire.effects import Together
 
 SERVING = 32
-"""Block requests of one peer that wait at once; more are answered as missing, and asked of others."""
+"""Maximum concurrent requests per peer. Further ones are answered as missing, so the peer asks elsewhere."""
 
 _READ_BYTES = 1 << 20
-"""Once so much is read for a request, it is sent."""
+"""Bytes to read for a request before sending them."""
 _RECENT_BYTES, _RECENT_SECONDS = 8 << 20, 5.0
-"""So much of what has just passed stays in memory, until nothing has been saved for so long."""
+"""Size of the in-memory cache of recent blocks, and the idle time after which it is cleared."""
 
 Answer = Callable[[BlockData | BlockMissing], Awaitable[None]]
 
 
 class Exchange:
-    """`answer(event)` hands an event to the node's machines; `refused(fault)` hears, before that, what the disk did not
-    take."""
+    """`answer(event)` passes an event to the node's state machines. A failed write is first reported to
+    `refused(fault)`."""
 
     def __init__(
         self,
@@ -48,7 +49,7 @@ class Exchange:
         self._answer = answer
         self._refused = refused
         self._unsaved: list[SaveBlock] = []
-        """The fetcher asks for no more than a window beyond what is saved."""
+        """Bounded, because the fetcher requests only one window beyond the saved blocks."""
         self._news = trio.Event()
         self._serving: Counter[NodeId] = Counter()
         self._recent = Recent(_RECENT_BYTES)
@@ -58,7 +59,7 @@ class Exchange:
         self._news.set()
 
     async def run(self) -> None:
-        """Saves, until cancelled."""
+        """Save received blocks until cancelled."""
         outcomes: Sequence[Saved | DiskFault]
         while True:
             with trio.move_on_after(_RECENT_SECONDS):
@@ -79,22 +80,22 @@ class Exchange:
             self._answer(Together(tuple(map(_event, batch, outcomes))))
 
     async def serve(self, peer: NodeId, request: BlockRequest, send: Answer) -> None:
-        """Answers a peer's request, as fast as the peer takes the blocks."""
+        """Answer a peer's request, as fast as the peer accepts the blocks."""
         missing = await self._send(peer, request.digests, send)
         if missing:
             await send(BlockMissing(missing))
 
     async def pull(self, effect: Serve, send: Answer) -> None:
-        """Sends a peer what is here of what it wants pulled through, and names the rest to the fetcher."""
+        """Serve a pull-through request: send the blocks stored here, and report the rest to the fetcher."""
         if self._serving[effect.asker] >= SERVING:
-            await send(BlockMissing(effect.wanted.digests))  # else what is here would be fetched again
+            await send(BlockMissing(effect.wanted.digests))  # reporting them would fetch stored blocks again
             return
         missing = await self._send(effect.asker, effect.wanted.digests, send)
         if missing:
             self._answer(NotHere(effect.asker, replace(effect.wanted, digests=missing)))
 
     async def _send(self, peer: NodeId, digests: tuple[Digest, ...], send: Answer) -> tuple[Digest, ...]:
-        """Returns those that cannot be sent."""
+        """Send the requested blocks, and return the digests of those that could not be sent."""
         if self._serving[peer] >= SERVING:
             return digests
         unread: deque[Digest] = deque()
@@ -119,7 +120,7 @@ class Exchange:
         return tuple(digest for digest in digests if digest not in sent)
 
     def _read(self, unread: deque[Digest]) -> list[BlockData]:
-        """Takes some from the front, and returns those of them that are here."""
+        """Read one batch from the front of `unread`, skipping blocks that are unavailable."""
         blocks = []
         room = _READ_BYTES
         while unread and room > 0:

@@ -1,6 +1,6 @@
-"""Finds the renderers of this machine while the node runs: trying out what they can do takes seconds, for which nobody waits.
+"""Detects this machine's renderers in the background, because probing them takes seconds.
 
-So a renderer that is set up meanwhile is offered too, without a new start.
+Detection repeats, so a renderer that is installed later is offered without a restart.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ _AGAIN_SECONDS = 5.0
 
 
 class Exploring:
-    """`offer(installed)` hears of all there are but `without`, once that is known and whenever it changes. `settings` has a
-    table for each engine."""
+    """Calls `offer(installed)` after the first scan and after every change. `settings` has a table for
+    each engine, and engines in `without` are left out."""
 
     def __init__(
         self,
@@ -25,14 +25,14 @@ class Exploring:
         without: Collection[str],
         offer: Callable[[Sequence[Installed]], None],
     ) -> None:
-        """Raises BadConfig."""
+        """Raises BadConfig if an engine's settings are invalid."""
         self._settings = settings
         self._without = without
         self._offer = offer
         self.installed = installed_engines(settings, without)
-        """As far as is known."""
+        """The engine builds found so far."""
         self.done = False
-        """All that was here when the node started is known."""
+        """Whether the first scan has finished."""
 
     async def run(self) -> None:
         while True:

@@ -1,8 +1,8 @@
-"""Small blobs on their way to the disk, many at a time: what comes while others are synced goes with the next.
+"""Writes small blobs to disk in batches (group commit).
 
-A sync takes milliseconds whatever it syncs, so one a blob would bound a node to a few hundred results a second.
-What is answered as stored has been synced; pins are made with it, in the order in which they were asked for, on a full
-disk once there is room.
+A sync takes milliseconds regardless of size, so syncing each blob would limit a node to a few hundred
+results per second. A blob is reported as stored only after the sync. Pins are written with the batch, in
+request order, and are retried if the disk is full.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from mesh.model.ids import Digest, JobId
 from mesh.wire.effects import Together
 
 AGAIN_SECONDS = 1.0
-"""Until what a disk did not take is tried again."""
+"""Delay before a failed write is retried."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """A blob is on the disk: its root's name, and that block."""
+    """A blob has been stored. Holds its root digest and root block."""
 
     root: Digest
     block: bytes
@@ -37,12 +37,12 @@ class NotStored:
 
 Outcome = Stored | NotStored
 Answer = Callable[[Outcome], object]
-"""Turns what became of a blob into the event that the machines are told."""
+"""Converts the outcome of a write into an event for the state machines."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Wish:
-    """A blob to store for `owner`: its root block, which must have the name `root` unless that is None."""
+    """A request to store a one-block blob for `owner`. If `root` is set, the block must have that digest."""
 
     owner: JobId
     block: bytes
@@ -52,15 +52,15 @@ class _Wish:
 
 @dataclass(frozen=True, slots=True)
 class _Pin:
-    """Keep `root` for `owner`; None lets everything go that was kept for it."""
+    """A request to pin `root` for `owner`. None releases all of the owner's pins."""
 
     owner: JobId
     root: Digest | None
 
 
 class Gathering:
-    """`answer(event)` hands an event to the node's machines; `refused(fault)` hears, before that, what the disk did not
-    take."""
+    """`answer(event)` passes an event to the node's state machines. A failed write is first reported to
+    `refused(fault)`."""
 
     def __init__(
         self,
@@ -77,12 +77,12 @@ class Gathering:
         self._news = trio.Event()
 
     def put(self, owner: JobId, data: bytes, answer: Answer) -> None:
-        """Store bytes, at most `INLINE_MAX` of them, as a blob, and keep it for `owner`."""
+        """Store at most `INLINE_MAX` bytes as a blob, and pin it for `owner`."""
         assert len(data) <= INLINE_MAX
         self._add(_Wish(owner, inline_recipe(data), None, answer))
 
     def keep(self, owner: JobId, root: Digest, block: bytes, answer: Answer) -> None:
-        """Store what somebody says is the blob `root`, and keep it for `owner`."""
+        """Verify that a peer's `block` is the blob `root`, store it, and pin it for `owner`."""
         self._add(_Wish(owner, block, root, answer))
 
     def pin(self, owner: JobId, root: Digest) -> None:
@@ -96,7 +96,7 @@ class Gathering:
         self._news.set()
 
     async def run(self) -> None:
-        """Serve until cancelled."""
+        """Write batches until cancelled."""
         while True:
             await self._news.wait()
             self._news = trio.Event()
@@ -114,7 +114,7 @@ class Gathering:
                 self._news.set()
 
     def _carry_out(self, batch: Sequence[_Wish | _Pin]) -> list[tuple[_Wish, Outcome]]:
-        """Raises DiskFault."""
+        """Write one batch. Raises DiskFault."""
         outcomes = [(wish, _checked(wish)) for wish in batch if isinstance(wish, _Wish)]
         blocks = {outcome.root: outcome.block for _, outcome in outcomes if isinstance(outcome, Stored)}
         pins: list[tuple[JobId, Digest | None]] = [
@@ -126,14 +126,14 @@ class Gathering:
 
 
 def _checked(wish: _Wish) -> Outcome:
-    """What a blob's block is called, where it is what it is said to be."""
+    """Compute the block's digest, and verify the block if it came from a peer."""
     root = digest_of(wish.block)
     if wish.root is not None:
         if root != wish.root:
-            return NotStored("its bytes are not those of its name")
+            return NotStored("its content does not match its digest")
         try:
             if decode_recipe(wish.block, Part(root)).level != 0:
-                return NotStored("there is more of it than its root")
+                return NotStored("it consists of more than one block")
         except BadRecipe as error:
             return NotStored(str(error))
     return Stored(root, wish.block)

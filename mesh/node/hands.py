@@ -1,4 +1,4 @@
-"""Which part of a node carries out what its machines want."""
+"""Routes each effect of the state machines to the component that performs it."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Hands:
         outlook: Outlook,
         notice: Callable[[object], None],
     ) -> None:
-        """`notice` takes what the machines tell the node itself."""
+        """`notice` receives the notifications that are addressed to the node itself."""
         self._traffic = traffic
         self._timers = timers
         self._disk = disk
@@ -46,7 +46,7 @@ class Hands:
         self._notice = notice
 
     def carry_out(self, effect: object) -> None:
-        """Starts it, and returns at once."""
+        """Start the effect without waiting for it."""
         match effect:
             case Send(to=to, message=message):
                 self._traffic.send(to, message)
@@ -81,4 +81,4 @@ class Hands:
             case sites.AskToDial():
                 self._outlook.ask(effect)
             case _:
-                raise AssertionError(f"nobody carries out {effect}")
+                raise AssertionError(f"no handler for {effect}")

@@ -1,4 +1,4 @@
-"""The node's data folder: what survives from one life to the next, and a disk that takes no more."""
+"""Manages the node's data folder: state that survives restarts, and errors for an unwritable disk."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ logger = logging.getLogger(__name__)
 
 MAX_REMEMBERED = 64
 _WRONG_CLOCK_MS = 10 * 365 * 86_400_000
-"""A life that was numbered so far ahead of the time never was: the file is damaged."""
+"""A boot number this far ahead of the clock means that the file is damaged."""
 _DISK = FULL | {errno.EROFS, errno.EACCES, errno.EPERM, errno.EIO}
-"""What a disk says that does not take what is written."""
+"""Error numbers that mean the disk cannot be written."""
 
 
 @contextmanager
 def writing_in(home: Path) -> Iterator[None]:
-    """Around what a node cannot start without having written. Raises HomeUnwritable for a disk that is full, or may not
-    be written to."""
+    """Wrap writes that the node needs in order to start. Raises HomeUnwritable if the disk is full or
+    read-only."""
     try:
         yield
     except OSError as error:
@@ -39,15 +39,15 @@ def writing_in(home: Path) -> Iterator[None]:
 
 
 def close_to_others(*folders: Path) -> None:
-    """Lets no other user of this machine in, who would find scenes, pictures and jobs there. Whoever made these folders, such as
-    an installer or people by hand, may have left them open."""
+    """Make the folders private, because they hold scenes, images and jobs. An installer or a user may have
+    created them with wider permissions."""
     for folder in folders:
-        with suppress(OSError):  # somebody else's, or on a disk that knows no users
+        with suppress(OSError):  # another user's folder, or a file system without permissions
             folder.chmod(FOLDER_MODE)
 
 
 def next_boot(home: Path) -> Boot:
-    """The number of the life that begins now: larger than all before it, also where the clock went back."""
+    """Return the number of this process run. It exceeds all earlier ones, even if the clock was set back."""
     file, now = home / "boot", time.time_ns() // 1_000_000
     try:
         last = int(file.read_text("ascii"))
@@ -59,19 +59,19 @@ def next_boot(home: Path) -> Boot:
 
 
 def remembered_peers(identity: Path) -> tuple[Address, ...]:
-    """Where other members were when this node last ran; none where the file is missing or damaged. It is in the identity
-    folder, for whoever joins another mesh has others to look for."""
+    """Return the peer addresses saved by the last run, or none if the file is missing or damaged. The file
+    is in the identity folder because the addresses belong to one mesh."""
     peers = []
     with suppress(OSError, UnicodeError):
         for line in (identity / "peers").read_text("utf-8").splitlines()[:MAX_REMEMBERED]:
-            with suppress(ValueError):  # a member may say that it is anywhere
+            with suppress(ValueError):  # a member can advertise an invalid address
                 peers.append(read_endpoint(line))
     return tuple(peers)
 
 
 def remember_peers(identity: Path, peers: Sequence[Address]) -> None:
-    """Where nobody is known now, those of before stay, for they are all there is to go by after the next start. So they
-    do on a disk that is full."""
+    """Save peer addresses for the next start. The previous ones are kept if `peers` is empty or the disk
+    is full."""
     kept = tuple(dict.fromkeys(peers))[:MAX_REMEMBERED]
     if not kept or set(kept) == set(remembered_peers(identity)):
         return

@@ -1,4 +1,4 @@
-"""Which engines this machine has, by their exact builds. Loads no renderer."""
+"""Lists the exact engine builds on this machine, without loading any renderer."""
 
 from __future__ import annotations
 
@@ -19,30 +19,30 @@ from mesh.wire.gossip import MOST_BUILDS, EngineBuild
 logger = logging.getLogger(__name__)
 
 _ROOM = 400
-"""Bytes for all builds in what a node says of itself, which has to fit into a datagram."""
+"""Bytes available for all builds in the node's metadata, which must fit into one datagram."""
 
 
 @dataclass(frozen=True, slots=True)
 class Installed:
     told: EngineBuild
-    """What the others are told of it."""
+    """The description that is announced to other nodes."""
     here: Build
-    """For renderer processes alone."""
+    """The local details, which only renderer processes need."""
 
 
 def withheld(*, unconfined: bool) -> tuple[str, ...]:
-    """Engines that run programs of scenes, where those would reach all that this user may and nobody has said that they may:
-    `unconfined`."""
+    """Return the engines to disable because their scenes can run programs and this machine has no sandbox.
+    The `unconfined` setting enables them anyway."""
     if unconfined or confinement().whole:
         return ()
     return tuple(engine.name for engine in engines() if engine.runs_programs)
 
 
 def why_withheld(names: Iterable[str], config: Path) -> str:
-    """And what to do about it."""
+    """Explain why these engines are disabled and how to enable them."""
     return (
-        f"renderers here are {confinement()}, so a scene's programs could do whatever you may: {' and '.join(names)} "
-        f"render nothing here. If you trust everybody who submits, write `unconfined = true` at the top of {config}"
+        f"renderers here are {confinement()}, so a scene's programs would have all your rights: {' and '.join(names)} "
+        f"will not render here. If you trust everyone who submits jobs, add `unconfined = true` at the top of {config}"
     )
 
 
@@ -54,8 +54,8 @@ def _warn_once_of(engine: str) -> None:
 def installed_engines(
     settings: Mapping[str, Mapping[str, object]], without: Collection[str] = ()
 ) -> tuple[Installed, ...]:
-    """Every build, each engine's best first; `settings` has a table for each engine that somebody has settings for. Raises
-    BadConfig."""
+    """Return all builds, with each engine's best build first. `settings` has a table for each configured
+    engine. Raises BadConfig."""
     known = [engine.name for engine in engines()]
     for name in settings:
         if name in known:
@@ -65,7 +65,7 @@ def installed_engines(
                 field=f"engines.{name}",
                 where="mesh.toml",
                 reason="there is no such engine",
-                hint=f"There are: {', '.join(known)}.",
+                hint=f"Available engines: {', '.join(known)}.",
             )
         _warn_once_of(name)
     found: list[Installed] = []
@@ -80,7 +80,7 @@ def installed_engines(
                 found.append(one)
             else:
                 logger.warning(
-                    "%s %s is not offered: others can be told of no more renderers than %d here",
+                    "%s %s is not offered: this node can announce only %d renderers",
                     *(engine.name, build.name, len(found)),
                 )
     return tuple(found)

@@ -1,4 +1,5 @@
-"""The node's event log for people: the newest few hundred sentences, and a way to wait for the next."""
+"""The event log that users see. It keeps the latest few hundred events, and lets clients wait for new
+ones."""
 
 from __future__ import annotations
 
@@ -25,9 +26,9 @@ class Journal:
     def say(
         self, kind: str, text: str, *, node: bytes | None = None, job: bytes | None = None, at_ms: int = 0
     ) -> None:
-        """Add a sentence; `kind` is one word for programs, such as `node-dead`. `at_ms` is for what happened before it was
-        heard of here, by the clock of where it did."""
-        text = harmless(text)  # it names what others have named
+        """Add an event. `kind` is an identifier for programs, such as `node-dead`. `at_ms` is the time at
+        the originating node, for events that happened earlier elsewhere."""
+        text = harmless(text)  # the text contains names chosen by other nodes
         self._number += 1
         now = time.time_ns() // 1_000_000
         self._events.append(
@@ -44,19 +45,20 @@ class Journal:
         self._news = trio.Event()
 
     def warn(self, kind: str, text: str) -> None:
-        """The same for what people at this machine are to see as well: it is also in the log, and on a terminal."""
+        """Add an event and also log it as a warning, so that it appears in the log file and on the
+        terminal."""
         self.say(kind, text)
         logger.warning("%s.", harmless(text).rstrip("."))
 
     def newest(self, count: int) -> tuple[EventStatus, ...]:
-        """In the order in which they happened."""
+        """Return the latest `count` events in chronological order."""
         return tuple(sorted(tuple(self._events)[-count:], key=lambda event: event.unix_ms))
 
     def after(self, number: int) -> tuple[EventStatus, ...]:
         return tuple(event for event in self._events if event.number > number)
 
     async def wait_after(self, number: int) -> tuple[EventStatus, ...]:
-        """The events newer than `number`; at least one."""
+        """Wait for at least one event newer than `number`, and return all such events."""
         while not (events := self.after(number)):
             await self._news.wait()
         return events

@@ -1,4 +1,4 @@
-"""Makes the machines of one node, each with its settings and what it has to ask others."""
+"""Creates a node's state machines with their settings and callbacks."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def make_core(
     survive: Callable[[Exception, object], None],
     rng: random.Random,
 ) -> NodeCore:
-    """`address` and `meta` are what others are told of the node at first; `survive` hears of mistakes of ours."""
+    """Create the core. `address` and `meta` are announced first. `survive` is called for internal errors."""
     me = identity.node_id
     membership = Membership(me, config.name, address, boot, meta, GossipConfig(), rng, keys)
     return NodeCore(

@@ -1,6 +1,6 @@
-"""Mistakes of ours that a node survives: each is told once, with its story, to whoever reads the log.
+"""Catches internal errors so that the node keeps running, and logs each one once with its traceback.
 
-Tests and simulations want them to end the process, so that none goes unnoticed: `MESH_STRICT=1` in the environment.
+With `MESH_STRICT=1` in the environment they are raised instead, so that tests and simulations notice them.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ logger = logging.getLogger(__name__)
 STRICT = "MESH_STRICT"
 
 _MOST = 256
-"""Places in our code that are remembered; what a hostile member finds beyond is not told."""
+"""Maximum number of source locations reported, so that a hostile member cannot flood the log."""
 
 
 class Mistakes:
@@ -31,20 +31,19 @@ class Mistakes:
 
     @contextmanager
     def survived(self, of: object) -> Iterator[None]:
-        """Whatever is raised within costs `of` and no more."""
+        """Catch and report any exception in the block. Only the handling of `of` is lost."""
         try:
             yield
         except Exception as error:  # noqa: BLE001
             self.survive(error, of)
 
     def survive(self, error: Exception, of: object) -> None:
-        """`error` came of handling `of`, an event or an effect, which it costs. Raises it where that is wanted."""
+        """Report an error raised while handling `of`, an event or effect. In strict mode, raise it
+        instead."""
         if os.environ.get(STRICT):
             raise error
         if isinstance(of, Together):
-            logger.info(
-                "A mistake in mesh was met; what came together is looked at one by one.", exc_info=error
-            )
+            logger.info("Internal error in a batch of events; retrying them one at a time.", exc_info=error)
             return
         last = traceback.extract_tb(error.__traceback__)[-1]
         place = (last.filename, last.lineno)
@@ -55,7 +54,7 @@ class Mistakes:
         what = type(of).__name__
         if isinstance(of, MessageReceived):
             what = f"{type(of.message).__name__} from {self._node(of.sender)}"
-        self._journal.say("mistake", f"a mistake in mesh cost a {what}; all else goes on ({cause})")
+        self._journal.say("mistake", f"an internal error dropped a {what}; the node continues ({cause})")
         logger.error(
-            "A mistake in mesh cost a %s; all else goes on. Please report this.", what, exc_info=error
+            "An internal error dropped a %s; the node continues. Please report this.", what, exc_info=error
         )

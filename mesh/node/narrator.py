@@ -1,4 +1,4 @@
-"""Turns the machines' news into the event log's sentences."""
+"""Formats the notifications of the state machines as messages for the event log."""
 
 from __future__ import annotations
 
@@ -22,22 +22,23 @@ from mesh.wire.roster import Deed, Statement
 _HOW_DOWN = {
     gossip.DownReason.DEAD: "died: it stopped answering",
     gossip.DownReason.LEFT: "left the mesh",
-    gossip.DownReason.REPLACED: "was started anew",
+    gossip.DownReason.REPLACED: "restarted",
     gossip.DownReason.REMOVED: "is gone: an admin removed it",
-    gossip.DownReason.LOST: "is forgotten: it has been out of reach for too long",
+    gossip.DownReason.LOST: "was forgotten: it has been unreachable for too long",
 }
 
 _UNTOLD = (sched.UnitStarted, sched.ResultKnown)
-"""News of every unit, worth no sentence: thousands a second where units are short."""
+"""Per-unit notifications are not logged, because short units produce thousands per second."""
 
 
 def count(number: int, thing: str) -> str:
-    """`1 frame`, `2 frames`."""
+    """Format a count, as in `1 frame` or `2 frames`."""
     return f"{number} {thing}" + ("" if number == 1 else "s")
 
 
 class Narrator:
-    """`node_name`, `author` and `job_name` know what people call things; `buckets` how many a frame of a job has."""
+    """`node_name`, `author` and `job_name` return display names. `buckets` returns a job's buckets per
+    frame."""
 
     def __init__(
         self,
@@ -56,7 +57,7 @@ class Narrator:
 
     @contextmanager
     def silent(self) -> Iterator[None]:
-        """Around what is told while an earlier life is read from the disk: none of that happens now."""
+        """Suppress messages while saved state is restored, because those events are in the past."""
         self._silent = True
         try:
             yield
@@ -64,7 +65,7 @@ class Narrator:
             self._silent = False
 
     def tell(self, news: object) -> None:
-        """Adds a sentence where `news` is worth one."""
+        """Add a message for `news` if it is relevant to users."""
         if self._silent or isinstance(news, _UNTOLD):
             return
         match news:
@@ -73,24 +74,24 @@ class Narrator:
             case gossip.MemberDown(node=node, reason=reason):
                 self._journal.say("node-down", f"{self._node(node)} {_HOW_DOWN[reason]}", node=node)
             case gossip.MemberQuarantined(node=node):
-                text = f"{self._node(node)} comes and goes; it gets no new work for now"
+                text = f"{self._node(node)} keeps disconnecting; it gets no new work for now"
                 self._journal.say("node-quarantined", text, node=node)
             case gossip.MemberReleased(node=node):
-                self._journal.say("node-released", f"{self._node(node)} is steady again", node=node)
+                self._journal.say("node-released", f"{self._node(node)} is stable again", node=node)
             case gossip.SiteLost(site=site):
-                text = f"the site {site_words(site)} is out of reach; its nodes go on by themselves"
+                text = f"the site {site_words(site)} is unreachable; its nodes continue on their own"
                 self._journal.say("site-lost", text)
             case gossip.SiteBack(site=site):
-                self._journal.say("site-back", f"the site {site_words(site)} is in reach again")
+                self._journal.say("site-back", f"the site {site_words(site)} is reachable again")
             case RosterChanged(news=statements):
                 for statement in statements:
                     deed = f"mesh-{statement.deed.value}"
                     self._journal.say(deed, self.done(statement), at_ms=statement.at_ms)
             case KeyInUse(number=number):
-                self._journal.say("key-rotated", f"gossip is sealed under mesh key {number} from now on")
+                self._journal.say("key-rotated", f"gossip is now encrypted with mesh key {number}")
             case gossip.IdentityClash(address=address):
                 where = write_endpoint(address)
-                text = f"another process speaks with this node's key, at {where}: its data folder was copied. Stop one of the two; there, remove identity and identity.key in the data folder, and join with a new invite"
+                text = f"another process at {where} uses this node's key, so the data folder was copied. Stop one of the two nodes, remove identity and identity.key from its data folder, and join it with a new invite"
                 self._journal.warn("identity-clash", text)
             case sched.JobKnown(job=job, manifest=manifest):
                 text = (
@@ -107,135 +108,141 @@ class Narrator:
                     text = f"{self._job(job)} has ended; {count(failed, 'frame')} failed"
                 self._journal.say("job-finished", text, job=job)
             case sched.FrameFailed(job=job, frame=frame):
-                text = f"frame {frame} of {self._job(job)} is given up; see: mesh logs {short(job)} {frame}"
+                text = f"frame {frame} of {self._job(job)} failed permanently; see: mesh logs {short(job)} {frame}"
                 self._journal.say("frame-failed", text, job=job)
             case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):
                 text = f"{self._node(node)} could not render {self._what(job, unit)}: {reason}"
                 self._journal.say("unit-failed", text, node=node, job=job)
             case sched.WorkReassigned(job=job, node=lost, buckets=buckets, frames=frames):
-                whose = (
-                    "work that nobody held" if lost is None else f"what {self._node(lost)} had not finished"
-                )
+                whose = "unclaimed work" if lost is None else f"{self._node(lost)}'s unfinished work"
                 size = f"{count(frames, 'frame')}, {count(buckets, 'bucket')}"
-                text = f"{whose} of {self._job(job)} is taken up again ({size})"
+                text = f"{whose} on {self._job(job)} was reassigned ({size})"
                 self._journal.say("work-reassigned", text, node=lost, job=job)
             case sched.SpeculativeStart(job=job, unit=unit, node=node, helper=helper):
-                text = f"{self._node(node)} takes long for {self._what(job, unit)} of {self._job(job)}; {self._node(helper)} has started it as well"
+                text = f"{self._node(node)} is slow on {self._what(job, unit)} of {self._job(job)}; {self._node(helper)} has started it as well"
                 self._journal.say("speculative-start", text, node=node, job=job)
             case sched.JobEdited(job=job, edit=edit):
                 text = self.edited(job, edit)
                 self._journal.say("job-edited", text, node=edit.author, job=job, at_ms=edit.counter)
             case sched.EditRefused(job=job, edit=edit, sender=node):
-                text = f"{self._node(node)} passed on a change of {self._job(job)} ({edit.name.value}) that neither its submitter nor an admin signed; it is ignored"
+                text = f"{self._node(node)} forwarded a change to {self._job(job)} ({edit.name.value}) that neither its submitter nor an admin signed; it is ignored"
                 self._journal.say("edit-refused", text, node=node, job=job)
             case sched.JobRefused(job=job, name=name, sender=node):
-                text = f"{self._node(node)} passed on the job {name}, which its submitter has not signed; it is ignored"
+                text = f"{self._node(node)} forwarded the job {name}, which its submitter has not signed; it is ignored"
                 self._journal.say("job-refused", text, node=node, job=job)
             case sched.TooManyJobs(submitter=node):
-                text = f"{self._node(node)} has submitted more jobs than this node remembers of one machine; the newest are ignored"
+                text = f"{self._node(node)} has exceeded the limit on jobs from one machine; the newest are ignored"
                 self._journal.say("too-many-jobs", text, node=node)
             case sched.AuditDiffers(job=job, renderer=node, auditor=other, unit=unit):
-                text = f"{self._node(other)} and {self._node(node)} render {self._what(job, unit)} of {self._job(job)} differently; a third node is to say which is wrong"
+                text = f"{self._node(other)} and {self._node(node)} render {self._what(job, unit)} of {self._job(job)} differently; a third node will decide which is wrong"
                 self._journal.say("audit-differs", text, node=node, job=job)
             case sched.NodeConvicted(job=job, node=node, unit=unit, witnesses=witnesses):
                 names = listed(map(self._node, witnesses))
-                text = f"{self._node(node)} gets no more work of any job: {names} found its {self._what(job, unit)} of {self._job(job)} false; what it rendered of that is rendered again, and `mesh include` lets it back in"
+                text = f"{self._node(node)} is banned from all jobs: {names} found its {self._what(job, unit)} of {self._job(job)} incorrect. Its results for that job are rendered again; `mesh include` lifts the ban"
                 self._journal.say("node-convicted", text, node=node, job=job)
             case sched.SelfConvicted(job=job, unit=unit, witnesses=witnesses):
                 names = listed(map(self._node, witnesses))
-                text = f"{names} found what this machine rendered false ({self._what(job, unit)} of {self._job(job)}), and no node gives it work any more: check its memory and processor, then `mesh include {self._job(job)}` lets it back in"
+                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {self._job(job)}`"
                 self._journal.say("self-convicted", text, job=job)
             case sched.NodePardoned(job=job, node=node, by=by):
-                why = "later audits found it right" if by is None else f"{self._node(by)} let it back in"
-                text = f"{self._node(node)} may work again, though pixels of {self._job(job)} were found false: {why}"
+                why = (
+                    "later audits confirmed its results" if by is None else f"{self._node(by)} lifted the ban"
+                )
+                text = (
+                    f"{self._node(node)} may work again after its incorrect result in {self._job(job)}: {why}"
+                )
                 self._journal.say("node-pardoned", text, node=node, job=job)
             case sched.ConvictionRefused(job=job, node=node, sender=sender):
-                text = f"{self._node(sender)} passed on that {self._node(node)} rendered {self._job(job)} falsely, which those it names have not signed; it is ignored"
+                text = f"{self._node(sender)} reported that {self._node(node)} rendered {self._job(job)} incorrectly, without its witnesses' signatures; it is ignored"
                 self._journal.say("conviction-refused", text, node=sender, job=job)
             case sched.EntryRefused(job=job, author=node, sender=sender):
-                text = f"{self._node(sender)} made up what {self._node(node)} did for {self._job(job)}; it is ignored. Its program was changed: `mesh remove {self._node(sender)}` puts it out of the mesh"
+                text = f"{self._node(sender)} forged an entry of {self._node(node)} for {self._job(job)}; it is ignored. Its software was modified: remove it with `mesh remove {self._node(sender)}`"
                 self._journal.say("entry-refused", text, node=sender, job=job)
             case sched.LogContradicted(job=job, author=node):
-                text = f"{self._node(node)} tells different nodes different things of {self._job(job)}; what it says of that job is heard no more"
+                text = f"{self._node(node)} sent conflicting records of {self._job(job)} to different nodes; its further records of that job are ignored"
                 self._journal.say("log-contradicted", text, node=node, job=job)
             case sched.PixelsLost(job=job, results=results):
                 text = f"{count(results, 'result')} of {self._job(job)} can no longer be read from this disk; others hold copies, or render them again"
                 self._journal.say("pixels-lost", text, job=job)
             case sched.ResultsAway(job=job, frames=frames, nodes=nodes, seconds=seconds):
                 names = listed(map(self._node, nodes))
-                text = f"{count(frames, 'frame')} of {self._job(job)} cannot be had without {names}; rendered again in {seconds:.0f} s unless back by then"
+                text = f"{count(frames, 'frame')} of {self._job(job)} stored only on {names}; rendering again in {seconds:.0f} s if still offline"
                 self._journal.say("results-away", text, job=job)
             case sched.ResultsGivenUp(job=job, frames=frames, nodes=nodes):
                 names = listed(map(self._node, nodes))
-                text = f"{names} did not come back: {count(frames, 'frame')} of {self._job(job)} that nobody else has are rendered again"
+                text = f"{names} did not come back: {count(frames, 'frame')} of {self._job(job)} with no other copy will be rendered again"
                 self._journal.say("results-given-up", text, job=job)
             case sched.NodeBlocked(job=job, node=node):
-                text = f"{self._node(node)} takes no more part in {self._job(job)}: too many failures"
+                text = f"{self._node(node)} is blocked from {self._job(job)}: too many failures"
                 self._journal.say("node-blocked", text, node=node, job=job)
 
     def edited(self, job: JobId, edit: Edit) -> str:
-        """What somebody on a node did to a job."""
+        """Describe an edit to a job."""
         who, what = self._node(edit.author), self._job(job)
         match edit.name:
             case EditName.CANCELLED:
                 return f"{who} cancelled {what}"
             case EditName.PAUSED:
-                return f"{who} paused {what}" if edit.number else f"{who} lets {what} go on"
+                return f"{who} paused {what}" if edit.number else f"{who} resumed {what}"
             case EditName.RETRY:
-                return f"{who} has the failed frames of {what} tried again"
+                return f"{who} retried the failed frames of {what}"
             case EditName.PRIORITY:
                 return f"{who} gave {what} priority {edit.number}"
             case EditName.CATEGORY:
                 return f"{who} put {what} into category {''.join(edit.words) or 'none'}"
             case EditName.TAGS:
                 tags = f"nodes tagged {' and '.join(edit.words)}" if edit.words else "any tags"
-                return f"{who} lets {what} run on {tags}"
+                return f"{who} set {what} to run on {tags}"
             case EditName.ON:
-                return f"{who} lets {what} run on {' or '.join(map(self._node, edit.nodes)) or 'any node'}"
+                return f"{who} set {what} to run on {' or '.join(map(self._node, edit.nodes)) or 'any node'}"
             case EditName.EXCLUDED:
                 name = self._node(NodeId(edit.subject))
                 excluded = edit.number == Participation.EXCLUDED.value
-                return f"{who} excluded {name} from {what}" if excluded else f"{who} let {name} into {what}"
+                return (
+                    f"{who} excluded {name} from {what}" if excluded else f"{who} included {name} in {what}"
+                )
             case EditName.LIMIT:
                 return (
-                    f"{who} lets only frames {edit.words[0]} of {what} be rendered for now"
+                    f"{who} limited {what} to frames {edit.words[0]}"
                     if edit.words
-                    else f"{who} lets all frames of {what} be rendered"
+                    else f"{who} removed the frame limit of {what}"
                 )
             case EditName.AFTER:
                 names = listed(self._job(JobId(bytes.fromhex(word))) for word in edit.words)
-                return f"{who} lets {what} start {f'when {names} is done' if names else 'at once'}"
+                return f"{who} set {what} to start {f'when {names} is done' if names else 'at once'}"
             case EditName.KEEPERS:
-                return f"other nodes keep the ledger of {what}"
+                return f"the ledger of {what} moved to other nodes"
             case _:
                 return f"{who} changed {what} in a way that needs a newer release ({edit.name})"
 
     def done(self, one: Statement) -> str:
-        """What an admin did to the mesh."""
+        """Describe an admin action."""
         who = self._author(one)
         match one.deed:
             case Deed.GRANTED:
                 return f"{who} made {one.name} an admin"
             case Deed.REVOKED:
-                return f"{who} took the admin's right from {one.name}"
+                return f"{who} revoked the admin rights of {one.name}"
             case Deed.REMOVED:
                 return f"{who} removed {one.name} from the mesh"
             case Deed.INVITED:
-                return f"{who} made an invite ({short(NodeId(one.subject))}) for {count(one.uses, one.role)}"
+                return (
+                    f"{who} created an invite ({short(NodeId(one.subject))}) for {count(one.uses, one.role)}"
+                )
             case Deed.WITHDRAWN:
-                return f"{who} took back the invite {short(NodeId(one.subject))}"
+                return f"{who} withdrew the invite {short(NodeId(one.subject))}"
             case Deed.ADMITTED if not one.invite:
-                return f"{one.name} founded the mesh"
+                return f"{one.name} created the mesh"
             case Deed.ADMITTED:
                 inviter = self._node(node_id_of(one.behind))
-                return f"{who} let in {one.name} by {inviter}'s invite {short(NodeId(one.invite))}"
+                return f"{who} admitted {one.name} with {inviter}'s invite {short(NodeId(one.invite))}"
             case Deed.ROTATED:
                 return f"{who} replaced the mesh key; this is number {one.uses}"
             case _:
                 return f"{who} changed the mesh in a way that needs a newer release ({one.deed})"
 
     def warn(self, job: JobId, sentence: str) -> None:
-        """Something about a job's scene that its submitter should know."""
+        """Log a warning about a job's scene for its submitter."""
         self._journal.say("scene-warning", f"{self._job(job)}: {sentence}", job=job)
 
     def _what(self, job: JobId, unit: Unit) -> str:
@@ -243,9 +250,10 @@ class Narrator:
 
 
 def describe(unit: Unit, buckets: int) -> str:
-    """`frame 12`, or `frame 12, buckets 8-15 of 40`; a last step comes after them."""
+    """Describe a unit, as in `frame 12` or `frame 12, buckets 8-15 of 40`. The position after the last
+    bucket is the frame's post-processing."""
     if (unit.start, unit.size) == (buckets, 1):
-        return f"frame {unit.frame}, its last step"
+        return f"frame {unit.frame}, post-processing"
     if unit.size >= buckets:
         return f"frame {unit.frame}"
     if unit.size == 1:

@@ -1,6 +1,6 @@
-"""Who has a node's data folder: the one process that is its node, and the commands that use that node.
+"""File locks in the data folder: one for the node process, and one shared by the commands that use it.
 
-Both are locks on files in it, which the system takes from a process that dies. Knows nothing of what a node is.
+The system releases the locks of a process that dies.
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ _LOCK = "lock"
 _COMMANDS = "commands"
 _LOOKS = 20
 _LOOK_SECONDS = 0.02
-"""Whoever asks who has the folder holds its lock for an instant."""
+"""Delay between attempts to lock. A process that only queries the holder takes the lock briefly."""
 
 
 class Doing(StrEnum):
-    """What the process is that has the folder."""
+    """The kind of process that holds the data folder."""
 
     NODE = "node"
     ASKING = "asking"
-    """It is to become a node once somebody has typed an invite code at its terminal."""
+    """A process that is waiting for the user to type an invite code, and will then become a node."""
     ONE_COMMAND = "one-command"
-    """A node that was started for a command, and ends with the last command that uses it."""
+    """A temporary node that was started for a command. It exits with the last command that uses it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,22 +42,24 @@ class Occupant:
 
 @contextmanager
 def occupied(home: Path, doing: Doing = Doing.NODE) -> Iterator[Callable[[Doing], None]]:
-    """Holds the folder for this process; gives a function that tells others what it is at. Raises AlreadyRunning,
-    HomeUnwritable."""
+    """Lock the data folder for this process. Yields a function that updates the published holder kind.
+
+    Raises AlreadyRunning or HomeUnwritable.
+    """
     try:
         descriptor = _open(home / _LOCK)
     except OSError as error:
         raise HomeUnwritable(home=home, reason=error.strerror) from error
 
     def tell(now: Doing) -> None:
-        with suppress(OSError):  # on a full disk others know that somebody has the folder, and not who
+        with suppress(OSError):  # on a full disk, the lock works but names no holder
             os.ftruncate(descriptor, 0)
             os.pwrite(descriptor, f"{os.getpid()}\n{now.value}\n".encode(), 0)
 
     try:
         try:
             taken = _taken(descriptor)
-        except OSError as error:  # a file system without locks
+        except OSError as error:  # the file system does not support locks
             raise HomeUnwritable(home=home, reason=error.strerror) from error
         if not taken:
             holder = _read(descriptor)
@@ -69,14 +71,14 @@ def occupied(home: Path, doing: Doing = Doing.NODE) -> Iterator[Callable[[Doing]
 
 
 def _open(lock: Path) -> int:
-    """Makes the file and its folder where they are not there. Raises OSError."""
+    """Open the lock file, creating it and its folder if needed. Raises OSError."""
     lock.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
     clear_way(lock)
     return os.open(lock, os.O_RDWR | os.O_CREAT, 0o600)
 
 
 def _taken(descriptor: int) -> bool:
-    """Whether the lock is ours now."""
+    """Try to take the lock, and return whether that succeeded."""
     for look in range(_LOOKS):
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -89,7 +91,7 @@ def _taken(descriptor: int) -> bool:
 
 
 def occupant(home: Path) -> Occupant | None:
-    """Who has the folder; None where nobody has."""
+    """Return the process that holds the data folder, or None."""
     try:
         descriptor = os.open(home / _LOCK, os.O_RDONLY)
     except OSError:
@@ -99,7 +101,7 @@ def occupant(home: Path) -> Occupant | None:
     except BlockingIOError:
         return _read(descriptor)
     except OSError:
-        return None  # a file system without locks: whoever starts a node will hear of it
+        return None  # locks are unsupported, which starting a node will report
     else:
         return None
     finally:
@@ -107,7 +109,7 @@ def occupant(home: Path) -> Occupant | None:
 
 
 def _read(descriptor: int) -> Occupant | None:
-    """What the holder wrote; None in the instant before it has."""
+    """Read the holder's details, or return None if it has not written them yet."""
     pid, _, doing = os.pread(descriptor, 64, 0).decode("ascii", "replace").strip().partition("\n")
     if not pid.isdigit():
         return None
@@ -115,19 +117,19 @@ def _read(descriptor: int) -> Occupant | None:
 
 
 class Use:
-    """A command's share in the node of this folder, which does not end of itself meanwhile."""
+    """A command's shared lock, which keeps a temporary node running."""
 
     def __init__(self, descriptor: int | None) -> None:
         self._descriptor = descriptor
 
     def is_the_last(self) -> bool:
-        """Whether no other command has a share; where none has, this one's is given back."""
+        """Return whether no other command uses the node. If so, also release this command's lock."""
         if self._descriptor is None:
             return True
         try:
             fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            fcntl.flock(self._descriptor, fcntl.LOCK_SH)  # which the attempt may have given up
+            fcntl.flock(self._descriptor, fcntl.LOCK_SH)  # the failed upgrade may have released it
             return False
         fcntl.flock(self._descriptor, fcntl.LOCK_UN)
         return True
@@ -135,11 +137,11 @@ class Use:
 
 @contextmanager
 def using(home: Path) -> Iterator[Use]:
-    """Around a command that uses whatever node there is. Waits for one that is about to end."""
+    """Hold the shared lock while a command uses the node. Waits if the node is about to exit."""
     try:
         descriptor = _open(home / _COMMANDS)
     except OSError:
-        yield Use(None)  # then a node cannot be started here either, and says so
+        yield Use(None)  # starting a node will fail too, and report the error
         return
     try:
         fcntl.flock(descriptor, fcntl.LOCK_SH)
@@ -149,7 +151,7 @@ def using(home: Path) -> Iterator[Use]:
 
 
 def wait_until_unused(home: Path) -> None:
-    """Returns once no command uses the node of this folder; from then on, none begins to before this process ends."""
+    """Wait until no command uses the node, and block new ones until this process exits."""
     try:
         descriptor = _open(home / _COMMANDS)
         fcntl.flock(descriptor, fcntl.LOCK_EX)

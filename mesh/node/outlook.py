@@ -1,4 +1,4 @@
-"""Asks nodes of other sites how they see this one, as `mesh/sites` wants it, and tells people what comes of it."""
+"""Runs the reachability checks that `mesh/sites` requests, and logs their results."""
 
 from __future__ import annotations
 
@@ -42,8 +42,11 @@ class Outlook:
         journal: Journal,
         name: Callable[[NodeId], str],
     ) -> None:
-        """This node listens on `port`, and its owner may say that it is reached where `advertised`; `directions` knows how others
-        may be reached, `talk` connects to them by any way, and `proxies` lead out of this site; `feed` hands the machines what is found."""
+        """`port` is this node's port, and `advertised` is the configured public address, if any.
+
+        `directions` returns the routes to a node, `talk` connects by any route, and `proxies` returns the
+        proxies for an address. Results are passed to the state machines through `feed`.
+        """
         self._identity = identity
         self._port = port
         self._advertised = advertised
@@ -60,16 +63,16 @@ class Outlook:
         self._wanted.send_nowait(effect)
 
     def greet(self, address: Address) -> None:
-        """Datagrams to `address` stay unanswered: dial it, and see who is there."""
+        """Dial an address that does not answer datagrams, to find out which node is there."""
         if self._greetings.statistics().current_buffer_used < _MOST_WAITING:
             self._greetings.send_nowait(address)
 
     def reached(self, by: NodeId, address: Address) -> None:
-        """`by` has dialled this node at `address`."""
+        """Record that the node `by` dialled this node at `address`."""
         self._feed(ReachedAt(by, address))
 
     def tell(self, reach: ReachChanged) -> None:
-        """What other sites make of this node."""
+        """Log how other sites reach this node."""
         if reach.outside != NOWHERE:
             text = f"other sites reach this node at {write_endpoint(reach.outside)}"
         elif reach.via:
@@ -79,7 +82,7 @@ class Outlook:
         self._journal.say("reach", text)
 
     async def run(self) -> None:
-        """Asks and greets, one after the other, until cancelled."""
+        """Process the queued checks and dials until cancelled."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._greet)
             async for wanted in self._asked:
@@ -92,7 +95,7 @@ class Outlook:
                     async with connected(address, self._identity().client_context(), proxy) as (_, shown):
                         node = check_peer(shown)
                 except Broken as error:
-                    logger.debug("Nobody answers at %s: %s.", write_endpoint(address), error)
+                    logger.debug("No node answers at %s: %s.", write_endpoint(address), error)
                     continue
                 self._feed(Met(node, address))
                 self._feed(gossip.Met(node, address))
@@ -114,10 +117,10 @@ class Outlook:
             try:
                 return await first_of(ways, lambda _seen: None)
             except Broken as error:
-                logger.debug("Node %s does not say how it sees this one: %s.", short(node), error)
+                logger.debug("Node %s did not answer a direct reachability check: %s.", short(node), error)
         try:
             sight = await mirror.look_from_afar(node, self._talk, places)
         except Broken as error:
-            logger.debug("Node %s does not say whether it can dial this one: %s.", short(node), error)
+            logger.debug("Node %s did not answer a relayed reachability check: %s.", short(node), error)
             return Unseen(node)
         return Seen(node, "", sight.dialled, math.inf)

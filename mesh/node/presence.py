@@ -1,4 +1,4 @@
-"""What this node says of itself: to its scheduler (capacity), and by gossip to everyone (metadata)."""
+"""Builds this node's description: its capacity for the scheduler, and its metadata for gossip."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ MOST_ACTIVITIES = 4
 
 
 class Presence:
-    """Keeps the newest metadata; `refresh` looks again."""
+    """Holds the latest metadata. `refresh` updates it."""
 
     def __init__(self, config: NodeConfig, engines: Sequence[Installed]) -> None:
         self._config = config
@@ -43,7 +43,7 @@ class Presence:
         self._root_key = False
 
     def offer(self, engines: Sequence[Installed]) -> None:
-        """These are the renderers from now on."""
+        """Replace the set of offered engine builds."""
         self._engines = tuple(one.told for one in engines) if self._config.slots else ()
         self._lanes = tuple((one.told, one.here.lanes) for one in engines if one.here.lanes)
 
@@ -53,7 +53,7 @@ class Presence:
         return time.monotonic() - self._stamina.started
 
     def capacity(self, *, full: bool = False) -> sched.SetCapacity:
-        """`full`: the disk takes nothing for now."""
+        """Return the capacity event for the scheduler. `full` means that the disk is currently full."""
         config = self._config
         return sched.SetCapacity(
             slots=config.slots,
@@ -68,11 +68,11 @@ class Presence:
         )
 
     def reached(self, reach: ReachChanged) -> None:
-        """How nodes of other sites reach this one, and where it stands."""
+        """Record this node's site and how other sites reach it."""
         self._reach = reach
 
     def rendered(self, buckets: int, of_frame: int) -> None:
-        """Counts a finished unit."""
+        """Count a finished unit."""
         self._buckets_done += buckets
         self._frames_done += buckets / of_frame
 
@@ -85,8 +85,11 @@ class Presence:
         in_office: bool,
         root_key: bool = False,
     ) -> bool:
-        """Look at the machine and at what is being rendered here; whether anything is new. `round_trip` is to another site,
-        `in_office` tells whether this node is a relay, and `root_key` whether that is on this disk."""
+        """Sample the machine and its running units, and return whether the metadata changed.
+
+        `round_trip` is the time to another site, `in_office` is whether this node is a relay, and
+        `root_key` is whether it has the root key.
+        """
         before = self.meta()
         self._stage, self._root_key = stage, root_key
         load = psutil.cpu_percent() / 100
@@ -99,7 +102,7 @@ class Presence:
             for view in mine[:MOST_ACTIVITIES]
         )
         after = self.meta()
-        # A load that wavers by a few percent is no news.
+        # Ignore load changes of a few percent.
         told, now = (
             (one.doing, one.buckets_done, one.stage, one.fitness, one.merits, one.root_key)
             for one in (before, after)

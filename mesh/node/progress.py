@@ -1,7 +1,7 @@
-"""How far a job is, as people see it: never less far than a moment ago, unless results of it were lost.
+"""Keeps a job's displayed progress from moving backwards, unless results were really lost.
 
-A unit's progress vanishes when its renderer ends, or its node dies, a moment before its result counts or others have
-caught up; a bar that follows that goes back and forth.
+A unit's partial progress disappears when its renderer exits or its node dies, shortly before the result is
+recorded or other nodes catch up. Without smoothing, the progress bar would jump back and forth.
 """
 
 from __future__ import annotations
@@ -10,13 +10,14 @@ from mesh.model.ids import JobId
 
 
 class Progress:
-    """Remembers what was shown of each job."""
+    """Remembers the progress last shown for each job."""
 
     def __init__(self) -> None:
         self._shown: dict[JobId, tuple[int, float]] = {}
 
     def shown(self, job: JobId, done: int, fraction: float) -> float:
-        """What to show of a job with `done` buckets, and with what is being rendered `fraction` of it."""
+        """Return the fraction to show. `done` counts finished buckets, and `fraction` includes running
+        units."""
         buckets, most = self._shown.get(job, (0, 0.0))
         if done >= buckets:
             fraction = max(fraction, most)

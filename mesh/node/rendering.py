@@ -1,4 +1,4 @@
-"""Carries out Render effects: unpack the scene, have the engine render, store the pixels, tell the machines."""
+"""Performs Render effects: unpacks the scene, runs the engine, stores the pixels and reports the result."""
 
 from __future__ import annotations
 
@@ -59,16 +59,20 @@ class _Running:
     unit: Unit
     scene: Digest
     limit: int
-    """The unit's stop, lowered by Shorten."""
+    """The end of the unit, which a Shorten effect can lower."""
     of_frame: int
-    """Buckets in a whole frame."""
+    """The number of buckets in a whole frame."""
     started: bool = False
-    """The engine has it; before, its scene is being unpacked."""
+    """Whether the engine has the unit. Until then, its scene is being unpacked."""
 
 
 class Rendering:
-    """`answer(event)` hands an event to the node's machines; `warn(job, sentence)` reaches people;
-    `rendered(buckets, of_frame)` counts; `cancelled(job)` is asked of jobs whose units are given up."""
+    """Renders units on this node.
+
+    `answer(event)` passes an event to the state machines, `warn(job, message)` logs a warning for users,
+    and `rendered(buckets, of_frame)` counts finished work. `cancelled(job)` returns whether a job was
+    cancelled.
+    """
 
     def __init__(
         self,
@@ -98,12 +102,12 @@ class Rendering:
         self.host = EngineHosts(self._pixels, threads, self._hear_all, environment, self._builds)
 
     def offer(self, engines: Sequence[Installed]) -> None:
-        """These are the renderers from now on."""
+        """Replace the set of available engine builds."""
         self._builds.clear()
         self._builds.update({(one.told.name, one.told.build): one.here for one in engines})
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve until cancelled. Whatever an earlier life left in the spool is removed first."""
+        """Serve until cancelled. First removes any files that a previous run left in the spool."""
         for folder in (self._scenes, self._pixels):
             await trio.to_thread.run_sync(remove_folder, folder)
             make_folder(folder)
@@ -124,7 +128,7 @@ class Rendering:
 
     @property
     def stage(self) -> Stage:
-        """What this node is at before the first pixels of its work."""
+        """The preparation stage that this node is in before it produces pixels."""
         if any(not running.started for running in self._running.values()):
             return Stage.OPENING
         return self.host.stage
@@ -132,7 +136,7 @@ class Rendering:
     def stop(self, effect: StopRender) -> None:
         running = self._running.pop(effect.attempt, None)
         if running is not None and running.started:
-            # Whoever gives up one unit of a job may well want the next, of the scene that is open.
+            # Unless the job was cancelled, its next unit may follow, so try to keep the scene open.
             self.host.stop(effect.attempt, 0.0 if self._cancelled(effect.job) else STOP_SECONDS)
 
     def shorten(self, effect: Shorten) -> None:
@@ -143,7 +147,8 @@ class Rendering:
                 self.host.shorten(effect.attempt, effect.stop)
 
     def keep_scenes(self, needed: set[Digest]) -> None:
-        """Remove the unpacked files of all other scenes, but for those that renderers have open, or are about to."""
+        """Remove unpacked scenes, except those in `needed` and those that renderers are using or about to
+        use."""
         self._unpacked.keep(needed | {running.scene for running in self._running.values()}, self.host.folders)
 
     def _start(self, task: Callable[..., object], *args: object) -> None:
@@ -186,8 +191,11 @@ class Rendering:
             self.host.shorten(effect.attempt, running.limit)
 
     async def _pieces(self, effect: Render, running: _Running) -> Sequence[Path]:
-        """What a last step is made of, as files. One that makes no sense is left out, and the renderer does that part again;
-        where this disk has lost one, or has no room, the step is for somebody to do anew."""
+        """Write the inputs of a post-processing step to files.
+
+        An invalid input is left out, and the renderer renders that part again. If an input is lost or the
+        disk is full, the attempt fails so that the step is rescheduled.
+        """
         most = effect.manifest.picture.payload_bytes
         files: list[Path] = []
         for number, pixels in enumerate(effect.pieces):
@@ -218,7 +226,7 @@ class Rendering:
             self._answer(Together(tuple(events)))
 
     def _hear(self, news: EngineNews) -> RenderProgress | RenderPreparing | RenderEnded | None:
-        """What to tell the machines at once."""
+        """Handle an engine event, and return the event to pass to the state machines immediately, if any."""
         running = self._running.get(news.attempt)
         if running is None:
             if isinstance(news, EngineDone) and isinstance(news.payload, Path):
@@ -242,7 +250,8 @@ class Rendering:
         return None
 
     def _stored(self, news: EngineDone, running: _Running, outcome: Outcome) -> RenderDone | RenderFailed:
-        """What became of a short payload, for the machines; those whose unit was given up ignore it."""
+        """Return the event for a small payload's outcome. The scheduler ignores it if the unit was
+        stopped."""
         self._running.pop(news.attempt, None)
         if isinstance(outcome, NotStored):
             return RenderFailed(running.job, running.unit, news.attempt, outcome.reason, unstored=True)
@@ -275,7 +284,7 @@ class Rendering:
 
     async def _report(self, news: EngineFailed, running: _Running) -> None:
         if not news.scene_needs and not news.unit_needs and await self._room.look() is not None:
-            # Whatever the engine says: without room it can neither keep its pixels nor anything else.
+            # A full disk is the real cause, whatever error the engine reports.
             if self._running.pop(news.attempt, None) is not None:
                 self._answer(
                     RenderFailed(running.job, running.unit, news.attempt, news.reason, unstored=True)
@@ -287,7 +296,7 @@ class Rendering:
             try:
                 log, _ = await self._disk.put_stream(with_log)
             except DiskFault:
-                # The failure itself matters more than its log.
+                # Report the failure even if its log cannot be stored.
                 log = None
         if self._running.pop(news.attempt, None) is not None:
             self._answer(
@@ -308,7 +317,7 @@ def _size_of(payload: Path) -> int:
     try:
         return payload.stat().st_size
     except OSError:
-        return 0  # storing it will say what is wrong
+        return 0  # storing the payload will report the error
 
 
 def _remove(payload: Path) -> None:

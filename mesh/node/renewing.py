@@ -1,4 +1,5 @@
-"""Keeps this node's certificate alive: carries out what `mesh/identity/renewal.py` decides, and says where it cannot."""
+"""Renews this node's certificate as `mesh/identity/renewal.py` decides, and warns if renewal keeps
+failing."""
 
 from __future__ import annotations
 
@@ -22,11 +23,11 @@ from mesh.node.journal import Journal
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 3600.0
-"""At most so long nobody looks: clocks are set, and machines sleep."""
+"""Maximum interval between checks, because the clock can be changed and the machine can be suspended."""
 
 
 PATIENCE = 5
-"""Tries in vain before people are told: a node that has just started needs some seconds to find the others."""
+"""Failed attempts before the user is warned. A new node needs a few seconds to find its peers."""
 
 
 class Renewing:
@@ -41,9 +42,9 @@ class Renewing:
         rng: random.Random,
         clock: Callable[[], datetime] = utc_now,
     ) -> None:
-        """`is_void` says whether the admin who signed the certificate is none any more; `admins` are the others in reach,
-        to whom `talk` connects; `adopt` keeps a certificate and its issuer's and uses them from then on, or raises OSError where it
-        cannot keep them."""
+        """`is_void` returns whether the certificate's issuer has been revoked. `admins` returns the other
+        reachable admin nodes, and `talk` connects to one. `adopt(certificate, issuer)` saves and uses a
+        new certificate, or raises OSError."""
         self._identity = identity
         self._is_void = is_void
         self._admins = admins
@@ -58,11 +59,11 @@ class Renewing:
         self._wake = trio.Event()
 
     def look_now(self) -> None:
-        """Something has changed that concerns the certificate."""
+        """Check the certificate now, because something that affects it has changed."""
         self._wake.set()
 
     async def run(self) -> None:
-        """Look after it until cancelled."""
+        """Keep the certificate valid until cancelled."""
         seconds = 0.0
         while True:
             with trio.move_on_after(seconds):
@@ -71,7 +72,7 @@ class Renewing:
             seconds = await self.step()
 
     async def step(self) -> float:
-        """Does what is to be done now; seconds until it is time to look again."""
+        """Perform the next step, and return the seconds until the next check."""
         identity, admins, now = self._identity(), self._admins(), self._clock()
         old = identity.certificate
         begins, ends = old.not_valid_before_utc, old.not_valid_after_utc
@@ -120,7 +121,7 @@ class Renewing:
         self._journal.say("certificate", f"this node's certificate is renewed until {ends:%Y-%m-%d}")
 
     def _warn(self, name: str, ends: datetime) -> None:
-        """Says once what people should know."""
+        """Warn that the certificate is expiring, without repeating the same warning."""
         sentence = renewal.warning(name, ends, self._clock())
         if sentence and sentence != self._warned:
             self._journal.say("certificate", sentence)

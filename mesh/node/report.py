@@ -1,4 +1,4 @@
-"""Builds the status snapshots that people and programs see from what the machines know."""
+"""Builds the status snapshots for users and programs from the state machines' views."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ SHOWN_FAILURES = 5
 
 
 def mesh_status(node: Node) -> MeshStatus:
-    """Everything at once, for the live view."""
+    """Return the complete status, for the live view."""
     known = node.core.scheduler.views
     views = {job: view for job in known.jobs() if (view := known.job(job)) is not None}
     told = reasons(node, views.get)
@@ -72,7 +72,7 @@ def mesh_status(node: Node) -> MeshStatus:
 
 
 def pace(jobs: Iterable[JobStatus]) -> float:
-    """Frames a minute, as `MeshStatus` has them."""
+    """Return the total rate of the running jobs in frames per minute."""
     return sum(
         (1.0 - job.fraction) * job.frames_total / job.eta_seconds * 60
         for job in jobs
@@ -81,7 +81,7 @@ def pace(jobs: Iterable[JobStatus]) -> float:
 
 
 def node_statuses(node: Node) -> tuple[NodeStatus, ...]:
-    """This node first, the others by name."""
+    """Return the status of this node, followed by the others sorted by name."""
     doing: dict[NodeId, list[ActivityView]] = {}
     for view in node.core.scheduler.views.activities():
         doing.setdefault(view.node, []).append(view)
@@ -127,13 +127,13 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
 
 
 def _address(node: Node, member: Member) -> Address:
-    """Where this node dials it, as far as it can."""
+    """Return the address at which this node would dial the member."""
     outside = member.meta.outside
     return outside if outside != NOWHERE and _is_outside(node, member) else member.address
 
 
 def _through(node: Node, member: Member) -> str:
-    """The relay that connections to it go through, or would."""
+    """Return the name of the relay that connections to the member use or would use."""
     relay = node.traffic.relay_to(member.node)
     if relay is None and member.meta.via and _is_outside(node, member):
         me = node.core.membership.view(node.me)
@@ -152,7 +152,7 @@ def _expiry(member: Member, *, here: bool) -> str:
 
 
 def verdicts(node: Node, convicted: NodeId) -> tuple[str, ...]:
-    """What is held against a node: a sentence for each job that it was caught in."""
+    """Describe a node's bans, with one message for each job in which it produced an incorrect result."""
     return tuple(
         _verdict(node, convicted, one) for one in node.core.scheduler.convictions.standing(convicted)
     )
@@ -164,7 +164,7 @@ def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
     manifest = node.core.scheduler.views.manifest(conviction.job)
     what = describe(unit, 1 if manifest is None else manifest.grid.count)
     names = listed(map(node.directory.node_name, witnesses))
-    return f"{name} gets no work: {names} found its {what} of {job} false; `mesh include {job} {name}` lets it work again"
+    return f"{name} is banned: {names} found its {what} of {job} incorrect; `mesh include {job} {name}` lifts the ban"
 
 
 def _activity(node: Node, view: ActivityView) -> ActivityStatus:
@@ -180,7 +180,7 @@ def _activity(node: Node, view: ActivityView) -> ActivityStatus:
 
 
 def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) -> Reasons:
-    """`job` looks up jobs, where somebody has looked at all of them already."""
+    """Create the explainer for waiting jobs. Pass `job` to reuse job views that were already built."""
     look_up = job or node.core.scheduler.views.job
     return Reasons(
         node.directory.node_name,
@@ -275,7 +275,7 @@ def _job(node: Node, job: JobId) -> str:
 
 
 def frame_statuses(node: Node, job: JobId, after: int, most: int) -> tuple[tuple[FrameStatus, ...], int]:
-    """Those beyond the first `after`, and how many are known then."""
+    """Return the frame statuses after the first `after`, and the position to continue from."""
     found, seen = node.core.scheduler.views.frames(job, after, most)
     statuses = (
         FrameStatus(
@@ -291,7 +291,7 @@ def frame_statuses(node: Node, job: JobId, after: int, most: int) -> tuple[tuple
 
 
 def failures(node: Node, view: JobView) -> tuple[str, ...]:
-    """Every failure that is still remembered, newest first, a sentence each: one for all frames that failed alike."""
+    """Describe the remembered failures, newest first. Frames that failed in the same way share a message."""
     count = view.manifest.grid.count
     alike: dict[tuple[NodeId, str, str], list[int]] = {}
     for failure in reversed(view.failures):

@@ -1,4 +1,4 @@
-"""A number that grows with everything that people may be watching, and lets them wait until it has."""
+"""A counter that increases whenever the node's status changes, so that clients can wait for changes."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ class Revision:
         self._changed = trio.Event()
 
     def bump(self) -> None:
-        """Something changed. Never waits; who watches looks once all that comes with it is done."""
+        """Record a change. Waiting tasks wake only after the caller has finished its current step."""
         self.number += 1
         if self._changed.statistics().tasks_waiting:
             self._changed.set()
             self._changed = trio.Event()
 
     async def wait_change(self, number: int) -> None:
-        """Until it is another than this one."""
+        """Wait until the revision differs from `number`."""
         while self.number == number:
             await self._changed.wait()

@@ -1,12 +1,13 @@
-"""Proofs of who submitted a job and who edited it, by the keys of this mesh, and whether he had the right.
+"""Signs and verifies jobs, edits, ledger logs and audit findings, and checks their authors' rights.
 
-A proof is a public key (32 bytes) and an Ed25519 signature (64) by the author's key, whose hash is its NodeId. A job is
-signed for one mesh, so that nobody but its submitter takes it to another. An edit counts if it is by the job's submitter
-or an admin; who keeps a job's ledger is decided by whichever member notices that a keeper is gone, so that register is
-open to every member. Where a proof's author is not known otherwise, as for a submitter and an auditor, it also carries its
-warrant, an admin's word that the key is a member's, and in which role. Expired warrants will do, and those of members
-removed since: whoever was one when it looked has looked, and nobody takes anything new from who is out. So it is with logs,
-whose authors may be long gone when somebody hears of them.
+A proof is the author's public key (32 bytes), whose hash is its NodeId, and an Ed25519 signature (64
+bytes). A job is signed for one mesh, so only its submitter can take it to another. An edit is valid if the
+job's submitter or an admin signed it. Any member may edit the list of keepers, because any member may
+notice that a keeper is gone.
+
+The proofs of submitters, auditors and log authors also carry a warrant: an admin's signed statement of the
+key's membership and role. Expired warrants and those of removed members are accepted. Their past work
+stays valid, it may arrive long after they left, and no node accepts new messages from them.
 """
 
 from __future__ import annotations
@@ -30,13 +31,13 @@ from mesh.wire.records import JobRecord
 _KEY = 32
 _PROOF = _KEY + 64
 _OPEN = frozenset({EditName.KEEPERS})
-"""Registers that any member may write."""
+"""The registers that any member may write."""
 _FOR_EVERY_RELEASE = frozenset({EditName.CANCELLED, EditName.KEEPERS})
 """Registers that must reach every node, so their edits never carry added fields."""
 
 
 class Signer(Protocol):
-    """What rights need of an identity (`mesh/identity/identity.py`)."""
+    """The part of an identity (`mesh/identity/identity.py`) that signing needs."""
 
     @property
     def node_id(self) -> NodeId: ...
@@ -53,18 +54,18 @@ class Signer(Protocol):
 
 
 class NodeRights:
-    """`identity` gives this node's keys and certificate as they are now."""
+    """`identity` returns this node's current keys and certificate."""
 
     def __init__(self, identity: Callable[[], Signer], trust: Trust) -> None:
         self._identity = identity
         self._trust = trust
 
     def sign_job(self, job: JobId, policy: JobPolicy) -> bytes:
-        """The proof that a job and its terms are this node's."""
+        """Return the proof that this node submitted the job with this policy."""
         return self._prove_member(self._of_job(job, policy))
 
     def steers(self, submitter: NodeId) -> bool:
-        """Whether this node may edit the jobs of `submitter`."""
+        """Return whether this node may edit the jobs of `submitter`."""
         identity = self._identity()
         return identity.node_id == submitter or identity.may(Right.STEER)
 
@@ -110,11 +111,12 @@ class NodeRights:
         return self._is_members(auditor, _of_finding(job, submitter, fact), fact.proof)
 
     def _of_job(self, job: JobId, policy: JobPolicy) -> bytes:
-        """What a submitter signs."""
+        """Return the bytes that a submitter signs."""
         return b"render-mesh job" + self._identity().fingerprint + job + encode_record(policy)
 
     def _of_log(self, head: LogHead) -> bytes:
-        """What an author signs. A node has one key in every mesh, so it says for which."""
+        """Return the bytes that a log's author signs. They name the mesh, because a node keeps its key
+        across meshes."""
         return b"render-mesh log" + self._identity().fingerprint + encode_record(head)
 
     def _is_members(self, author: NodeId, statement: bytes, proof: bytes) -> bool:
@@ -128,15 +130,16 @@ class NodeRights:
         return len(proof) == _PROOF and verify(proof[:_KEY], author, statement, proof[_KEY:])
 
     def _is_admins(self, key: bytes) -> bool:
-        """Also of one that was removed since: its edits have spread already, and by itself it can make no new ones known."""
+        """Return whether `key` is an admin's. A removed admin counts too: its edits have already spread,
+        and it cannot publish new ones."""
         return key in self._trust.issuers or self._trust.was_admin(key)
 
 
 def _of_edit(job: JobId, edit: Edit) -> bytes:
-    """What an edit's author signs: all of it but the proof."""
+    """Return the bytes that an edit's author signs: everything except the proof."""
     return b"render-mesh edit" + job + encode_record(replace(edit, proof=b""))
 
 
 def _of_finding(job: JobId, submitter: NodeId, fact: AuditFact) -> bytes:
-    """What an auditor signs: all of it but the proof, and whose job it is, for that is who may pardon."""
+    """Return the bytes that an auditor signs. They include the submitter, who may lift the resulting ban."""
     return b"render-mesh finding" + job + submitter + encode_record(replace(fact, proof=b""))

@@ -1,7 +1,7 @@
-"""Whether this node's disks take what is written. While one does not, nothing new is rendered here.
+"""Monitors free disk space. The node starts no new units while one of its disks is full.
 
-What is being rendered then is to be stored all the same, so a node stops before the last of a disk is used, and frees
-what its cache need not hold. Quotas and other limits show only when something is refused.
+Running units still need to store their results, so the node stops before the disk is completely full, and
+evicts unpinned blocks first. Quotas and other limits are detected only when a write fails.
 """
 
 from __future__ import annotations
@@ -21,32 +21,33 @@ LOOK_SECONDS = 2.0
 
 _LEFT = 512 << 20
 _LEFT_PART = 50
-"""Bytes of a disk that are left free, or this part of a small one."""
+"""The space to keep free: this many bytes, or this fraction of a small disk."""
 
 
 class Room:
     def __init__(
         self, store: BlockStore, folders: tuple[Path, ...], changed: Callable[[DiskFault | None], None]
     ) -> None:
-        """`folders` are written to beside the store's; `changed` gets what is the matter, or None once nothing is."""
+        """Monitors the store's folder and `folders`. `changed` is called with the fault, or None when it
+        clears."""
         self._store = store
         self._folders = tuple(dict.fromkeys((store.folder, *folders)))
         self._changed = changed
         self.fault: DiskFault | None = None
-        """Why nothing new is rendered here."""
+        """The disk fault that currently stops new units, if any."""
 
     def refused(self, error: DiskFault) -> None:
-        """Something could not be written."""
+        """Record a failed write."""
         self._take(error)
 
     async def run(self) -> None:
-        """Look after it until cancelled."""
+        """Check the disks periodically until cancelled."""
         while True:
             await self.look(closely=self.fault is not None)
             await trio.sleep(LOOK_SECONDS)
 
     async def look(self, *, closely: bool = True) -> DiskFault | None:
-        """What is the matter, if anything is; `closely`: by writing something."""
+        """Check the disks and return the fault, if any. With `closely`, also try a test write."""
         found = await trio.to_thread.run_sync(self._look, closely, abandon_on_cancel=True)
         self._take(found)
         return found

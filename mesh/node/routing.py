@@ -1,4 +1,5 @@
-"""How this node reaches others, and how fast: from what they say of themselves, where we have dialled them, and mesh.toml."""
+"""Determines the routes and rate limits to other nodes, from their metadata, past connections and
+mesh.toml."""
 
 from __future__ import annotations
 
@@ -26,7 +27,7 @@ class Routing:
         }
 
     def to(self, node: NodeId) -> Directions | None:
-        """None where it is not known."""
+        """Return the routes to `node`, or None if it is unknown."""
         member, me = self._membership.view(node), self._membership.view(self._membership.me)
         if member is None or me is None:
             met = self._reach.address_of(node)
@@ -35,23 +36,23 @@ class Routing:
         if member.meta.site == me.meta.site:
             if me.meta.site or not self._reach.seems_outside(node):
                 return Directions((member.address,), relays)
-            # That neither knows of a site yet does not make neighbours of us: the way that has led there may be the only one.
+            # Two nodes without a site need not be on one network, so keep the route that has worked.
             met = self._reach.address_of(node) or member.address
             proxies = dict.fromkeys((None, *self._site.proxies_to(met)))
             return Directions(tuple(dict.fromkeys((member.address, met))), relays, tuple(proxies))
-        # Where our own relays get, we get.
+        # Our own relays can forward to any node that they reach.
         relays += tuple(relay for relay in self._nodes(me.meta.via) if relay not in relays)
         address = member.meta.outside
         if address == NOWHERE:
-            # Who names relays has found out that others cannot dial it.
+            # A node that lists relays has found that it cannot be dialled.
             likely = NOWHERE if member.meta.via else self._reach.was_open_at(node) or member.address
             address = self._reach.address_of(node) or likely
         addresses = () if address == NOWHERE else (address,)
         return Directions(addresses, relays, self._site.proxies_to(address), can_dial_us=not me.meta.via)
 
     def pace(self, node: NodeId) -> Pace | None:
-        """How fast and when blocks may travel between this node and another: as the link says that leads to its site, else as
-        the first one with limits does."""
+        """Return the rate limiter for blocks to and from `node`. A site without its own link entry uses
+        the limits of the first link that sets any."""
         member, me = self._membership.view(node), self._membership.view(self._membership.me)
         if not self._paces or member is None or me is None or member.meta.site == me.meta.site:
             return None
@@ -62,14 +63,14 @@ class Routing:
         return next(iter(self._paces.values()))
 
     def is_closed(self, node: NodeId) -> bool:
-        """Whether no blocks travel to and from it at this hour."""
+        """Return whether the link to `node` is outside its transfer hours."""
         pace = self.pace(node)
         return pace is not None and not pace.is_open
 
     def has_closed_link(self) -> bool:
-        """At this hour."""
+        """Return whether any link is outside its transfer hours."""
         return not all(pace.is_open for pace in self._paces.values())
 
     def _nodes(self, handles: Iterable[Handle]) -> tuple[NodeId, ...]:
-        """Those of them that are known."""
+        """Resolve handles to node ids, skipping unknown ones."""
         return tuple(node for node in map(self._membership.node_of, handles) if node is not None)

@@ -1,7 +1,7 @@
-"""The node's interpreter: carries the machines' effects out with sockets, disks and processes, under trio.
+"""Runs a node under trio: performs the effects of the state machines with sockets, disks and processes.
 
-`feed` is the one way in: every datagram, message, timer and answer becomes an event for the core, and the
-effects that come back are started at once, in order. Nothing here decides anything.
+`feed` is the only entry point. Every datagram, message, timer and result becomes an event for the core,
+and the returned effects are started immediately, in order. All decisions are made by the state machines.
 """
 
 from __future__ import annotations
@@ -90,17 +90,17 @@ from mesh.wire.roster import RosterNews, Statement
 logger = logging.getLogger(__name__)
 
 KEYS_SECONDS = 60
-"""Between two looks at the keys on the disk."""
+"""Interval between checks of the key files."""
 
 SCENES_SECONDS = 10
-"""Between two looks for unpacked scenes that nobody needs."""
+"""Interval between cleanups of unpacked scenes."""
 
 WAKE_SECONDS = 5.0
-"""Shorter sleeps are as good as none."""
+"""Suspends shorter than this are ignored."""
 
 
 class Node:
-    """Everything one node is. Make it, then `run` it once."""
+    """A node and all its components. Create it, then call `run` once."""
 
     def __init__(
         self,
@@ -112,8 +112,8 @@ class Node:
         known: Sequence[Address],
         resources: ExitStack,
     ) -> None:
-        """`known` is where other members may be: they are asked for until somebody is there. `resources` closes the
-        stores once the node has stopped."""
+        """`known` lists addresses to contact until a member answers. `resources` closes the stores after
+        the node has stopped."""
         rng = random.Random(secrets.randbits(64))
         self.config = config
         self.paths = paths
@@ -263,17 +263,17 @@ class Node:
 
     @property
     def identity(self) -> Identity:
-        """As it is now: keys and certificates are renewed."""
+        """The current identity. It changes when keys or certificates are renewed."""
         return self.seals.identity
 
     @property
     def traffic(self) -> Traffic:
         return self._traffic
 
-    # --- life -----------------------------------------------------------------------------------------
+    # --- lifecycle ------------------------------------------------------------------------------------
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve until `stopping` is set, or cancelled."""
+        """Run until `stopping` is set or the task is cancelled."""
         async with trio.open_nursery() as nursery:
             await nursery.start(self.disk.run)
             await nursery.start(self.rendering.run)
@@ -323,7 +323,7 @@ class Node:
         self.feed(gossip.Heard((news.address,), news.beacon.node))
 
     def _move(self, address: Address) -> None:
-        """This machine's network is another, and others reach this node at `address`."""
+        """Handle a change of network. Peers now reach this node at `address`."""
         self._traffic.redial()
         self.feed(gossip.Moved(address))
         self.feed(sites.Moved(address))
@@ -339,11 +339,12 @@ class Node:
         return self.core.membership.others()
 
     def say(self, statement: Statement, *rest: Statement) -> None:
-        """Put what an admin has signed into the roster, for every node to know."""
+        """Add statements signed by an admin to the roster, which replicates them to every node."""
         self.feed(roster.Say(statement, rest))
 
     def _dismissed(self, by: NodeId, proof: bytes) -> None:
-        """`by` says that this node was removed: believed where an admin has signed it."""
+        """Handle a peer's claim that this node was removed. The roster accepts it only if an admin signed
+        it."""
         try:
             message = decode(proof, len(proof))
         except BadMessage:
@@ -352,21 +353,21 @@ class Node:
             self.feed(MessageReceived(by, message))
 
     def rotate_key(self) -> int:
-        """Make a new mesh key and send it around; its number. Raises NotIssuer."""
+        """Create and distribute a new mesh key, and return its number. Raises NotIssuer."""
         key = self.identity.next_mesh_key()
         self.feed(RotateKey(news_of(key)))
         self.say(rotation(self.identity, key.number))
         return key.number
 
     def _adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
-        """Keep and use a renewed certificate. Raises OSError where it cannot be kept."""
+        """Save and use a renewed certificate. Raises OSError if it cannot be saved."""
         self.seals.renew(certificate, issuer)
         self._keys.use(self.identity)
         self._traffic.use(self.identity)
         self.feed(gossip.Vouched())
 
     async def leave(self) -> None:
-        """Hand work back, say goodbye, and stop."""
+        """Hand back unfinished work, announce the departure, and stop."""
         self.feed(sched.Leave())
         self.feed(gossip.Leave())
         await self.stopping.wait()
@@ -374,10 +375,12 @@ class Node:
     # --- events in, effects out -----------------------------------------------------------------------
 
     def feed(self, event: object) -> None:
-        """Hand an event to the machines and carry out what they want. Never waits, and never raises: a mistake of ours
-        costs the event or the effect that it was met at."""
+        """Pass an event to the state machines and start the resulting effects.
+
+        Never blocks and never raises. An internal error drops only the event or effect that caused it.
+        """
         effects = []
-        with self._mistakes.survived(event):  # a machine could not even begin anew
+        with self._mistakes.survived(event):  # reached only if a machine's recovery fails too
             effects = self.core.handle(event, trio.current_time())
         for effect in effects:
             with self._mistakes.survived(effect):

@@ -1,4 +1,4 @@
-"""The scheduler's numbers, from those that people set in mesh.toml."""
+"""Builds the scheduler's configuration from the [jobs] settings in mesh.toml."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
-"""The node's identity as it is now, and its mesh keys: what seals and unseals its datagrams, and what the keyring
-machine decides about them.
+"""Holds the node's current identity and mesh keys, and seals and unseals datagrams with them.
 
-Whoever still seals under an old key, having slept through a rotation, is answered under that key, or it could
-not read that it is out of date.
+A peer that missed a key rotation is answered with its old key. Otherwise it could not read the message
+that its key is out of date.
 """
 
 from __future__ import annotations
@@ -35,23 +34,23 @@ def key_in(news: MeshKeyNews) -> MeshKey:
 class Seals:
     def __init__(self, identity: Identity) -> None:
         self.identity = identity
-        """With the newest keys and certificate: replaced, and kept on disk, when one is learned, forgotten or renewed."""
+        """The current identity. It is replaced and saved whenever a key or certificate changes."""
         self._sealer = Sealer(identity.gossip_keys)
         self._behind: OrderedDict[Address, KeyId] = OrderedDict()
 
     def renew(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
-        """Raises OSError, and changes nothing, where they cannot be kept."""
+        """Save and use a renewed certificate. If saving fails, raises OSError and changes nothing."""
         self.identity = self.identity.with_certificate(certificate, issuer)
 
     def appoint(self, own_issuer: x509.Certificate | None) -> None:
-        """This node is an admin's from now on, or no longer. Raises OSError where that cannot be kept."""
+        """Save this node's issuer certificate, or remove it if None. Raises OSError."""
         self.identity = self.identity.with_issuer(own_issuer)
 
     def seal(self, to: Address, plain: bytes) -> bytes:
         return self._sealer.seal(plain, self._behind.get(to))
 
     def unseal(self, source: Address, sealed: bytes) -> bytes | None:
-        """None for what no member sealed, or what was heard before."""
+        """Return the plaintext, or None if the datagram is a replay or was not sealed by a member."""
         try:
             plain = self._sealer.unseal(sealed)
         except BadSeal:
@@ -66,11 +65,11 @@ class Seals:
         return plain
 
     def is_behind(self, source: Address) -> bool:
-        """Whether the last datagram from there was under an old key."""
+        """Return whether the last datagram from `source` used an old key."""
         return source in self._behind
 
     def notice(self, news: object) -> None:
-        """Does what the keyring machine decided."""
+        """Apply a decision of the keyring state machine."""
         match news:
             case KeyLearned(news=learned):
                 self._sealer.add(key_in(learned))
@@ -83,7 +82,7 @@ class Seals:
                 self._keep(tuple(key for key in self.identity.gossip_keys if key.number != number))
 
     def _keep(self, keys: tuple[MeshKey, ...]) -> None:
-        # However many new ones come at once, the one that is sealed under stays.
+        # Always keep the key in use, however many new keys arrive at once.
         current = self._sealer.current
         others = [key for key in keys if key.number % 256 != current]
         for old in others[MAX_GOSSIP_KEYS - 1 :]:
@@ -92,12 +91,12 @@ class Seals:
         try:
             self.identity = self.identity.with_gossip_keys(kept)
         except OSError as error:
-            # They hold for this life; the next one is told of them by the others, over its own connections.
-            logger.warning("mesh keys cannot be kept in %s: %s", self.identity.folder, error.strerror)
+            # Keep the keys in memory. After a restart, peers send them again over TLS.
+            logger.warning("Cannot save the mesh keys in %s: %s", self.identity.folder, error.strerror)
             self.identity = replace(self.identity, gossip_keys=kept)
 
     def _older(self) -> set[KeyId]:
-        """Keys older than the one that is sealed under."""
+        """Return the keys that are older than the key in use."""
         current = self._sealer.current
         numbers = [key.number for key in self.identity.gossip_keys]
         used = next(number for number in numbers if number % 256 == current)

@@ -1,4 +1,4 @@
-"""Says so while a node that ought to have company has none: what was tried, and where to look."""
+"""Detects that a node has lost all its peers, and explains what was tried and what to check."""
 
 from __future__ import annotations
 
@@ -13,14 +13,17 @@ from mesh.net.interfaces import all_interfaces, describe_search
 from mesh.wire.effects import Address
 
 PATIENCE = 10.0
-"""Seconds; nodes that are up answer within one or two."""
+"""Seconds to wait before warning. Running nodes answer within one or two."""
 _NAMED = 4
-_LEFT = " Their jobs wait until one does; `mesh retry JOB` has one go on here all the same."
+_LEFT = " Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone."
 
 
 def misses_others(missed: bool, states: Collection[NodeState]) -> bool:
-    """Whether others ought to be here and none is. `missed` is what this was before, `states` are those of all others that
-    are known. Who said goodbye is not missed; who has been away for so long that it was forgotten still is."""
+    """Return whether peers are expected but none is online.
+
+    `missed` is the previous result, and `states` holds the states of all known peers. A peer that left
+    cleanly is not expected. A dead peer is still expected after it has been forgotten.
+    """
     if not states:
         return missed
     return NodeState.DEAD in states and not {NodeState.ALIVE, NodeState.SUSPECT} & set(states)
@@ -28,18 +31,18 @@ def misses_others(missed: bool, states: Collection[NodeState]) -> bool:
 
 class Searching:
     def __init__(self, config: NodeConfig, port: int, known: Sequence[Address]) -> None:
-        """`known` are the addresses of others that were known from before, `port` is this node's own."""
+        """`known` lists the peer addresses known at start-up, and `port` is this node's port."""
         self._config = config
         self._port = port
         self._known = known
         self._missed = bool(known)
         self._since: float | None = None
         self.sentence = ""
-        """What people are to know; empty while there is company, or none to be expected."""
+        """The warning for users. Empty while a peer is online or none is expected."""
 
     def look(self, others: Sequence[tuple[NodeState, Address]], waiting: bool, now: float) -> bool:
-        """Returns whether there is something new to be said. `others` are all that are known, `waiting` tells whether jobs
-        wait for them to answer."""
+        """Update the warning, and return whether a new one was raised. `others` lists all known peers, and
+        `waiting` is whether jobs are waiting for them."""
         self._missed = misses_others(self._missed, {state for state, _ in others})
         if not self._missed:
             self._since, self.sentence = None, ""
@@ -56,25 +59,25 @@ class Searching:
 
 
 def what_was_tried(config: NodeConfig, port: int, asked: Sequence[Address]) -> str:
-    """And what may be wrong. `asked` are addresses of others, `port` is this node's own."""
+    """Describe the search and its likely problems. `asked` lists peer addresses, and `port` is our port."""
     named = [write_endpoint(address) for address in asked[:_NAMED]]
     if len(asked) > _NAMED:
         named.append(f"{len(asked) - _NAMED} more")
     beacons = f" and UDP {config.discovery.port}" if config.discovery.enabled else ""
     host = config.listen.host
     lost = (
-        f" It is to listen on {host} alone, which is no address of this machine now."
+        f" This node listens only on {host}, which is not currently an address of this machine."
         if _is_gone(host)
         else ""
     )
     return (
-        f"Tried {', '.join(named)}, and {describe_search(config.discovery)}.{lost} This node goes on looking; if others "
-        f"run, check that no firewall stops TCP and UDP {port}{beacons}."
+        f"Tried {', '.join(named)}, and {describe_search(config.discovery)}.{lost} This node keeps searching. If other nodes "
+        f"are running, check that no firewall blocks TCP and UDP {port}{beacons}."
     )
 
 
 def _is_gone(host: str) -> bool:
-    """Whether it is an address that this machine would have to have, and has not."""
+    """Return whether `host` is a specific address that this machine does not currently have."""
     if is_name(host) or ip_address(host).is_unspecified or ip_address(host).is_loopback:
         return False
     return host not in {interface.address for interface in all_interfaces()}

@@ -1,4 +1,4 @@
-"""A node's own signature, and what others' signatures and warrants are worth: for the membership machine."""
+"""Signs this node's gossip records, and verifies the signatures and warrants of other nodes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from mesh.node.trust import Trust
 
 
 class Keys:
-    """A node's signature for the membership machine."""
+    """The signing interface that the membership state machine uses."""
 
     def __init__(self, identity: Identity, trust: Trust) -> None:
         self.public_key = identity.public_key
@@ -19,12 +19,13 @@ class Keys:
         self.use(identity)
 
     def use(self, identity: Identity) -> None:
-        """Its certificate was renewed, and so its warrant."""
+        """Use the warrant of a renewed certificate."""
         self.warrant = identity.warrant
 
     def verify(self, node: NodeId, public_key: bytes, data: bytes, signature: bytes) -> bool:
         return verify(public_key, node, data, signature)
 
     def vouches(self, public_key: bytes, warrant: bytes) -> bool:
-        """Also for ourselves, who may know of no admin yet."""
+        """Return whether the key belongs to a member. Our own key always does, even before any admin is
+        known."""
         return public_key == self.public_key or self._trust.role(public_key, warrant, time.time()) is not None

@@ -1,4 +1,4 @@
-"""Tries, step by step, whether this node and those of other sites reach each other, and says what to open where they do not."""
+"""Implements `mesh sites check`: tests the connections within and between sites, and suggests fixes."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ from mesh.node.runtime import Node
 from mesh.sites.events import NOWHERE, Seen
 
 _MOST_TRIED = 16
-"""Nodes of this site that are dialled."""
-_LINE = "If it has worked before, see to the lines of both sites. Else"
+"""Maximum number of nodes to dial at this site."""
+_LINE = "If this worked before, check the internet connections of both sites. Otherwise,"
 _MOST_WITNESSES = 3
-"""Nodes of other sites that are asked how they see this one, until one answers."""
+"""Maximum number of attempts to get a reachability check from another site."""
 _PATIENCE = 20.0
-"""Seconds for each step; whoever has asked gives up after 30."""
+"""Timeout for each step in seconds. The client gives up after 30."""
 _YOUNG = 60.0
-"""Seconds in which a node that has started finds out how it gets out, and how it is reached."""
+"""Seconds that a new node may need to discover its routes and its reachability."""
 
 
 async def check_sites(node: Node) -> SitesCheck:
     uptime = node.presence.uptime
     steps = await _steps(node)
     if uptime < _YOUNG and not all(step.done for step in steps):
-        found = f"This node had run for only {uptime:.0f} s, and may still be finding its ways."
+        found = f"This node had run for only {uptime:.0f} s, and may still be discovering its routes."
         steps.append(
             CheckStep(False, found, "Before you change anything, run `mesh sites check` again in a minute.")
         )
@@ -55,7 +55,7 @@ async def _steps(node: Node) -> list[CheckStep]:
         tries.append(partial(_outside, node))
         tries += [partial(_site, node, site) for site in others]
     if not tries:
-        advice = "Let others in with `mesh invite`, or see `mesh status` for what was tried to find them."
+        advice = "Add nodes with `mesh invite`, or run `mesh status` to see how this node searched for them."
         return [CheckStep(False, "No other node is known here.", advice)]
     steps: dict[int, Sequence[CheckStep]] = {}
 
@@ -69,7 +69,7 @@ async def _steps(node: Node) -> list[CheckStep]:
 
 
 async def _near(node: Node, members: Sequence[Member]) -> Sequence[CheckStep]:
-    """The nodes of this site."""
+    """Check the connections to the nodes of this site."""
     failed: dict[Member, str] = {}
 
     async def attempt(member: Member) -> None:
@@ -89,7 +89,7 @@ async def _near(node: Node, members: Sequence[Member]) -> Sequence[CheckStep]:
     )
     for member, reason in failed.items():
         where = write_endpoint(member.address)
-        advice = f"Let TCP and UDP port {member.address[1]} through its firewall; if it stands elsewhere, give it a site of its own by `mesh join --site`."
+        advice = f"Open TCP and UDP port {member.address[1]} in its firewall. If it is on another network, give it its own site with `mesh join --site`."
         steps.append(
             CheckStep(False, f"{member.name}, of this site, does not answer at {where}: {reason}.", advice)
         )
@@ -97,28 +97,28 @@ async def _near(node: Node, members: Sequence[Member]) -> Sequence[CheckStep]:
 
 
 async def _outside(node: Node) -> Sequence[CheckStep]:
-    """Whether nodes of other sites can dial this one, and what they do where they cannot."""
+    """Check whether other sites can reach this node, directly or through a relay."""
     seen = await _sight(node)
     if seen is None:
-        advice = f"{_LINE} it has to reach one of them itself: let outgoing TCP connections to their port through (7401, or 443 where they listen there), or name a `proxy` under [[site.links]] in mesh.toml."
-        return [CheckStep(False, "No node of another site could be asked how it sees this one.", advice)]
+        advice = f"{_LINE} allow outgoing TCP connections from this node to their port (7401, or 443 if they listen there), or set a `proxy` under [[site.links]] in mesh.toml."
+        return [CheckStep(False, "No node of another site answered the reachability check.", advice)]
     witness = node.directory.node_name(seen.by)
     if seen.dialled != NOWHERE:
-        found = f"Other sites can dial this node at {write_endpoint(seen.dialled)}; {witness} has tried."
+        found = f"Other sites can dial this node at {write_endpoint(seen.dialled)}; {witness} confirmed it."
         return [CheckStep(True, found)]
     router = f"the router at {seen.host}" if seen.host else "the router"
-    direct = f"have {router} hand TCP port {node.surroundings.address[1]} on to this machine."
+    direct = f"forward TCP port {node.surroundings.address[1]} on {router} to this machine."
     relays = [relay for relay in node.core.reach.via if node.traffic.connected(relay)]
     if relays:
         names = listed(map(node.directory.node_name, relays))
-        advice = f"Nothing has to be done. To be dialled directly, {direct}"
+        advice = f"No action is needed. To allow direct connections, {direct}"
         return [CheckStep(True, f"Other sites cannot dial this node, and reach it through {names}.", advice)]
     found = f"{witness} cannot dial this node, and no relay has a connection to it."
-    return [CheckStep(False, found, _no_relay(node) or f"One way is to {direct}")]
+    return [CheckStep(False, found, _no_relay(node) or f"To fix this, {direct}")]
 
 
 async def _sight(node: Node) -> Seen | None:
-    """What the first says that can be asked."""
+    """Return the result of the first reachability check that a peer answers."""
     with trio.move_on_after(_PATIENCE):
         for _ in range(_MOST_WITNESSES):
             for wanted in node.core.reach.questions():
@@ -129,17 +129,17 @@ async def _sight(node: Node) -> Seen | None:
 
 
 async def _reach(node: Node, other: NodeId, deadline: float) -> NodeId | None:
-    """Through which relay, if through any. Raises Broken."""
+    """Connect to `other` and return the relay that was used, if any. Raises Broken."""
     with trio.move_on_at(deadline):
         return await node.traffic.reach(other)
     raise Broken(f"no answer for {_PATIENCE:g} s")
 
 
 async def _site(node: Node, site: str) -> Sequence[CheckStep]:
-    """Whether this node reaches somebody of another site: any of its relays."""
+    """Check whether this node can reach any relay of another site."""
     name = site_words(site)
     elected = node.core.membership.relays(site_group(site))
-    if not elected.active:  # its last node has gone since the check began
+    if not elected.active:  # the site's last node left during the check
         return []
     began = trio.current_time()
     tries = [partial(_reach, node, relay, began + _PATIENCE) for relay in elected.active + elected.reserve]
@@ -157,15 +157,15 @@ def _advice(node: Node, relays: Sequence[NodeId]) -> str:
     for relay in relays:
         member = node.core.membership.view(relay)
         if member is not None and member.meta.outside != NOWHERE:
-            return f"{_LINE} let outgoing TCP connections to {write_endpoint(member.meta.outside)} through the firewall here, or name a `proxy` under [[site.links]] in mesh.toml."
+            return f"{_LINE} allow outgoing TCP connections to {write_endpoint(member.meta.outside)} in this site's firewall, or set a `proxy` under [[site.links]] in mesh.toml."
     return (
         _no_relay(node)
-        or "Run `mesh sites check` there: one of its nodes has to reach others, or to be reached by them."
+        or "Run `mesh sites check` there: one of its nodes must be able to dial another site, or to accept connections from one."
     )
 
 
 def _no_relay(node: Node) -> str:
-    """Where none of those that other sites can dial is there and willing to be a relay, what to do about it."""
+    """Return advice if no publicly reachable node is online and willing to relay, or else an empty string."""
     dialled = [one for one in node.core.membership.members() if one.meta.outside != NOWHERE]
     here = [one for one in dialled if one.state is NodeState.ALIVE and not one.out_of_reach]
     if not dialled or any(one.meta.fitness != NEVER for one in here):
@@ -174,5 +174,5 @@ def _no_relay(node: Node) -> str:
     if here:
         return f"No node that can be dialled from outside is willing to be a relay: start {names} with `mesh join --relay auto`."
     if all(one.out_of_reach for one in dialled):
-        return f"All nodes that can be dialled from outside are out of reach: see to this site's line, and to that of {names}."
-    return f"No node that can be dialled from outside is here to be a relay: bring {names} back."
+        return f"All nodes that can be dialled from outside are unreachable: check the internet connections of this site and of {names}."
+    return f"No node that can be dialled from outside is online to be a relay: start {names} again."

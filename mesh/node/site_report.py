@@ -1,4 +1,4 @@
-"""Tells people and programs of sites: who speaks for each and why, how its nodes are reached, and what the way there is like."""
+"""Builds the status of sites: their relays and why they were elected, their reachability, and their links."""
 
 from __future__ import annotations
 
@@ -98,16 +98,16 @@ def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> Sit
 
 
 def why(office: Office, state: NodeState, fitness: int) -> str:
-    """A node has an office, or none."""
+    """Explain why a node is or is not a relay."""
     if state is NodeState.SUSPECT and office is Office.NONE:
         return "it does not answer"
     if fitness == NEVER:
-        return "set so, or just started" if office is Office.NONE else "for want of others"
-    return "it is always to be one" if fitness == ALWAYS else f"fitness {fitness} of {ALWAYS}"
+        return "relaying is off, or it just started" if office is Office.NONE else "no other candidate"
+    return "configured to always relay" if fitness == ALWAYS else f"fitness {fitness} of {ALWAYS}"
 
 
 def _groups(node: Node, sites: list[str]) -> tuple[GroupStatus, ...]:
-    """Those that are more than one site."""
+    """Return the groups that contain more than one site."""
     below: dict[str, int] = {}
     for site in sites:
         for group in groups_of(site)[1:]:
@@ -121,7 +121,7 @@ def _groups(node: Node, sites: list[str]) -> tuple[GroupStatus, ...]:
 
 
 def _flows(node: Node) -> tuple[FlowStatus, ...]:
-    """By site: the most first."""
+    """Return the relayed traffic for each pair of sites, largest first."""
     streams: dict[tuple[str, str], list[int]] = {}
     for flow in node.traffic.flows:
         ends = (node.core.membership.view(end) for end in (flow.caller, flow.callee))

@@ -1,7 +1,7 @@
-"""Notices that this machine slept, by clocks that nobody sets: the time of day may jump by hours, and means nothing.
+"""Detects that the machine was suspended, without relying on the wall clock, which can be changed.
 
-A steady clock may stand still while the machine is asleep (Linux, macOS); another one counts on there, and the
-difference grows by the time asleep.
+On Linux and macOS the monotonic clock stops during suspend, while a second clock keeps counting. Their
+difference grows by the time spent suspended.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 
 Clock = Callable[[], float]
-"""Seconds since some moment."""
+"""Returns seconds since an arbitrary starting point."""
 
 
 _COUNTING = {"linux": "CLOCK_BOOTTIME", "darwin": "CLOCK_MONOTONIC"}
@@ -26,13 +26,13 @@ def sleepless() -> float:
 
 class Slumber:
     def __init__(self, steady: Clock, through_sleep: Clock = sleepless) -> None:
-        """`steady` is the clock that the machines are given."""
+        """`steady` is the clock that the state machines use."""
         self._steady = steady
         self._through_sleep = through_sleep
         self._ahead = self._difference()
 
     def asleep(self) -> float:
-        """Seconds that the machine slept since this was last asked, and that `steady` did not count."""
+        """Return the seconds spent suspended since the last call, which `steady` did not count."""
         before, self._ahead = self._ahead, self._difference()
         return max(0.0, self._ahead - before)
 

@@ -1,4 +1,4 @@
-"""Measures once a second what this node could do as a relay; `mesh/sites/fitness.py` makes one number of it."""
+"""Samples this node's suitability as a relay once a second. `mesh/sites/fitness.py` computes the score."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from mesh.config.settings import RelayDuty
 from mesh.sites.fitness import fitness, merits, to_tell
 
 _FADE = 0.999
-"""Of the highest rate seen, so much is left after a second: what the network carried an hour ago says little."""
+"""Decay of the peak rate per second. A rate measured an hour ago says little about the network now."""
 _SMOOTH = 0.02
-"""Weight of the newest second in the load."""
+"""Weight of the latest sample in the average load."""
 
 
 class Stamina:
@@ -24,11 +24,11 @@ class Stamina:
         self._rate = 0.0
         self._load = 0.0
         self.told = 0
-        """What others are to know."""
+        """The fitness that is announced to other nodes."""
         self.merits = 0
 
     def look(self, load: float, *, is_open: bool, round_trip: float | None, in_office: bool) -> None:
-        """To be called about once a second, with the busy share of the machine."""
+        """Take a sample. Call this about once a second, with the processor load from 0 to 1."""
         now, moved = time.monotonic(), _bytes_moved()
         rate = (moved - self._bytes) / max(0.1, now - self._looked)
         self._looked, self._bytes = now, moved
@@ -50,6 +50,6 @@ class Stamina:
 
 
 def _bytes_moved() -> int:
-    """Over all interfaces but loopback, both ways."""
+    """Return the bytes sent and received on all interfaces except loopback."""
     counters = psutil.net_io_counters(pernic=True)
     return sum(one.bytes_sent + one.bytes_recv for name, one in counters.items() if name != "lo")

@@ -1,6 +1,7 @@
-"""The node's eye on the world around it: this machine's network, where others are, and whether there are any.
+"""Monitors this machine's network, saves the addresses of peers, and warns when no peer answers.
 
-All three change at any time: a cable, Wi-Fi, a tunnel, a lease that has run out, a machine that wakes elsewhere.
+The network can change at any time: a cable is plugged in, Wi-Fi or a VPN connects, a DHCP lease expires,
+or a laptop wakes up somewhere else.
 """
 
 from __future__ import annotations
@@ -28,9 +29,9 @@ from mesh.wire.effects import Address
 logger = logging.getLogger(__name__)
 
 LOOK_SECONDS = 2.0
-"""Between two looks, which take less than a thousandth of that."""
+"""Interval between checks. A check takes less than a thousandth of this time."""
 _MEET_SECONDS = 60.0
-"""Between two looks at all members where none comes or goes: they find out later whether other sites can dial them."""
+"""Interval between scans of an unchanged member list. Members learn their public addresses after joining."""
 
 
 class Surroundings:
@@ -47,9 +48,12 @@ class Surroundings:
         moved: Callable[[Address], None],
         found_at: Callable[[Address], NodeId | None],
     ) -> None:
-        """`identity` is the folder that keeps the addresses of others, `known` are those that were known from before;
-        `waiting` tells whether jobs wait for other nodes to answer, and `moved(address)` hears of every other network;
-        `found_at` knows who has answered at an address."""
+        """`identity` is the folder where peer addresses are saved, and `known` lists those known at
+        start-up.
+
+        `waiting` returns whether jobs are waiting for peers. `moved(address)` is called when the network
+        changes. `found_at` returns the node that answered at an address.
+        """
         self._identity = identity
         self._known = known
         self._found_at = found_at
@@ -61,27 +65,27 @@ class Surroundings:
         self._waiting = waiting
         self._moved = moved
         self._others: tuple[tuple[NodeState, Address], ...] = ()
-        """All other members, those that live first."""
+        """All other members, with the live ones first."""
         self._meet_at = math.inf
-        """When they are to be looked at again."""
+        """The time of the next scan of the member list."""
 
     @property
     def address(self) -> Address:
-        """Where others reach this node."""
+        """The address at which peers reach this node."""
         return self._whereabouts.address
 
     @property
     def alone(self) -> str:
-        """What people are to know where nobody else is found; else empty."""
+        """The warning to show if no peer can be found, or an empty string."""
         return self._searching.sentence
 
     def notice(self, news: object) -> None:
-        """Takes note that others come, go and move: to look at all of them takes long where they are thousands."""
+        """Schedule a scan when members change. Scanning thousands of members at every check would be slow."""
         if isinstance(news, gossip.MemberUp | gossip.MemberDown | gossip.MemberMoved | ReachChanged):
             self._meet_at = 0.0
 
     async def look(self) -> None:
-        """Looks around; to be done every `LOOK_SECONDS`."""
+        """Run one check. Call this every `LOOK_SECONDS`."""
         if trio.current_time() >= self._meet_at:
             self._meet_at = trio.current_time() + _MEET_SECONDS
             await self._meet()
@@ -94,11 +98,11 @@ class Surroundings:
         members = [one for one in self._membership.members() if one.node != self._membership.me]
         members.sort(key=lambda one: one.state in (NodeState.DEAD, NodeState.LEFT))
         self._others = tuple((one.state, one.address) for one in members)
-        # From behind a router, where members say that they are leads nowhere.
+        # Save public addresses first, because members' private addresses are unreachable from other sites.
         doors = [*filter(self._found_at, self._known), *(one.meta.outside for one in members)]
         doors = [door for door in dict.fromkeys(doors) if door != NOWHERE][: MAX_REMEMBERED // 2]
         addresses = [*doors, *(one.address for one in members)]
-        await trio.to_thread.run_sync(remember_peers, self._identity, addresses)  # disks take their time
+        await trio.to_thread.run_sync(remember_peers, self._identity, addresses)  # writing may block
 
     def _search(self) -> None:
         before = self._searching.sentence

@@ -1,4 +1,4 @@
-"""Timers for machines under trio: one heap, one task."""
+"""Runs the timers of the state machines under trio, with one heap and one task."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ from mesh.wire.effects import Token
 
 
 class Timers:
-    """Calls `fire(tokens)` with all timers that are due by now. They go together, so that a node that is late already does what
-    follows from them once, and not once for each. Times are trio's clock, in seconds."""
+    """Calls `fire(tokens)` with all timers that are due. Times are seconds on trio's clock.
+
+    Due timers fire as one batch, so that an overloaded node does the follow-up work only once.
+    """
 
     def __init__(self, fire: Callable[[Sequence[Token]], None]) -> None:
         self._fire = fire
@@ -28,7 +30,7 @@ class Timers:
         heapq.heappush(self._heap, (at, next(self._numbers), token))
 
     async def run(self) -> None:
-        """Serve until cancelled."""
+        """Fire timers until cancelled."""
         while True:
             self._earlier = trio.Event()
             with trio.move_on_at(self._heap[0][0] if self._heap else math.inf):

@@ -1,6 +1,6 @@
-"""What a node says to others and hears from them: messages over links, datagrams, and blocks that peers ask for.
+"""Connects the state machines to the network: sends messages and datagrams, and serves block requests.
 
-Everything heard becomes an event for the machines; nothing here decides anything.
+Everything else that arrives becomes an event for the state machines, which make all decisions.
 """
 
 from __future__ import annotations
@@ -46,19 +46,19 @@ from mesh.wire.messages import decode_all, encode_all
 logger = logging.getLogger(__name__)
 
 MAX_DATAGRAM = 2048
-"""Bytes of one datagram's messages; gossip keeps far below."""
+"""Maximum size in bytes of the messages in one datagram. Gossip stays far below it."""
 
 _PARKED = 2 * REQUEST_MAX
-"""Blocks that were pulled through for one node and wait for it to read. It never asks for so many at once."""
+"""Maximum pulled-through blocks waiting to be sent to one node. A correct node never requests that many."""
 
 _WAITING_DATAGRAMS = 4096
 _LOOKUPS = 16
-"""Datagrams to names that are being looked up: a name server that is silent holds up no others."""
+"""Maximum concurrent datagrams waiting for DNS. They wait separately, so a slow lookup delays no others."""
 
 
 class Traffic:
-    """`routing` knows how others are reached, and `withheld` which blocks a node is not to have; `feed(event)`
-    hands what is heard to the node's machines."""
+    """`routing` finds the routes to nodes. `withheld` returns the blocks that a node must not receive.
+    `feed(event)` passes an event to the state machines."""
 
     def __init__(
         self,
@@ -99,7 +99,7 @@ class Traffic:
         self._outbox = trio.open_memory_channel[tuple[Address, bytes]](_WAITING_DATAGRAMS)
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve until cancelled; sending works once this has started."""
+        """Serve until cancelled. Messages can be sent once this has started."""
         async with trio.open_nursery() as nursery:
             await nursery.start(self._links.serve, self._endpoint)
             nursery.start_soon(self._datagrams.serve)
@@ -107,12 +107,12 @@ class Traffic:
             task_status.started()
 
     def use(self, identity: Identity) -> None:
-        """From now on show this certificate; it was renewed."""
+        """Use a renewed certificate for new connections."""
         self._links.use(identity)
 
     def send(self, to: NodeId, message: Message) -> None:
-        """Queues `message`; where it surely or possibly does not arrive, SendFailed is fed. Blocks wait until there is room for
-        them, and who asked for them asks again."""
+        """Queue `message`, and feed SendFailed if it may not have arrived. Blocks wait for space in the
+        queue instead, and the requester asks again for lost ones."""
         if isinstance(message, BlockData):
             if self._parked[to] < _PARKED:
                 self._parked[to] += 1
@@ -127,31 +127,32 @@ class Traffic:
             self._parked -= Counter((to,))
 
     def serve(self, effect: Serve) -> None:
-        """Sends what is here of the blocks that a node is to be given."""
+        """Send the locally stored blocks of a pull-through request."""
         self._disk.start(self._disk.exchange.pull, effect, partial(self._answer, effect.asker))
 
     async def _answer(self, asker: NodeId, message: BlockData | BlockMissing) -> None:
-        """Refusals do not wait for room: nothing bounds how many a node may bring about that asks and never reads."""
+        """Send a block once the queue has space. Refusals never wait, because a peer that requests without
+        reading could make any number of them pile up."""
         if isinstance(message, BlockData):
             await self._links.send_when_room(asker, message)
         else:
             self._links.send(asker, message)
 
     def send_datagram(self, effect: SendDatagram) -> None:
-        # A full queue is a lost datagram, which gossip is made for.
+        # If the queue is full, drop the datagram. Gossip tolerates loss.
         if self._outbox[0].statistics().current_buffer_used < _WAITING_DATAGRAMS:
             self._outbox[0].send_nowait((effect.to, encode_all(effect.messages)))
 
     def keep(self, nodes: Sequence[NodeId]) -> None:
-        """Keep connections to these relays, over which others call this node."""
+        """Keep connections to these relays open, so that other nodes can call this one."""
         self._links.keep(nodes)
 
     def relay_to(self, node: NodeId) -> NodeId | None:
-        """Through which relay `node` is reached at present, if through any."""
+        """Return the relay that currently carries the connection to `node`, if any."""
         return self._links.relay_to(node)
 
     async def reach(self, node: NodeId) -> NodeId | None:
-        """Connects to `node` for a moment, and tells through which relay, if through any. Raises Broken."""
+        """Make a test connection to `node` and return the relay that it used, if any. Raises Broken."""
         return await self._links.reach(node)
 
     def connected(self, node: NodeId) -> bool:
@@ -159,19 +160,19 @@ class Traffic:
 
     @property
     def flows(self) -> tuple[Flow, ...]:
-        """Streams of others that this node joins at present."""
+        """The connections that this node is currently relaying."""
         return tuple(self._links.relay.flows.values())
 
     def rates(self) -> Counter[NodeId]:
-        """Bytes a second between this node and others at present, both ways together."""
+        """Return the current throughput per peer, in bytes per second for both directions together."""
         return self._links.rates()
 
     def talk(self, node: NodeId, path: str) -> AbstractAsyncContextManager[WebSocket]:
-        """A connection of its own to `node`."""
+        """Open a dedicated WebSocket connection to `node`."""
         return self._links.talk(node, path)
 
     def drop(self, node: NodeId) -> None:
-        """Closes every connection to a node that is gone."""
+        """Close all connections to a node that is gone."""
         self._links.drop(node)
 
     def drop_all(self, unwelcome: Callable[[NodeId], bool]) -> None:
@@ -179,11 +180,11 @@ class Traffic:
             self._links.drop(node)
 
     def follow(self, node: NodeId) -> None:
-        """It is reached at another address now."""
+        """Reconnect to a node whose address has changed."""
         self._links.follow(node)
 
     def redial(self) -> None:
-        """This machine's network is another."""
+        """Reconnect to all nodes, because this machine's network has changed."""
         self._links.redial()
 
     async def _on_messages(self, sender: NodeId, messages: Sequence[Message]) -> None:
@@ -192,7 +193,7 @@ class Traffic:
             if isinstance(message, BlockRequest):
                 self._disk.start(self._disk.exchange.serve, sender, message, partial(self._answer, sender))
             elif isinstance(message, BlocksHeld) and self._withheld(sender, (message.blob,)):
-                continue  # the answer would name the blocks
+                continue  # the reply would reveal the digests of withheld blocks
             else:
                 received.append(MessageReceived(sender, message))
         if received:
@@ -200,7 +201,7 @@ class Traffic:
         await trio.lowlevel.checkpoint()
 
     def _permitted(self, sender: NodeId, message: Message) -> Message:
-        """A request without the blocks that its sender is not to have, who is told that they are missing."""
+        """Remove withheld blocks from a request, and report them to the sender as missing."""
         if isinstance(message, BlockRequest | PullThrough) and (
             kept := self._withheld(sender, message.digests)
         ):
@@ -217,7 +218,7 @@ class Traffic:
         try:
             messages = decode_all(data, MAX_DATAGRAM)
         except BadMessage as error:
-            logger.debug("A datagram from %s makes no sense: %s.", write_endpoint(source), error)
+            logger.debug("Invalid datagram from %s: %s.", write_endpoint(source), error)
             return
         self._feed(DatagramReceived(source, messages, self._seals.is_behind(source)))
         await trio.lowlevel.checkpoint()

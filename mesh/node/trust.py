@@ -1,8 +1,9 @@
-"""Who belongs to the mesh now: what certificates and warrants are worth, given what the roster says.
+"""Decides which certificates and warrants are valid, according to the current roster.
 
-Who was removed does not belong, whatever it shows. For all others an admin's signature counts; and where that admin's
-right has ended since, the signature counts for whom the roster knows as admitted, in the role that it was admitted in.
-So revoking an admin interrupts nobody, and a stolen issuing key lets nobody in.
+A removed node is never a member. Any other node is a member if an admin signed for it. If that admin has
+since been revoked, the signature is valid only for nodes that the roster lists as admitted, in their
+admitted role. Revoking an admin therefore interrupts no member, and a stolen issuing key cannot admit new
+ones.
 """
 
 from __future__ import annotations
@@ -42,30 +43,31 @@ class Trust:
 
     @property
     def issuers(self) -> Mapping[bytes, NodeId]:
-        """Keys that sign for the mesh, and whose they are."""
+        """The keys that may sign for the mesh, and the nodes that own them."""
         return self.standing.issuers
 
     def removal(self, node: NodeId) -> Statement | None:
-        """What removed `node`, if anything did."""
+        """Return the statement that removed `node`, if any."""
         return self.standing.removed.get(node)
 
     def dismissal(self, node: NodeId) -> bytes | None:
-        """What to show `node` where it was removed: it believes the signature, and nobody's mere word."""
+        """Return the signed proof to show to a removed node, or None. A node does not accept an unsigned
+        claim."""
         removal = self.removal(node)
         return None if removal is None else encode(RosterNews((removal,)))
 
     def admission(self, node: NodeId) -> Statement | None:
-        """What let `node` in last, where that is known."""
+        """Return the latest statement that admitted `node`, if known."""
         return self.standing.admitted.get(node)
 
     def role(self, public_key: bytes, warrant: bytes, now: float) -> Role | None:
-        """In which role `public_key` is a member at `now`, seconds since 1970; None where it is none."""
+        """Return the role of `public_key` at the Unix time `now`, or None if it is not a member."""
         if node_id_of(public_key) in self.standing.removed:
             return None
         return self.former_role(public_key, warrant, now)
 
     def former_role(self, public_key: bytes, warrant: bytes, now: float = 0.0) -> Role | None:
-        """The same, also of those who were removed since: what they did before stays done."""
+        """Like `role`, but include removed members, whose past actions remain valid."""
         standing = self.standing
         if standing is not self._judged:
             self._judged = standing
@@ -79,24 +81,27 @@ class Trust:
         return Role.ADMIN if public_key in standing.issuers else role
 
     def role_of(self, node: NodeId, warrant: bytes) -> str:
-        """What people are told that a member is, whose warrant was checked before."""
+        """Return the role to display for a member whose warrant has already been verified."""
         role = Role.ADMIN if node in self.issuers.values() else from_byte(warrant[:1])
         return "" if role is None else role.value
 
     def was_admin(self, public_key: bytes) -> bool:
-        """Whether it was an admin's, until that was removed."""
+        """Return whether the key belonged to an admin that has been removed."""
         standing = self.standing
         return public_key in standing.ended and node_id_of(public_key) in standing.removed
 
     def may(self, right: Right, public_key: bytes, warrant: bytes) -> bool:
-        """Whether this key's owner has, or had, the right."""
+        """Return whether the key's owner has or had the right."""
         role = self.former_role(public_key, warrant)
         return role is not None and right in RIGHTS[role]
 
     def belongs(self, shown: bytes) -> bool:
-        """Whether the certificate `shown` (DER), whose chain up to the root TLS has verified, is a member's. Where the admin that
-        signed it is not known here yet, the chain is enough: a node that was away for long would otherwise never hear of new
-        admins."""
+        """Return whether the certificate `shown` (DER) belongs to a member. TLS has already verified its
+        chain.
+
+        If its issuer is not yet known here, the chain is enough. Otherwise a node that was offline for
+        long could never learn about new admins.
+        """
         try:
             certificate = parse_der(shown)
             node, role = node_id_of(key_in(certificate)), role_in(certificate)
@@ -111,8 +116,8 @@ class Trust:
         return admitted is not None and admitted.role == role
 
     def is_mesh_key(self, key: MeshKey) -> bool:
-        """No number counts beyond the seconds since 1970. Else a thief could make the last key that there can be, and hear on
-        for good."""
+        """Return whether `key` is a valid mesh key. Its number must not exceed the Unix time. Otherwise a
+        stolen admin key could issue the highest possible number, and that key could never be replaced."""
         sound = key.number <= time.time() and len(key.secret) == KEY_SIZE
         return sound and is_mesh_key(key, self._signers())
 

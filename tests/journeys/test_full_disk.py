@@ -38,7 +38,7 @@ def test_a_job_on_a_full_disk_waits_and_goes_on_once_there_is_room(ada: Computer
         wait_for(client, lambda status: bool(status.nodes[0].preparing and status.jobs[0].waiting))
     # then the node says so to whoever looks, and what its job waits for
     assert "no room on its disk" in ada.does("mesh nodes")
-    assert "it goes on by itself once one has" in ada.does("mesh show scene")
+    assert "the job continues when one does" in ada.does("mesh show scene")
     # and once there is room the job ends by itself, with every frame
     limit_disk(ada, resource.RLIM_INFINITY)
     ada.does("mesh collect scene -o frames")

@@ -72,7 +72,7 @@ def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_other
         ada.dies()
         # it says that it finds nobody, and renders nothing that ada may be at
         node = grace.joins(f"mesh join {FAR}")
-        node.until("no other node answers. Their jobs wait until one does")
+        node.until("no other node answers. Jobs wait until one does")
         assert "no other node answers" in grace.does("mesh status --once")
         assert " idle" in grace.does("mesh nodes")
         # until somebody runs the command that it proposes

@@ -45,7 +45,7 @@ def test_a_job_waits_for_room_on_the_disk_and_goes_on_by_itself(tmp_path: Path) 
             assert "Free 1 MiB there" in said
             waiting = job_in(status, job)
             assert waiting is not None
-            assert "no node that may render it has room on its disk; it goes on by itself" in waiting.waiting
+            assert "no eligible node has free disk space; the job continues" in waiting.waiting
             # and once there is room it is done, and nobody has failed
             make_room(ada.process.pid)
             done = job_in(wait_for(client, is_done(job)), job)
@@ -79,7 +79,7 @@ def test_a_node_that_starts_on_a_full_disk_says_so_and_waits_for_room(tmp_path: 
         assert node.stderr is not None
         # then it says what it waits for
         said = node.stderr.readline()
-        assert f"The disk of the node's data in {home} is full" in said
+        assert f"The disk that holds the node's data folder {home} is full" in said
         assert "This node starts once there is" in said
         # and is a node as soon as there is room
         make_room(node.pid)

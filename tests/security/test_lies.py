@@ -242,7 +242,7 @@ def test_nothing_is_written_in_another_s_name(studio: Studio) -> None:
     ada, liar, job = studio.ada, invited(studio.ada, "mimic"), studio.paused(NAPS)
     says(liar, ada, written(liar, job, FAILURE, as_if=keys_of(studio.bob)))
     assert job_once(ada, job).frames_failed == 0
-    told(ada, "mimic made up what bob did")
+    told(ada, "mimic forged an entry of bob")
     says(liar, ada, written(keys_of(studio.bob), job, FAILURE))
     assert job_once(ada, job).frames_failed == 1
 

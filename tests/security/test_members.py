@@ -236,5 +236,5 @@ def test_the_log_tells_of_edits_that_others_have_replaced_also_after_a_start(tmp
         log = log_of(again)
     finally:
         again.end()
-    assert log.index("ada paused naps") < log.index("ada lets naps go on") < log.index("ada cancelled naps")
+    assert log.index("ada paused naps") < log.index("ada resumed naps") < log.index("ada cancelled naps")
     assert log.count("priority") == MOST_REPLACED

@@ -231,7 +231,7 @@ def test_the_invites_of_a_removed_admin_end_with_it(ada: NodeProcess) -> None:
     remove(ada, thief)
     with pytest.raises(NotInvited):
         joins(ada, "late", code)
-    assert "let in early by thief's invite" in log_of(ada)
+    assert "admitted early with thief's invite" in log_of(ada)
 
 
 def test_whom_an_admin_certified_in_secret_is_out_with_it(ada: NodeProcess, tmp_path: Path) -> None:

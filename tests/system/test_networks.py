@@ -100,7 +100,7 @@ def test_a_service_that_is_to_listen_on_one_address_waits_for_it(machines: Machi
     machines.network.unplug("bob")
     bob = machines.start("bob", "--listen", address)
     deadline = time.monotonic() + PATIENCE
-    while f"{address} is no address of this machine now" not in bob.log():
+    while f"{address} is not currently an address of this machine" not in bob.log():
         assert time.monotonic() < deadline, bob.log()
         time.sleep(0.05)
     machines.network.plug_in("bob", address)

@@ -144,7 +144,9 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         # and at home it points to the line
         with nodes["home/1"].connect() as home:
             wait_for(home, lambda status: sum(node.out_of_reach for node in status.nodes) == 3)
-        assert "see to this site's line" in _mesh(nodes["home/1"], "sites", "check", ends_with=1)
+        assert "check the internet connections of this site" in _mesh(
+            nodes["home/1"], "sites", "check", ends_with=1
+        )
         # also where nothing does
         assert "The site paris does not answer" in _mesh(nodes["home/1"], "sites", "check", ends_with=1)
 
