@@ -219,7 +219,7 @@ def test_another_user_is_told_whose_node_it_is(node: Paths, monkeypatch: pytest.
     def refuse(*_arguments: object, **_options: object) -> int:
         raise PermissionError(13, "Permission denied")
 
-    monkeypatch.setattr("mesh.control.sockets.os.open", refuse)
+    monkeypatch.setattr("os.open", refuse)
     with pytest.raises(SomebodyElses, match="Run the command as the user who runs the node"):
         Client.connect(node)
 

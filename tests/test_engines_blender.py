@@ -32,6 +32,7 @@ from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.scenes.folder import NotOfScene
 from mesh.scenes.pack import gather
+from mesh.system import locations
 from tests.blender_stand_in import write_stand_in
 from tests.statuses import mesh_status, node_status
 
@@ -432,7 +433,7 @@ def test_a_blender_that_works_stays_where_the_new_one_does_not_start(
     monkeypatch.setenv("MESH_HOME", str(tmp_path))
     monkeypatch.setattr(install, "_python", lambda _: "python")
     monkeypatch.setattr(install, "_run", lambda *_: None)
-    old = builds.python_of(builds.environments() / "4.5")
+    old = locations.python_of(builds.environments() / "4.5")
     old.parent.mkdir(parents=True)
     old.write_text("works")
 

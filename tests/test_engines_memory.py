@@ -16,7 +16,7 @@ from mesh.engines.builtin import Builtin
 from mesh.engines.child import Child
 from mesh.engines.contract import Scene
 from mesh.engines.launch import CACHE
-from mesh.engines.memory import SceneTooLarge, group_limit, machine_memory
+from mesh.engines.memory import SceneTooLarge
 from mesh.engines.protocol import (
     Open,
     Refused,
@@ -29,11 +29,12 @@ from mesh.engines.replay import answer as replay_answer
 from mesh.engines.writer import answer
 from mesh.errors import ExitCode
 from mesh.model.traits import Picture
+from mesh.system.linux.resources import group_limit, machine_memory
 from tests.gltf_builder import triangle
 from tools.jobs import traced_job
 
 PROGRAM = """
-from mesh.engines.memory import limit_memory
+from mesh.system.linux.resources import limit_memory
 limit_memory(1 << 30)
 try:
     bytearray(2 << 30)

@@ -12,11 +12,11 @@ from trio.testing import MockClock
 from mesh.engines import open_jobs
 from mesh.engines.diligence import LOOK_SECONDS, Diligence
 from mesh.engines.host import EngineHost
-from mesh.engines.memory import machine_memory
 from mesh.engines.news import EngineFailed, EngineNews, EnginePreparing, EngineProgress
 from mesh.engines.protocol import Compiling, Done, Open, Opened, Progress, Refused, RenderUnit
 from mesh.engines.starter_client import Starter
 from mesh.model.units import Unit
+from mesh.system.linux.resources import machine_memory
 from mesh.wire.base import Message
 from mesh.wire.effects import Attempt
 from tests.engine_lab import hears, sleeping_job

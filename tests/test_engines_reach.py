@@ -14,7 +14,6 @@ import pytest
 import trio
 
 from mesh.engines.command import Command, Options
-from mesh.engines.confine import confinement
 from mesh.engines.contract import Build
 from mesh.engines.host import EngineHost
 from mesh.engines.launch import CACHE
@@ -26,6 +25,7 @@ from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
+from mesh.system.linux.sandbox import confinement
 from mesh.wire.effects import Attempt
 from tests.engine_lab import Listener, environment
 

@@ -177,3 +177,57 @@ def test_no_module_asks_lapack_or_blas() -> None:
         path.name for path in MODULES if re.search(r"\blinalg\b|\bmatmul\b|\beinsum\b", path.read_text())
     ]
     assert asking == []
+
+
+OS_SPECIFIC = re.compile(
+    r"""(fcntl|resource|ctypes|select|selectors|pwd|grp|termios|msvcrt|winreg|mesh\.system\.linux)(\..*)?
+    | sys\.platform | os\.name | platform\.(system|freedesktop_os_release)
+    | os\.(fork|kill|killpg|setsid|[gs]etpgid|nice|[gs]etpriority|sched_\w+|wait\w*|get\w*[ug]id|uname|sysconf)
+    | os\.(open|pread|pwrite|fsync|fdatasync|sync|f?chmod|f?chown|umask|statvfs|posix_\w+)
+    | signal\.(signal|set_wakeup_fd|SIG(?!INT$)\w+) | time\.(clock_gettime|CLOCK_\w+)
+    | (trio\.)?socket\.(AF_UNIX|SO_(?!BROADCAST$)\w+|TCP_\w+|send_fds|recv_fds) | trio\.lowlevel\.FdStream
+    | \.chmod | (pass_fds|start_new_session|process_group|preexec_fn)= | /(proc|sys|dev|etc|usr|opt)(/\S*)?""",
+    re.VERBOSE,
+)
+"""Modules, functions, arguments and paths that are missing, or behave differently, on some platform."""
+
+MAY_USE_THE_OS = (
+    "mesh.system",
+    # These run in Blender's Python, which cannot import mesh.
+    "mesh.addon",
+    "mesh.engines.blender.inside",
+    # The path tracer maps and syncs its own files.
+    "mesh.render.output",
+    "mesh.render.cachekey",
+)
+
+
+def os_specific(path: Path) -> list[str]:
+    """Return the platform-specific names that a file uses. Opening `os.devnull` works everywhere."""
+    names = [name for _, name in imports(path)]
+    for node in ast.walk(ast.parse(path.read_text().replace("os.open(os.devnull", "open(os.devnull"))):
+        if isinstance(node, ast.Attribute):
+            names += [ast.unparse(node), f".{node.attr}"]
+        elif isinstance(node, ast.keyword):
+            names.append(f"{node.arg}=")
+        elif isinstance(node, ast.Constant) and isinstance(node.value, str) and node.value.startswith("/"):
+            names.append(node.value)
+    return sorted({name for name in names if OS_SPECIFIC.fullmatch(name)})
+
+
+def test_only_the_system_package_depends_on_the_operating_system() -> None:
+    found = {
+        module_name(path): names
+        for path in MODULES
+        if not any(is_inside(module_name(path), place) for place in MAY_USE_THE_OS)
+        and (names := os_specific(path))
+    }
+    assert found == {}, "add these to mesh/system/interface.py and implement them for each platform"
+
+
+def test_the_check_recognises_imports_calls_arguments_and_paths() -> None:
+    linux = ROOT / "mesh/system/linux"
+    found = {
+        name for area in ("locks", "processes", "resources") for name in os_specific(linux / f"{area}.py")
+    }
+    assert found >= {"fcntl", "os.killpg", "signal.SIGKILL", "pass_fds=", "/proc/self/cgroup"}

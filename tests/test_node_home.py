@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from mesh.identity import files
 from mesh.node import home
 from mesh.node.errors import HomeUnwritable
 from mesh.node.home import next_boot, remember_peers, remembered_peers, writing_in
@@ -22,7 +21,7 @@ def test_a_node_cannot_begin_a_life_that_it_cannot_number(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first = next_boot(tmp_path)
-    monkeypatch.setattr(files.os, "fsync", full_disk)
+    monkeypatch.setattr("os.fsync", full_disk)
     with (
         pytest.raises(HomeUnwritable, match="No space left on device"),
         writing_in(tmp_path),

@@ -7,10 +7,9 @@ from pathlib import Path
 import pytest
 
 from mesh.config.load import load_config
-from mesh.engines import confine
-from mesh.engines.confine import Confined
-from mesh.node import installed
 from mesh.node.installed import installed_engines, why_withheld, withheld
+from mesh.system.confined import Confined
+from mesh.system.linux import sandbox
 
 POVRAY = {"command": {"anything": {"run": ["true", "{scene}"], "output": ".png"}}}
 
@@ -19,7 +18,7 @@ POVRAY = {"command": {"anything": {"run": ["true", "{scene}"], "output": ".png"}
 def lacking(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Confined:
     """A system that has only one of the two."""
     assert isinstance(request.param, Confined)
-    monkeypatch.setattr(installed, "confinement", lambda: request.param)
+    monkeypatch.setattr(sandbox, "confinement", lambda: request.param)
     return request.param
 
 
@@ -44,6 +43,6 @@ def test_the_owner_is_told_which_and_what_to_write_where(lacking: Confined, tmp_
     assert "`unconfined = true`" in said and str(tmp_path / "mesh.toml") in said
 
 
-@pytest.mark.skipif(not confine.confinement().whole, reason="this system cannot confine renderers")
+@pytest.mark.skipif(not sandbox.confinement().whole, reason="this system cannot confine renderers")
 def test_where_they_are_confined_nothing_is_withheld() -> None:
     assert withheld(unconfined=False) == ()

@@ -9,11 +9,11 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mesh.node.memory import MOST_HEAPS
+from mesh.system.linux.resources import MAX_HEAPS
 
 CHILD = """
 import ctypes, psutil, sys, threading
-from mesh.node.memory import give_memory_back, keep_heap_small
+from mesh.system.linux.resources import give_memory_back, keep_heap_small
 
 if sys.argv[1] == "small" and not keep_heap_small():
     sys.exit(3)
@@ -64,5 +64,5 @@ def heap_after_threads(how: str, report: Path) -> tuple[int, int]:
 
 def test_threads_leave_few_heaps_and_little_memory_behind(tmp_path: Path) -> None:
     heaps, kept = heap_after_threads("small", tmp_path / "small.xml")
-    assert heaps <= MOST_HEAPS
+    assert heaps <= MAX_HEAPS
     assert kept < 16 << 20

@@ -100,7 +100,7 @@ def test_a_key_that_no_disk_takes_holds_all_the_same(
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
     news = news_of(ada.identity.next_mesh_key())
-    monkeypatch.setattr("mesh.identity.files.os.fsync", full_disk)
+    monkeypatch.setattr("os.fsync", full_disk)
     for seals in pair:
         seals.notice(KeyLearned(news))
         seals.notice(KeyInUse(2))

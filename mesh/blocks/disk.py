@@ -6,10 +6,12 @@ import errno
 import os
 import shutil
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.config.aside import make_folder
+from mesh.system import files
 
 FULL = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
 """What the system says when a disk or a quota is full, or a limit reached (`ulimit -f`)."""
@@ -29,22 +31,12 @@ def objection(folder: Path) -> OSError | None:
         try:
             with probe.open("wb") as file:
                 file.write(bytes(1 << 20))
-                os.fsync(file.fileno())
+                files.sync_file(file)
         finally:
             probe.unlink(missing_ok=True)
     except OSError as error:
         return error
     return None
-
-
-def _write(path: Path, data: bytes) -> None:
-    handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o666)
-    try:
-        left = memoryview(data)
-        while left:
-            left = left[os.write(handle, left) :]
-    finally:
-        os.close(handle)
 
 
 class Disk:
@@ -55,10 +47,10 @@ class Disk:
 
     def write(self, path: Path, data: bytes) -> None:
         try:
-            _write(path, data)
+            files.write(path, data)
         except (FileNotFoundError, NotADirectoryError):
             make_folder(path.parent)
-            _write(path, data)
+            files.write(path, data)
 
     def rename(self, source: Path, target: Path) -> None:
         """Replaces `target` in one step."""
@@ -79,24 +71,11 @@ class Disk:
 
     def sync(self, path: Path) -> None:
         """Make a file's bytes, or a folder's names, survive a power cut. Nothing to do where it is gone."""
-        try:
-            handle = os.open(path, os.O_RDONLY)
-        except FileNotFoundError:
-            return
-        try:
-            os.fsync(handle)
-        finally:
-            os.close(handle)
+        with suppress(FileNotFoundError):
+            files.sync(path)
 
     def read(self, path: Path) -> bytes:
-        handle = os.open(path, os.O_RDONLY)
-        try:
-            data, size = b"", os.fstat(handle).st_size
-            while len(data) < size and (more := os.read(handle, size)):
-                data += more
-            return data
-        finally:
-            os.close(handle)
+        return files.read(path)
 
     def files(self, folder: Path) -> Iterator[tuple[Path, int]]:
         """(path, bytes) of every file under `folder`."""

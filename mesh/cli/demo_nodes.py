@@ -24,6 +24,7 @@ from mesh.control.errors import NoNode
 from mesh.errors import MeshError
 from mesh.model.ids import JobId
 from mesh.model.status import JobStatus, MeshStatus, NodeState
+from mesh.system import processes
 
 VICTIM = "linus"
 KILL_AT = 0.4
@@ -61,13 +62,13 @@ def start(stack: ExitStack, name: str, home: Path, *arguments: str, code: str | 
     home.mkdir(parents=True)
     log = stack.enter_context((home / "demo.log").open("wb"))
     command = [sys.executable, "-P", "-m", "mesh.cli", "join", "--name", name, "--headless", "--ephemeral"]
-    process = subprocess.Popen(
+    process = processes.start(
         [*command, *(() if code is None else ("--code",)), *arguments],
         stdin=subprocess.PIPE,
         stdout=log,
         stderr=log,
         env={**os.environ, "MESH_HOME": str(home.absolute())},
-        start_new_session=True,  # Ctrl-C is for the demo, which then ends its nodes
+        detached=True,  # Ctrl-C is for the demo, which then ends its nodes
     )
     if code is not None:
         assert process.stdin is not None

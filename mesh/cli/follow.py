@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import signal
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import partial
-from types import FrameType
 
 import click
 
@@ -30,6 +27,7 @@ from mesh.model.frames import frames_in_words
 from mesh.model.ids import short
 from mesh.model.look import Look, Remark
 from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.system import processes
 
 
 class LeftBehind(MeshError):
@@ -129,7 +127,8 @@ def follow(following: Following) -> ExitCode:
 def _follow(following: Following) -> ExitCode:
     started = time.monotonic()
     pattern, report = following.pattern, following.report
-    with work_folder(pattern) as work, WriterClient() as writer, report, _terminated_as_interrupted():
+    # On termination, clean up partial files and print the collect command, as for Ctrl-C.
+    with work_folder(pattern) as work, WriterClient() as writer, report, processes.interrupt_on_terminate():
         collector = Collector(
             following.client,
             writer,
@@ -255,17 +254,3 @@ def _command(following: Following, name: str) -> str:
     """The command that fetches the remaining frames. It repeats --overwrite, since files on disk may be from an earlier job."""
     existing = Existing.OVERWRITE if following.existing is Existing.OVERWRITE else Existing.SKIP
     return collect_command(name, following.output, following.formats, following.look, existing)
-
-
-@contextmanager
-def _terminated_as_interrupted() -> Iterator[None]:
-    """Treat SIGTERM like Ctrl-C, so that partial files are removed and the collect command is printed."""
-
-    def interrupt(_signal: int, _frame: FrameType | None) -> None:
-        raise KeyboardInterrupt
-
-    before = signal.signal(signal.SIGTERM, interrupt)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGTERM, before)

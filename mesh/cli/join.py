@@ -28,6 +28,7 @@ from mesh.identity.errors import BadInviteCode
 from mesh.identity.invites import parse_code
 from mesh.node.errors import HomeUnwritable
 from mesh.node.occupancy import Doing, occupant, occupied
+from mesh.system import files
 from mesh.wire.effects import Address
 
 _LONGEST_LINE = 256
@@ -309,7 +310,7 @@ def _start_logging(config: NodeConfig, paths: Paths) -> None:
     The first to write into the data folder. Raises HomeUnwritable.
     """
     try:
-        paths.home.mkdir(mode=0o700, parents=True, exist_ok=True)
+        paths.home.mkdir(mode=files.PRIVATE_FOLDER, parents=True, exist_ok=True)
         make_folder(paths.logs)
         clear_way(paths.logs / "node.log")
         file = RotatingFileHandler(

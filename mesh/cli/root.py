@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.identity.folder import load
 from mesh.identity.keys import bring_back, load_root_key, locked, take_away
 from mesh.migration.upgrade import require_current_identity
+from mesh.system import files
 
 SHORTEST = 12
 
@@ -66,11 +66,9 @@ def _export(folder: Path, file: Path, take_off: bool) -> None:
     if len(passphrase) < SHORTEST:
         raise TooShort(shortest=SHORTEST)
     try:
-        descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with os.fdopen(descriptor, "wb") as stream:
+        with files.create_private(file) as stream:
             stream.write(locked(key, passphrase))
-            stream.flush()
-            os.fsync(stream.fileno())
+            files.sync_file(stream)
     except OSError as error:
         raise FileNotWritten(file=file, reason=error.strerror) from error
     click.echo(

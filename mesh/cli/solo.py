@@ -17,6 +17,7 @@ from mesh.control.client import Client
 from mesh.control.errors import NodeGone, NoNode
 from mesh.errors import ExitCode, MeshError
 from mesh.node.occupancy import Doing, Use, occupant, using
+from mesh.system import processes
 
 _START = 60.0
 """How many seconds a node may take to start, allowing for a cold disk and a slow machine."""
@@ -93,12 +94,12 @@ def _reach(paths: Paths, use: Use, stack: ExitStack) -> tuple[Client, bool]:
 @contextmanager
 def _own_node(paths: Paths, use: Use) -> Iterator[Client]:
     with tempfile.TemporaryFile() as log:
-        process = subprocess.Popen(
+        process = processes.start(
             [sys.executable, "-P", "-m", "mesh.cli", "join", "--headless", "--solo", "--ephemeral"],
             stdin=subprocess.PIPE,  # the node stops when this closes, even if we are killed
             stdout=subprocess.DEVNULL,
             stderr=log,
-            start_new_session=True,  # Ctrl-C is for us; we end the node in our own time
+            detached=True,  # Ctrl-C is for us; we end the node in our own time
         )
         try:
             with _wait_for(process, paths, log.fileno()) as client:

@@ -14,9 +14,7 @@ from mesh.config.paths import Paths
 from mesh.errors import MeshError
 from mesh.scenes.pack import SceneFile, counted, listed
 from mesh.scenes.project import holds_anything, project_of
-
-_INSTALLED = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
-"""Fonts and what comes with programs."""
+from mesh.system import locations
 
 
 class FilesOutside(MeshError):
@@ -40,7 +38,7 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
         return
     scene = Path(os.path.abspath(files[0].local))
     project = project or project_of(scene)
-    places = [_real(project), *map(_real, (*_INSTALLED, *libraries))]
+    places = [_real(project), *map(_real, (*locations.SHARED_FOLDERS, *libraries))]
     outside = {
         file: real
         for file in files[1:]

@@ -30,6 +30,7 @@ from mesh.control.sockets import listening
 from mesh.identity.files import write_private
 from mesh.migration.formats import migrated_from_format1
 from mesh.node.home import writing_in
+from mesh.system import sockets
 
 STALLED_SECONDS = 15.0
 """A client that takes nothing for so long (it is suspended, say) is cut off."""
@@ -83,7 +84,7 @@ def _withdraw(paths: Paths) -> None:
 @contextmanager
 def _loopback(port: int) -> Iterator[socket.socket]:
     with socket.socket() as listener:
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        sockets.allow_rebind(listener)
         try:
             listener.bind(("127.0.0.1", port))
         except OSError as error:

@@ -19,6 +19,7 @@ from mesh.blocks.tree import check_path
 from mesh.engines.contract import File
 from mesh.engines.protocol import MOST_FILES, Existing
 from mesh.errors import MeshError
+from mesh.system import files as system_files
 
 MARK = b"MFF1"
 _COUNT = struct.Struct("<4sI")
@@ -143,8 +144,7 @@ def unpack(
                 source.seek(file.start)
                 with ready[target].open("wb") as copy:
                     _copy(source, copy, file.size)
-                    copy.flush()
-                    os.fsync(copy.fileno())
+                    system_files.sync_file(copy)
     if not {folder for file in files for folder in file.parents}.isdisjoint(files):
         raise BadFiles(reason="a file and a folder have the same name")
     for target, written in ready.items():

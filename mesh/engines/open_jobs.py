@@ -14,13 +14,13 @@ from pathlib import Path
 import trio
 
 from mesh.engines.contract import Build
-from mesh.engines.memory import machine_memory
 from mesh.engines.protocol import Open
 from mesh.engines.renderer import Renderer
 from mesh.engines.series import series_folder
 from mesh.engines.starter_client import Starter
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest
+from mesh.system import resources
 
 OPEN_JOBS = 2
 """Processes that have a scene open at once; the one not used for longest ends for another."""
@@ -120,13 +120,13 @@ class OpenJobs:
         self._share_memory()
 
     def _hold_much(self) -> bool:
-        return self.held() + self._held_beside() > machine_memory() / 2
+        return self.held() + self._held_beside() > resources.machine_memory() / 2
 
     def _share_memory(self) -> None:
         if self.jobs:
             *others, job = self.jobs
             held = self._held_beside() + sum(one.renderer.held() for one in others)
-            job.renderer.may_have(machine_memory() - held)
+            job.renderer.may_have(resources.machine_memory() - held)
 
     def _renderer_for(self, engine: str) -> Renderer:
         """A process that has read nothing of anybody's job."""

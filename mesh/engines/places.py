@@ -4,41 +4,11 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 from mesh.config.paths import Paths
 
 _OF_PACKAGES = ("site-packages", "dist-packages")
-
-SYSTEM = (
-    *("/usr", "/lib", "/lib32", "/lib64", "/bin", "/opt"),
-    *(
-        "/etc/ld.so.cache",
-        "/etc/localtime",
-        "/etc/fonts",
-        "/etc/alternatives",
-        "/etc/passwd",
-        "/etc/nsswitch.conf",
-    ),
-    *(
-        "/proc/meminfo",
-        "/proc/cpuinfo",
-        "/proc/stat",
-        "/proc/filesystems",
-        "/proc/version",
-        "/proc/vmstat",
-        "/proc/sys/vm",
-    ),
-    *("/sys/devices/system", "/sys/fs/cgroup", "/dev/urandom", "/dev/random", "/dev/zero"),
-    # Information from graphics drivers.
-    *("/proc/driver/nvidia", "/sys/class/drm", "/sys/class/kfd", "/sys/bus/pci", "/sys/dev/char"),
-    *("/sys/devices/virtual/kfd", "/etc/OpenCL", "/etc/vulkan", "/etc/glvnd", "/etc/egl"),
-)
-"""System files that ordinary programs read."""
-
-
-_CARDS = ("dri", "kfd", "nvidia*")
 
 
 def libraries() -> tuple[Path, ...]:
@@ -60,9 +30,3 @@ def around(program: Path, folder: Path) -> str:
     if that folder also contains the user's home or the node's keys."""
     private = (Path.home(), Paths.locate().home)
     return str(program if any(one.resolve().is_relative_to(folder.resolve()) for one in private) else folder)
-
-
-def cards() -> Iterator[Path]:
-    """Yield the device files of the graphics cards."""
-    for pattern in _CARDS:
-        yield from Path("/dev").glob(pattern)

@@ -6,9 +6,7 @@ it stays in.
 
 from __future__ import annotations
 
-import os
 import re
-import signal
 import subprocess
 import sys
 import threading
@@ -20,6 +18,7 @@ import psutil
 from mesh.engines.contract import Control, FailedHere, GivenUp
 from mesh.engines.fate import fate
 from mesh.model.units import Unit
+from mesh.system import processes
 
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
@@ -90,7 +89,7 @@ def _end(process: subprocess.Popen[bytes]) -> None:
         except psutil.NoSuchProcess:
             family = []
         except PermissionError:
-            os.killpg(0, signal.SIGKILL)
+            processes.kill_own_group()
         for one in family:
             try:
                 one.kill()

@@ -8,10 +8,11 @@ from __future__ import annotations
 from pathlib import Path
 
 from mesh.engines.launch import confine_to
-from mesh.engines.memory import SceneTooLarge, die_first, limit_memory, machine_memory
+from mesh.engines.memory import SceneTooLarge
 from mesh.engines.protocol import Refused, Replay, answer_all
 from mesh.engines.scene import scene_of
 from mesh.errors import MeshError
+from mesh.system import resources
 from mesh.wire.base import Message
 
 
@@ -31,8 +32,8 @@ def _answer_confined(request: Replay) -> Message:
 
 
 def main() -> None:
-    limit_memory(machine_memory())
-    die_first()
+    resources.limit_memory(resources.machine_memory())
+    resources.die_first()
     answer_all(_answer_confined)
 
 

@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.engines.finished import BadFiles, FileInTheWay, unpack
-from mesh.engines.memory import FrameTooLarge, limit_memory, machine_memory
+from mesh.engines.memory import FrameTooLarge
 from mesh.engines.protocol import (
     CheckLook,
     Existing,
@@ -29,6 +29,7 @@ from mesh.render.denoise import denoised
 from mesh.render.pixels import BadPixels, Payload, decode, unfold
 from mesh.render.preview import write_preview
 from mesh.render.views import middle_grey
+from mesh.system import resources
 from mesh.wire.base import Message
 
 
@@ -53,7 +54,7 @@ def _report(what: str, write: Callable[[], Written]) -> Message:
     except MeshError as error:
         return WriteFailed(str(error), int(error.exit_code), in_the_way=isinstance(error, FileInTheWay))
     except MemoryError:
-        large = FrameTooLarge(what=what[0].upper() + what[1:], total=machine_memory() / 1e9)
+        large = FrameTooLarge(what=what[0].upper() + what[1:], total=resources.machine_memory() / 1e9)
         return WriteFailed(str(large), int(large.exit_code))
     except OSError as error:
         return WriteFailed(f"{error.filename} cannot be read: {error.strerror}.", int(ExitCode.REFUSED))
@@ -123,7 +124,7 @@ def _named(files: Iterable[str]) -> tuple[tuple[str, str], ...]:
 
 
 def main() -> None:
-    limit_memory(machine_memory())
+    resources.limit_memory(resources.machine_memory())
     answer_all(answer)
 
 

@@ -20,6 +20,7 @@ from mesh.engines.protocol import (
 from mesh.errors import ExitCode, MeshError
 from mesh.model.look import Look
 from mesh.model.unfinished import unfinished
+from mesh.system import processes
 
 
 class WriterRefused(MeshError):
@@ -51,12 +52,12 @@ class WriterDied(MeshError):
 
 
 def _start() -> subprocess.Popen[bytes]:
-    return subprocess.Popen(
+    return processes.start(
         [sys.executable, "-P", "-m", "mesh.engines.writer"],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         # Ctrl-C in the terminal is for the command, which decides what becomes of the frame.
-        start_new_session=True,
+        detached=True,
     )
 
 

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import os
-import stat
 from pathlib import Path
 
 from mesh.config.aside import clear_way, make_folder
 from mesh.identity.errors import IdentityBroken, IdentityExposed
+from mesh.system import files
 
-FILE_MODE = 0o600
-FOLDER_MODE = 0o700
+FILE_MODE = files.PRIVATE_FILE
+FOLDER_MODE = files.PRIVATE_FOLDER
 
 
 def make_private_folder(folder: Path) -> None:
     make_folder(folder, FOLDER_MODE)
-    folder.chmod(FOLDER_MODE)
+    files.make_private(folder)
 
 
 def write_private(path: Path, data: bytes) -> None:
@@ -24,13 +23,11 @@ def write_private(path: Path, data: bytes) -> None:
     clear_way(path)
     clear_way(temporary)
     temporary.unlink(missing_ok=True)
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, FILE_MODE)
-    with os.fdopen(descriptor, "wb") as file:
+    with files.create_private(temporary) as file:
         file.write(data)
-        file.flush()
-        os.fsync(file.fileno())
+        files.sync_file(file)
     temporary.replace(path)
-    sync_folder(path.parent)
+    files.sync(path.parent)
 
 
 def read_private(path: Path) -> bytes:
@@ -45,15 +42,6 @@ def read_private(path: Path) -> bytes:
 
 def check_private(path: Path, wanted: int) -> None:
     """Raises IdentityExposed when anybody but the owner has rights on `path`."""
-    mode = stat.S_IMODE(path.stat().st_mode)
-    if mode & 0o077:
+    mode = files.exposed_mode(path)
+    if mode is not None:
         raise IdentityExposed(path=path, mode=f"{mode:04o}", wanted=f"{wanted:o}")
-
-
-def sync_folder(folder: Path) -> None:
-    """Makes a rename inside `folder` survive a power cut."""
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

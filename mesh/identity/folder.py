@@ -42,14 +42,7 @@ from mesh.identity.errors import (
     RootKeyBroken,
     Untrusted,
 )
-from mesh.identity.files import (
-    FOLDER_MODE,
-    check_private,
-    make_private_folder,
-    read_private,
-    sync_folder,
-    write_private,
-)
+from mesh.identity.files import FOLDER_MODE, check_private, make_private_folder, read_private, write_private
 from mesh.identity.identity import (
     ISSUER_FILE,
     KEY_SIZE,
@@ -63,6 +56,7 @@ from mesh.identity.keys import ROOT_KEY_FILE, has_root_key, key_pem, load_key, l
 from mesh.identity.renewal import sign_own
 from mesh.identity.roles import Role
 from mesh.identity.warrants import warrant_in
+from mesh.system import files as system_files
 
 ROSTER_FILE = "roster"
 
@@ -128,7 +122,7 @@ def _install(folder: Path, files: Mapping[str, bytes]) -> Identity:
     if folder.exists():
         folder.rename(former)
     filling.rename(folder)
-    sync_folder(folder.parent)
+    system_files.sync(folder.parent)
     if former.exists():
         shutil.rmtree(former)
     return load(folder)

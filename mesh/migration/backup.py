@@ -5,7 +5,8 @@ from __future__ import annotations
 from itertools import count
 from pathlib import Path
 
-from mesh.identity.files import make_private_folder, sync_folder
+from mesh.identity.files import make_private_folder
+from mesh.system import files
 
 
 def keep_old(path: Path, backup: Path) -> Path:
@@ -19,6 +20,6 @@ def keep_old(path: Path, backup: Path) -> Path:
         numbered = (backup / f"{path.name}.{number}" for number in count(1))
         target.rename(next(one for one in numbered if not one.exists()))
     path.rename(target)
-    sync_folder(backup)
-    sync_folder(path.parent)
+    files.sync(backup)
+    files.sync(path.parent)
     return target

@@ -23,9 +23,9 @@ import zstandard
 from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt
 from mesh.blocks.recipe import digest_of
 from mesh.blocks.store import BlockStore
-from mesh.identity.files import sync_folder
 from mesh.model.ids import Digest
 from mesh.model.traits import MAX_NOTES
+from mesh.system import files
 
 _OLD_HEAD = struct.Struct("<4s24sII")
 """Magic, unit and grid, layer bits, and the length of the compressed notes that follow."""
@@ -52,7 +52,7 @@ def rename_compressed_blocks(folder: Path) -> None:
         for path in list(subfolder.iterdir()):
             if not path.suffix and path.is_file() and _is_compressed(path):
                 path.replace(path.with_suffix(".zst"))
-        sync_folder(subfolder)
+        files.sync(subfolder)
 
 
 def _is_compressed(path: Path) -> bool:

@@ -23,7 +23,7 @@ from mesh.config.values import write_endpoint
 from mesh.identity import certificates
 from mesh.identity.certificates import key_in, pem, raw_public, utc_now
 from mesh.identity.errors import AuthorityBroken, ClockBehind, IdentityBroken
-from mesh.identity.files import make_private_folder, read_private, sync_folder, write_private
+from mesh.identity.files import make_private_folder, read_private, write_private
 from mesh.identity.folder import ROSTER_FILE, load, load_certificates, load_gossip_keys, membership_files
 from mesh.identity.identity import ISSUER_FILE, key_file
 from mesh.identity.keys import ROOT_KEY_FILE, key_pem, load_key
@@ -31,6 +31,7 @@ from mesh.identity.roles import Role
 from mesh.identity.warrants import is_format1
 from mesh.migration.backup import keep_old
 from mesh.migration.format1_roster import Founder, first_roster
+from mesh.system import files as system_files
 
 logger = logging.getLogger(__name__)
 
@@ -102,7 +103,7 @@ def _prepare(folder: Path, backup: Path) -> None:
         raise IdentityBroken(path=folder / "node.crt", reason=error.details["reason"]) from error
     staged.rename(backup / _READY)
     shutil.rmtree(staged.parent)
-    sync_folder(backup)
+    system_files.sync(backup)
 
 
 def _converted(folder: Path) -> dict[str, bytes]:
@@ -166,5 +167,5 @@ def _install(folder: Path, backup: Path) -> None:
     # No second copy of the root key may remain, or `mesh root export --take-off` would leave it on this machine.
     (backup / folder.name / ROOT_KEY_FILE).unlink(missing_ok=True)
     ready.rename(folder)
-    sync_folder(folder.parent)
+    system_files.sync(folder.parent)
     logger.info("Migrated the identity of release b57ee70. The old files are in %s.", backup)

@@ -26,7 +26,7 @@ from mesh.blocks.store import BlockStore
 from mesh.config.paths import Paths
 from mesh.config.settings import CacheConfig
 from mesh.errors import MeshError
-from mesh.identity.files import make_private_folder, sync_folder
+from mesh.identity.files import make_private_folder
 from mesh.migration import format1_job_records as old
 from mesh.migration.format1_blocks import rename_compressed_blocks
 from mesh.migration.format1_job_ids import former_id
@@ -35,6 +35,7 @@ from mesh.migration.format1_job_terms import convert_edits, convert_manifest, co
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.words import plural
+from mesh.system import files
 from mesh.wire.codec import Unencodable, decode_record, encode_record, job_id
 from mesh.wire.jobs import UNSIGNED
 from mesh.wire.records import EditsRecord, EndedRecord, JobRecord
@@ -88,9 +89,9 @@ def migrate_jobs(paths: Paths, cache: CacheConfig, me: NodeId, backup: Path) -> 
     make_private_folder(backup)
     for file in filter(Path.exists, _files(database)):
         file.replace(backup / file.name)
-    sync_folder(backup)
+    files.sync(backup)
     committed.replace(database)
-    sync_folder(paths.home)
+    files.sync(paths.home)
 
 
 def _old_jobs(database: Path) -> list[old.Job] | None:
@@ -176,7 +177,7 @@ def _commit(rows: list[Row], committed: Path) -> None:
     if stored != {(job, key): value for job, key, value in rows}:
         raise MigrationUnverified(path=building)
     building.replace(committed)
-    sync_folder(committed.parent)
+    files.sync(committed.parent)
 
 
 def _former_ids(database: Path) -> list[JobId]:

@@ -29,7 +29,6 @@ from trio.socket import (
     IPV6_MULTICAST_IF,
     IPV6_V6ONLY,
     SO_BROADCAST,
-    SO_REUSEADDR,
     SOCK_DGRAM,
     SOL_SOCKET,
     SocketType,
@@ -40,6 +39,7 @@ from trio.socket import (
 from mesh.config.settings import DiscoveryConfig
 from mesh.net.endpoint import NO_SUCH_FAMILY, host_of
 from mesh.net.interfaces import Interface, usable_interfaces
+from mesh.system import sockets
 
 logger = logging.getLogger(__name__)
 
@@ -158,7 +158,7 @@ async def _bound(kind: Callable[[], _Family], host: str, port: int) -> _Family |
     try:
         family = kind()
         # Nodes on one machine share the port. Multicast and broadcast datagrams reach all of them.
-        family.socket.setsockopt(SOL_SOCKET, SO_REUSEADDR, 1)
+        sockets.share_port(family.socket)
         await family.socket.bind((host, port))
     except OSError as error:
         if family is not None:

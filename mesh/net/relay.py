@@ -24,6 +24,7 @@ from mesh.net.meetings import MEET_SECONDS, Meetings
 from mesh.net.tuning import tune
 from mesh.net.ways import Ways
 from mesh.net.websocket import Broken
+from mesh.system import sockets
 from mesh.wire.relays import CALL_SIZE, Called, CallThrough
 
 logger = logging.getLogger(__name__)
@@ -33,8 +34,6 @@ CALLS_EACH = 128
 """Maximum number of active and pending calls, in total and per member."""
 CHUNK = 256 << 10
 """Maximum size of one read, in bytes."""
-_KEEPALIVE = {trio.socket.TCP_KEEPIDLE: 60, trio.socket.TCP_KEEPINTVL: 15, trio.socket.TCP_KEEPCNT: 4}
-"""Seconds of silence before an end is asked, between questions, and how many it may leave unanswered."""
 
 
 @dataclass(slots=True)
@@ -105,7 +104,8 @@ class Relay:
                 if not meeting.complete.is_set():
                     raise Broken(f"one end of a call to {short(wanted.to)} did not connect")
                 for end in meeting.ends:
-                    _look_after(end)
+                    # Without keepalive, a relay would never notice an end that lost power.
+                    sockets.keep_alive(end, idle=60, interval=15, probes=4)
                     tune(end)
                 self.flows[wanted.call] = flow = Flow(caller, wanted.to, trio.current_time())
                 await _join_streams(meeting.ends[0], meeting.ends[1], flow)
@@ -124,13 +124,6 @@ class Relay:
         finally:
             self._calls[member] -= 1
             self._calls += Counter()  # drops the zero counts
-
-
-def _look_after(stream: trio.SocketStream) -> None:
-    """Has the system ask an idle end whether it is still there: a relay hears nothing from one that lost its power."""
-    for option, value in _KEEPALIVE.items():
-        stream.setsockopt(trio.socket.IPPROTO_TCP, option, value)
-    stream.setsockopt(trio.socket.SOL_SOCKET, trio.socket.SO_KEEPALIVE, 1)
 
 
 async def _join_streams(one: trio.SocketStream, other: trio.SocketStream, flow: Flow) -> None:

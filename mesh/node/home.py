@@ -11,9 +11,10 @@ from pathlib import Path
 
 from mesh.blocks.disk import FULL
 from mesh.config.values import read_endpoint, write_endpoint
-from mesh.identity.files import FOLDER_MODE, write_private
+from mesh.identity.files import write_private
 from mesh.model.ids import Boot
 from mesh.node.errors import HomeFull, HomeUnwritable
+from mesh.system import files
 from mesh.wire.effects import Address
 
 logger = logging.getLogger(__name__)
@@ -43,7 +44,7 @@ def close_to_others(*folders: Path) -> None:
     created them with wider permissions."""
     for folder in folders:
         with suppress(OSError):  # another user's folder, or a file system without permissions
-            folder.chmod(FOLDER_MODE)
+            files.make_private(folder)
 
 
 def next_boot(home: Path) -> Boot:

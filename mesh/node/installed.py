@@ -9,10 +9,10 @@ from functools import cache
 from pathlib import Path
 
 from mesh.config.unknown_keys import similar
-from mesh.engines.confine import confinement
 from mesh.engines.contract import Build
 from mesh.engines.registry import engines
 from mesh.errors import BadConfig
+from mesh.system import sandbox
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import MOST_BUILDS, EngineBuild
 
@@ -33,7 +33,7 @@ class Installed:
 def withheld(*, unconfined: bool) -> tuple[str, ...]:
     """Return the engines to disable because their scenes can run programs and this machine has no sandbox.
     The `unconfined` setting enables them anyway."""
-    if unconfined or confinement().whole:
+    if unconfined or sandbox.confinement().whole:
         return ()
     return tuple(engine.name for engine in engines() if engine.runs_programs)
 
@@ -41,7 +41,7 @@ def withheld(*, unconfined: bool) -> tuple[str, ...]:
 def why_withheld(names: Iterable[str], config: Path) -> str:
     """Explain why these engines are disabled and how to enable them."""
     return (
-        f"renderers here are {confinement()}, so a scene's programs would have all your rights: {' and '.join(names)} "
+        f"renderers here are {sandbox.confinement()}, so a scene's programs would have all your rights: {' and '.join(names)} "
         f"will not render here. If you trust everyone who submits jobs, add `unconfined = true` at the top of {config}"
     )
 

@@ -5,7 +5,6 @@ The system releases the locks of a process that dies.
 
 from __future__ import annotations
 
-import fcntl
 import os
 import time
 from collections.abc import Callable, Iterator
@@ -16,6 +15,7 @@ from pathlib import Path
 
 from mesh.config.aside import clear_way
 from mesh.node.errors import AlreadyRunning, HomeUnwritable
+from mesh.system import files, locks
 
 _LOCK = "lock"
 _COMMANDS = "commands"
@@ -53,8 +53,7 @@ def occupied(home: Path, doing: Doing = Doing.NODE) -> Iterator[Callable[[Doing]
 
     def tell(now: Doing) -> None:
         with suppress(OSError):  # on a full disk, the lock works but names no holder
-            os.ftruncate(descriptor, 0)
-            os.pwrite(descriptor, f"{os.getpid()}\n{now.value}\n".encode(), 0)
+            locks.write_note(descriptor, f"{os.getpid()}\n{now.value}\n".encode())
 
     try:
         try:
@@ -72,45 +71,40 @@ def occupied(home: Path, doing: Doing = Doing.NODE) -> Iterator[Callable[[Doing]
 
 def _open(lock: Path) -> int:
     """Open the lock file, creating it and its folder if needed. Raises OSError."""
-    lock.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+    lock.parent.mkdir(parents=True, exist_ok=True, mode=files.PRIVATE_FOLDER)
     clear_way(lock)
-    return os.open(lock, os.O_RDWR | os.O_CREAT, 0o600)
+    return locks.open_lock(lock)
 
 
 def _taken(descriptor: int) -> bool:
     """Try to take the lock, and return whether that succeeded."""
     for look in range(_LOOKS):
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            if look + 1 < _LOOKS:
-                time.sleep(_LOOK_SECONDS)
-        else:
+        if locks.try_acquire(descriptor):
             return True
+        if look + 1 < _LOOKS:
+            time.sleep(_LOOK_SECONDS)
     return False
 
 
 def occupant(home: Path) -> Occupant | None:
     """Return the process that holds the data folder, or None."""
     try:
-        descriptor = os.open(home / _LOCK, os.O_RDONLY)
+        descriptor = locks.open_existing(home / _LOCK)
     except OSError:
         return None
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return _read(descriptor)
+        free = locks.try_acquire(descriptor, shared=True)
     except OSError:
         return None  # locks are unsupported, which starting a node will report
     else:
-        return None
+        return None if free else _read(descriptor)
     finally:
         os.close(descriptor)
 
 
 def _read(descriptor: int) -> Occupant | None:
     """Read the holder's details, or return None if it has not written them yet."""
-    pid, _, doing = os.pread(descriptor, 64, 0).decode("ascii", "replace").strip().partition("\n")
+    pid, _, doing = locks.read_note(descriptor, 64).decode("ascii", "replace").strip().partition("\n")
     if not pid.isdigit():
         return None
     return Occupant(int(pid), Doing(doing) if doing in list(Doing) else Doing.NODE)
@@ -126,12 +120,10 @@ class Use:
         """Return whether no other command uses the node. If so, also release this command's lock."""
         if self._descriptor is None:
             return True
-        try:
-            fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            fcntl.flock(self._descriptor, fcntl.LOCK_SH)  # the failed upgrade may have released it
+        if not locks.try_acquire(self._descriptor):
+            locks.acquire(self._descriptor, shared=True)  # the failed upgrade may have released it
             return False
-        fcntl.flock(self._descriptor, fcntl.LOCK_UN)
+        locks.release(self._descriptor)
         return True
 
 
@@ -144,7 +136,7 @@ def using(home: Path) -> Iterator[Use]:
         yield Use(None)  # starting a node will fail too, and report the error
         return
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_SH)
+        locks.acquire(descriptor, shared=True)
         yield Use(descriptor)
     finally:
         os.close(descriptor)
@@ -154,6 +146,6 @@ def wait_until_unused(home: Path) -> None:
     """Wait until no command uses the node, and block new ones until this process exits."""
     try:
         descriptor = _open(home / _COMMANDS)
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        locks.acquire(descriptor)
     except OSError:
         return

@@ -10,9 +10,6 @@ import psutil
 
 from mesh import __version__
 from mesh.config.settings import NodeConfig
-from mesh.engines import bubblewrap
-from mesh.engines.confine import confinement
-from mesh.engines.memory import physical_memory
 from mesh.model.features import SUPPORTED
 from mesh.model.status import Stage
 from mesh.node.installed import Installed
@@ -20,6 +17,7 @@ from mesh.node.stamina import Stamina
 from mesh.sched import events as sched
 from mesh.sched.view_types import ActivityView
 from mesh.sites.events import NOWHERE, ReachChanged
+from mesh.system import resources, sandbox
 from mesh.wire.gossip import Activity, Meta, handle_of
 
 MOST_ACTIVITIES = 4
@@ -31,10 +29,10 @@ class Presence:
     def __init__(self, config: NodeConfig, engines: Sequence[Installed]) -> None:
         self._config = config
         self.offer(engines)
-        self._memory = physical_memory()
+        self._memory = resources.physical_memory()
         self._stamina = Stamina(config.site.relay)
         self._reach = ReachChanged(config.site.path, NOWHERE, ())
-        self._confined = replace(confinement(), wrapped=bubblewrap.program() is not None).to_byte()
+        self._confined = replace(sandbox.confinement(), wrapped=sandbox.can_wrap()).to_byte()
         self._doing: tuple[Activity, ...] = ()
         self._load = 0
         self._stage = Stage.EXPLORING

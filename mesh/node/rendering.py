@@ -17,7 +17,6 @@ from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
 from mesh.engines.host import STOP_SECONDS
 from mesh.engines.hosts import EngineHosts
-from mesh.engines.leftovers import remove_folder
 from mesh.engines.news import (
     EngineDone,
     EngineFailed,
@@ -37,6 +36,7 @@ from mesh.node.installed import Installed
 from mesh.node.room import Room
 from mesh.node.unpacked import Unpacked
 from mesh.sched.events import DiskDamaged
+from mesh.system import files as system_files
 from mesh.wire.effects import (
     Attempt,
     Render,
@@ -109,7 +109,7 @@ class Rendering:
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. First removes any files that a previous run left in the spool."""
         for folder in (self._scenes, self._pixels):
-            await trio.to_thread.run_sync(remove_folder, folder)
+            await trio.to_thread.run_sync(system_files.remove_tree, folder)
             make_folder(folder)
         async with trio.open_nursery() as nursery:
             self._nursery = nursery

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from mesh.config.values import write_endpoint
-from mesh.engines.confine import Confined
 from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.renewal import warning
@@ -33,6 +32,7 @@ from mesh.node.waiting import Reasons
 from mesh.sched.trust.convictions import case
 from mesh.sched.view_types import ActivityView, JobView
 from mesh.sites.events import NOWHERE
+from mesh.system.confined import Confined
 from mesh.wire.effects import Address
 from mesh.wire.trust import Conviction
 

@@ -51,7 +51,6 @@ from mesh.node.home import remembered_peers
 from mesh.node.installed import Installed, why_withheld, withheld
 from mesh.node.journal import Journal
 from mesh.node.machines import make_core
-from mesh.node.memory import give_memory_back
 from mesh.node.mistakes import Mistakes
 from mesh.node.narrator import Narrator
 from mesh.node.outlook import Outlook
@@ -75,6 +74,7 @@ from mesh.roster import roster
 from mesh.sched import events as sched
 from mesh.sched.notifications import JobDropped, JobUnreadable
 from mesh.sites import events as sites
+from mesh.system import resources
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import (
     Address,
@@ -435,7 +435,7 @@ class Node:
                 self.revision.bump()
             if second % SCENES_SECONDS == 0:
                 self.rendering.keep_scenes(self.core.scheduler.views.open_scenes())
-                give_memory_back()
+                resources.give_memory_back()
             if second % 3600 == 0:
                 self.feed(roster.Today(time.time_ns() // 1_000_000))
             asleep = slumber.asleep()

@@ -6,26 +6,16 @@ difference grows by the time spent suspended.
 
 from __future__ import annotations
 
-import sys
-import time
 from collections.abc import Callable
+
+from mesh.system import clocks
 
 Clock = Callable[[], float]
 """Returns seconds since an arbitrary starting point."""
 
 
-_COUNTING = {"linux": "CLOCK_BOOTTIME", "darwin": "CLOCK_MONOTONIC"}
-"""By platform: the clock that counts while the machine sleeps. Elsewhere the steady one does that itself."""
-
-
-def sleepless() -> float:
-    """A clock that counts while the machine sleeps and is never set."""
-    name = _COUNTING.get(sys.platform)
-    return time.monotonic() if name is None else time.clock_gettime(getattr(time, name))
-
-
 class Slumber:
-    def __init__(self, steady: Clock, through_sleep: Clock = sleepless) -> None:
+    def __init__(self, steady: Clock, through_sleep: Clock = clocks.including_suspend) -> None:
         """`steady` is the clock that the state machines use."""
         self._steady = steady
         self._through_sleep = through_sleep

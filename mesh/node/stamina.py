@@ -8,6 +8,7 @@ import psutil
 
 from mesh.config.settings import RelayDuty
 from mesh.sites.fitness import fitness, merits, to_tell
+from mesh.system import sockets
 
 _FADE = 0.999
 """Decay of the peak rate per second. A rate measured an hour ago says little about the network now."""
@@ -52,4 +53,8 @@ class Stamina:
 def _bytes_moved() -> int:
     """Return the bytes sent and received on all interfaces except loopback."""
     counters = psutil.net_io_counters(pernic=True)
-    return sum(one.bytes_sent + one.bytes_recv for name, one in counters.items() if name != "lo")
+    return sum(
+        one.bytes_sent + one.bytes_recv
+        for name, one in counters.items()
+        if name != sockets.LOOPBACK_INTERFACE
+    )

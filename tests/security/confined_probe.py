@@ -20,8 +20,8 @@ from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 
-from mesh.engines.confine import confine
 from mesh.engines.places import libraries
+from mesh.system.linux.sandbox import confine
 
 
 def _connected(family: socket.AddressFamily, where: object) -> None:

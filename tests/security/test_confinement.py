@@ -18,8 +18,8 @@ from pathlib import Path
 
 import pytest
 
-from mesh.engines.confine import confinement
 from mesh.engines.places import libraries
+from mesh.system.linux.sandbox import confinement
 
 ALLOWED = {"reads its scene", "writes its work", "knows itself", "talks to itself", "starts a program"}
 NOBODY = 65534
@@ -131,7 +131,7 @@ def test_what_lies_beside_packages_is_nobody_s_library(
 
 def test_a_process_with_a_second_thread_is_not_taken_to_be_confined() -> None:
     program = (
-        "import threading\nfrom mesh.engines.confine import confine\n"
+        "import threading\nfrom mesh.system.linux.sandbox import confine\n"
         "threading.Thread(target=threading.Event().wait, daemon=True).start()\nconfine([], [])"
     )
     ran = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
@@ -140,7 +140,7 @@ def test_a_process_with_a_second_thread_is_not_taken_to_be_confined() -> None:
 
 def _refused(then: str) -> str:
     """How a program ends that may not do certain things though Landlock, which would keep it from them, is left out."""
-    program = f"import os\nfrom mesh.engines.system_calls import refuse_calls\nrefuse_calls(signals_kept=False)\n{then}"
+    program = f"import os\nfrom mesh.system.linux.seccomp import refuse_calls\nrefuse_calls(signals_kept=False)\n{then}"
     ran = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=False, process_group=0
     )
@@ -151,7 +151,7 @@ def _refused(then: str) -> str:
 @pytest.mark.parametrize("whom", ["os.getppid()", str(os.getppid())])
 def test_it_cannot_end_the_node_however_old_the_system_is(whom: str, way: str) -> None:
     """Signal 0 ends nobody, and is refused like any other. The node is not its parent, but that one's."""
-    thread = "from mesh.engines.system_calls import checked, libc\nthread = lambda *of: checked(libc().syscall(234, *of, 0), '')"
+    thread = "from mesh.system.linux.seccomp import checked, libc\nthread = lambda *of: checked(libc().syscall(234, *of, 0), '')"
     assert (
         _refused(f"os.kill(os.getpid(), 0)\nos.kill(0, 0)\n{thread}\nthread(os.getpid(), os.getpid())")
         == "done"
@@ -174,7 +174,7 @@ def test_nor_by_one_of_its_threads_or_by_joining_its_group() -> None:
 
 
 def test_what_it_started_it_can_end_all_the_same() -> None:
-    ends = "import subprocess\nfrom mesh.engines.system_calls import end\nit = subprocess.Popen(['/bin/sleep', '60'])\nend(it)\nassert it.wait() == -9"
+    ends = "import subprocess\nfrom mesh.system.linux.seccomp import end\nit = subprocess.Popen(['/bin/sleep', '60'])\nend(it)\nassert it.wait() == -9"
     assert _refused(ends) == "done"
 
 

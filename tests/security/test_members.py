@@ -10,10 +10,10 @@ import trio
 
 from mesh.control.bodies import JobAction
 from mesh.control.terms import JobChange
-from mesh.engines.confine import confinement
 from mesh.model.status import JobState
 from mesh.net.reception import DESK_PATH, MIRROR_PATH
 from mesh.net.websocket import Dismissed
+from mesh.system.linux.sandbox import confinement
 from mesh.wire.jobs import MOST_REPLACED
 from tests.real_nodes import job_in, wait_for
 from tests.security.people import CONTROL, address_of, does, ended, knocks, log_of, make_admin, steal, types

@@ -14,11 +14,11 @@ import pytest
 
 from mesh.engines import finished
 from mesh.engines.command import Options
-from mesh.engines.confine import confinement
 from mesh.engines.options import pack
 from mesh.identity.identity import key_file
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
+from mesh.system.linux.sandbox import confinement
 from mesh.wire.jobs import Edit, EditName
 from tests.members import rights_of
 from tests.security.attacker import invited, keys_of, offer, says

@@ -11,7 +11,6 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.settings import Options
-from mesh.engines.confine import confinement
 from mesh.engines.hosts import EngineHosts
 from mesh.engines.launch import launch
 from mesh.engines.news import EngineDone
@@ -20,6 +19,7 @@ from mesh.engines.options import pack
 from mesh.engines.series import scene_folder
 from mesh.model.ids import Digest, NodeId
 from mesh.model.units import Unit
+from mesh.system.linux.sandbox import confinement
 from mesh.wire.effects import Attempt
 from tests.engine_lab import Listener
 from tests.test_engines_hosts import job, with_cards

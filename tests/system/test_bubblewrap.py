@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.engines import bubblewrap
+from mesh.system.linux import bubblewrap
 from tests.security.people import does
 from tools.processes import running_mesh
 

@@ -7,9 +7,10 @@ import subprocess
 import sys
 from collections.abc import Callable
 
-from mesh.engines.blender.builds import environments, look, problem_of, python_of
+from mesh.engines.blender.builds import environments, look, problem_of
 from mesh.engines.blender.versions import NEWEST_TO_INSTALL, OLDEST_TO_INSTALL, can_install, dotted, numbers
 from mesh.errors import ExitCode, MeshError
+from mesh.system import locations
 
 _PYTHON = (3, 11)
 """That of the versions that can be set up."""
@@ -48,7 +49,7 @@ def install(version: str, tell: Callable[[str], None]) -> None:
         _run((_python(version), "-P", "-m", "venv", str(unfinished)), version)
         wanted = f"bpy=={version}" if numbers(version)[2:] else f"bpy=={version}.*"
         pip = (
-            str(python_of(unfinished)),
+            str(locations.python_of(unfinished)),
             "-P",
             "-m",
             "pip",
@@ -57,7 +58,7 @@ def install(version: str, tell: Callable[[str], None]) -> None:
             "--disable-pip-version-check",
         )
         _run((*pip, "--only-binary", ":all:", wanted, _NUMPY), version)
-        if problem := problem_of(str(python_of(unfinished))):
+        if problem := problem_of(str(locations.python_of(unfinished))):
             raise NotInstalled(version=version, reason=problem.rstrip("."))
         shutil.rmtree(target, ignore_errors=True)
         unfinished.rename(target)

@@ -18,9 +18,9 @@ from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.diligence import LOOK_SECONDS, Diligence
-from mesh.engines.memory import physical_memory
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
+from mesh.system import resources
 
 if TYPE_CHECKING:  # bring numpy, which whole frames do without
     from mesh.engines.blender.pieces import Pieces
@@ -229,7 +229,7 @@ class BlenderSession(Session):
     def _give_back_memory(self, held: int) -> None:
         """End a Blender that has grown to so many bytes: the next frame gets a new one."""
         self._first = self._first or held
-        if outgrown(self._first, held, physical_memory()):
+        if outgrown(self._first, held, resources.physical_memory()):
             _log(
                 f"Blender's memory use grew from {self._first / 1e9:.1f} to {held / 1e9:.1f} GB, so it is "
                 "restarted for the next frame"

@@ -10,13 +10,13 @@ from functools import partial
 from pathlib import Path
 
 from mesh.engines.builtin.settings import Options
-from mesh.engines.memory import die_first, limit_memory, machine_memory
 from mesh.engines.options import unpack
 from mesh.engines.protocol import Checked, CheckScene, Refused, TooLarge, answer_all
 from mesh.errors import MeshError
 from mesh.scenes import check_scene
 from mesh.scenes.folder import NotOfScene
 from mesh.scenes.panorama import read_panorama
+from mesh.system import resources
 from mesh.wire.base import Message
 
 
@@ -48,8 +48,8 @@ def _locate(files: dict[str, Path], name: str) -> Path:
 
 
 def main() -> None:
-    limit_memory(machine_memory())
-    die_first()
+    resources.limit_memory(resources.machine_memory())
+    resources.die_first()
     answer_all(answer)
 
 

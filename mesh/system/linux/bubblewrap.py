@@ -1,6 +1,6 @@
 """A second sandbox layer for renderers whose scenes can run programs, used if bubblewrap works here.
 
-Landlock and seccomp (`confine.py`) deny operations one by one. Bubblewrap covers anything they overlook:
+Landlock and seccomp (`sandbox.py`) deny operations one by one. Bubblewrap covers anything they overlook:
 it mounts everything except the renderers' folder read-only, and removes the network and shared memory. The
 PID namespace stays shared, because the node monitors and kills renderers by process id.
 """

@@ -2,7 +2,7 @@
 programs.
 
 Two Linux features are used. Any process can apply them to itself, they are irreversible, and child
-processes inherit them. Landlock (Linux 5.13) limits file access. A seccomp filter (`system_calls.py`)
+processes inherit them. Landlock (Linux 5.13) limits file access. A seccomp filter (`seccomp.py`)
 denies what Landlock does not cover, above all sockets. Neither needs root or a package, and neither
 affects speed or pixels.
 
@@ -17,11 +17,13 @@ import platform
 import struct
 import sys
 from collections.abc import Iterable
-from dataclasses import dataclass
 from pathlib import Path
 
-from mesh.engines.places import SYSTEM, cards
-from mesh.engines.system_calls import checked, libc, no_new_privileges, refuse_calls
+from mesh.system.confined import Confined
+from mesh.system.linux import bubblewrap
+from mesh.system.linux.forking import has_threads
+from mesh.system.linux.seccomp import checked, libc, no_new_privileges, refuse_calls
+from mesh.system.linux.system_paths import SYSTEM, cards
 
 _CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
 _VERSION = 1  # LANDLOCK_CREATE_RULESET_VERSION
@@ -37,8 +39,6 @@ _TCP = 0b11
 _SCOPES = 0b11
 """Limits abstract sockets and signals to the confined process and its descendants."""
 
-_SIGNALS_SCOPED = 6
-"""The first Landlock version that restricts signals."""
 
 _CAPABILITIES = 0b110
 """Root keeps only CAP_DAC_OVERRIDE and CAP_DAC_READ_SEARCH, because the files that Landlock allows may
@@ -46,47 +46,9 @@ belong to other users."""
 _CAPABILITIES_VERSION = 0x20080522
 
 
-@dataclass(frozen=True, slots=True)
-class Confined:
-    """The protections that apply to a node's renderers."""
-
-    landlock: int
-    """The Landlock ABI version, or 0 if it is unavailable."""
-    seccomp: bool
-    wrapped: bool = False
-    """Whether renderers that can run programs are also wrapped in bubblewrap."""
-
-    @classmethod
-    def from_byte(cls, byte: int) -> Confined:
-        return cls(byte >> 1, seccomp=byte > 1, wrapped=bool(byte & 1))
-
-    def to_byte(self) -> int:
-        """Encode the protections for the node's gossip metadata."""
-        return min(self.landlock, 127) << 1 | self.wrapped if self.whole else 0
-
-    @property
-    def whole(self) -> bool:
-        """Whether the sandbox is strong enough to run untrusted programs."""
-        return self.landlock > 0 and self.seccomp
-
-    @property
-    def keeps_signals(self) -> bool:
-        """Whether a renderer is also unable to signal other processes of its user."""
-        return self.landlock >= _SIGNALS_SCOPED
-
-    def __str__(self) -> str:
-        """Return a phrase that completes `renderers are ...`."""
-        if not self.whole:
-            return "not confined, because that needs Landlock and seccomp (Linux 5.13 on x86-64)"
-        words = "confined to their scene"
-        if not self.keeps_signals:
-            words += ", but can kill other programs of the same user (Linux 6.12 prevents this)"
-        return f"{words}; external programs also run in bubblewrap" if self.wrapped else words
-
-
 def confinement() -> Confined:
     """Return the protections that `confine` would apply on this machine, without applying them."""
-    if sys.platform != "linux" or platform.machine() != "x86_64":
+    if platform.machine() != "x86_64":
         return Confined(0, seccomp=False)
     version = libc().syscall(_CREATE_RULESET, None, ctypes.c_size_t(0), ctypes.c_uint(_VERSION))
     return Confined(max(0, version), seccomp=Path("/proc/sys/kernel/seccomp").is_dir())
@@ -109,9 +71,12 @@ def confine(read: Iterable[Path], write: Iterable[Path]) -> Confined:
     return able
 
 
-def has_threads() -> bool:
-    """Return whether this process has more than one thread."""
-    return len(os.listdir("/proc/self/task")) > 1
+def can_wrap() -> bool:
+    return bubblewrap.program() is not None
+
+
+def wrapping(writable: Path) -> tuple[str, ...]:
+    return bubblewrap.wrapping(writable)
 
 
 def _drop_capabilities() -> None:

@@ -1,0 +1,46 @@
+"""Describes how well a node's renderers are sandboxed. Nodes of every platform decode this from gossip."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+_SIGNALS_SCOPED = 6
+"""The first Landlock version that restricts signals."""
+
+
+@dataclass(frozen=True, slots=True)
+class Confined:
+    """The protections that apply to a node's renderers."""
+
+    landlock: int
+    """The Landlock ABI version, or 0 if it is unavailable."""
+    seccomp: bool
+    wrapped: bool = False
+    """Whether renderers that can run programs are also wrapped in bubblewrap."""
+
+    @classmethod
+    def from_byte(cls, byte: int) -> Confined:
+        return cls(byte >> 1, seccomp=byte > 1, wrapped=bool(byte & 1))
+
+    def to_byte(self) -> int:
+        """Encode the protections for the node's gossip metadata."""
+        return min(self.landlock, 127) << 1 | self.wrapped if self.whole else 0
+
+    @property
+    def whole(self) -> bool:
+        """Whether the sandbox is strong enough to run untrusted programs."""
+        return self.landlock > 0 and self.seccomp
+
+    @property
+    def keeps_signals(self) -> bool:
+        """Whether a renderer is also unable to signal other processes of its user."""
+        return self.landlock >= _SIGNALS_SCOPED
+
+    def __str__(self) -> str:
+        """Return a phrase that completes `renderers are ...`."""
+        if not self.whole:
+            return "not confined, because that needs Landlock and seccomp (Linux 5.13 on x86-64)"
+        words = "confined to their scene"
+        if not self.keeps_signals:
+            words += ", but can kill other programs of the same user (Linux 6.12 prevents this)"
+        return f"{words}; external programs also run in bubblewrap" if self.wrapped else words

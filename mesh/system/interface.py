@@ -1,0 +1,243 @@
+"""What each platform must provide. Every protocol is implemented by a module, and is used only for type checking.
+
+Functions raise OSError when the system refuses an operation, unless their description says otherwise.
+"""
+
+from __future__ import annotations
+
+import signal
+import socket
+import subprocess
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import IO, Any, BinaryIO, Protocol
+
+import trio
+
+from mesh.system.confined import Confined
+
+Redirect = int | IO[Any] | None
+"""A standard stream of a child process, as `subprocess.Popen` takes it."""
+
+
+class Clocks(Protocol):
+    def including_suspend(self) -> float:
+        """Return seconds on a clock that is never set and keeps counting while the machine is suspended."""
+
+
+class FileSystem(Protocol):
+    PRIVATE_FILE: int
+    """The mode of a file that only its owner can use."""
+    PRIVATE_FOLDER: int
+    """The mode of a folder that only its owner can enter."""
+
+    def make_private(self, folder: Path) -> None:
+        """Deny all other users access to an existing folder."""
+
+    def create_private(self, path: Path) -> BinaryIO:
+        """Create a file that only its owner can use, and open it for writing. The file must not exist."""
+
+    def exposed_mode(self, path: Path) -> int | None:
+        """Return the mode of `path` if other users have any access to it, or else None."""
+
+    def sync(self, path: Path) -> None:
+        """Make a file's content, or a folder's entries, survive a power cut."""
+
+    def sync_file(self, file: IO[bytes]) -> None:
+        """Flush an open file and make its content survive a power cut."""
+
+    def read(self, path: Path) -> bytes:
+        """Read a whole file with as few system calls as possible."""
+
+    def write(self, path: Path, data: bytes) -> None:
+        """Create or overwrite a file with as few system calls as possible."""
+
+    def remove_tree(self, folder: Path) -> None:
+        """Remove as much as possible of a folder with untrusted content. Follows no links and never raises."""
+
+
+class Forking(Protocol):
+    """A fork server loads a program once, and then starts copies of itself on request."""
+
+    async def start_server(
+        self, command: Sequence[str], control: socket.socket, env: Mapping[str, str], cwd: Path, niceness: int
+    ) -> trio.Process:
+        """Start a server in its own process group, at low priority, with `control` as its standard input."""
+
+    def request_child(self, control: socket.socket, folder: Path, streams: Sequence[int]) -> None:
+        """Ask a server for a child that works in `folder` and has these three standard streams."""
+
+    def serve(
+        self, run: Callable[[], None], started: Callable[[int], bytes], ended: Callable[[int, int], bytes]
+    ) -> None:
+        """Serve requests on standard input until it closes.
+
+        Each child leads a new process group and calls `run`. If that returns, the child exits with status 1. The server
+        sends the bytes of `started(pid)` and `ended(pid, status)` to its client.
+        """
+
+    def has_threads(self) -> bool:
+        """Return whether this process has more than one thread, which makes forking unsafe."""
+
+
+class Locations(Protocol):
+    BLENDERS: tuple[str, ...]
+    """Glob patterns for the usual places of a Blender executable."""
+    SHARED_FOLDERS: tuple[str, ...]
+    """Folders with fonts and with the files of installed programs."""
+
+    def python_of(self, environment: Path) -> Path:
+        """Return the interpreter of a virtual environment."""
+
+    def distribution(self) -> str:
+        """Return the system's name and version, such as `debian12`."""
+
+
+class Locks(Protocol):
+    """Advisory locks on file descriptors. Closing the descriptor, or the end of the process, releases the lock."""
+
+    def open_lock(self, path: Path, *, private: bool = True) -> int:
+        """Open a lock file, creating it if needed."""
+
+    def open_existing(self, path: Path) -> int:
+        """Open an existing lock file read-only."""
+
+    def acquire(self, lock: int, *, shared: bool = False) -> None:
+        """Wait for the lock."""
+
+    def try_acquire(self, lock: int, *, shared: bool = False) -> bool:
+        """Take the lock if it is free. A failed attempt to upgrade a shared lock may release it."""
+
+    def release(self, lock: int) -> None: ...
+
+    def write_note(self, lock: int, note: bytes) -> None:
+        """Replace the lock file's content, which other processes can read while the lock is held."""
+
+    def read_note(self, lock: int, size: int) -> bytes:
+        """Return the first `size` bytes of the lock file."""
+
+
+class Pipes(Protocol):
+    def stream(self, pipe: int) -> trio.abc.Stream:
+        """Wrap one end of a pipe for trio. The stream takes over the descriptor."""
+
+    def close(self, stream: trio.abc.Stream) -> None:
+        """Close a stream that `stream` returned, without waiting."""
+
+    def read_within(self, pipe: int, size: int, seconds: float) -> bytes | None:
+        """Read up to `size` bytes. Returns None on timeout, and no bytes at the end of the stream."""
+
+    async def wait_for_end_of_input(self) -> None:
+        """Discard standard input until it is closed."""
+
+
+class Processes(Protocol):
+    STOP_SIGNALS: tuple[signal.Signals, ...]
+    """The signals that ask a program to stop."""
+
+    def start(
+        self,
+        command: Sequence[str],
+        *,
+        stdin: Redirect = None,
+        stdout: Redirect = None,
+        stderr: Redirect = None,
+        env: Mapping[str, str] | None = None,
+        cwd: Path | None = None,
+        detached: bool = False,
+        inherit: Sequence[int] = (),
+    ) -> subprocess.Popen[bytes]:
+        """Start a child process that inherits the descriptors in `inherit`.
+
+        A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it.
+        """
+
+    def kill(self, process: subprocess.Popen[bytes]) -> None:
+        """Kill a child process. This also works inside the sandbox."""
+
+    def kill_group(self, leader: int) -> None:
+        """Kill a process group. Raises ProcessLookupError if it no longer exists."""
+
+    def kill_own_group(self) -> None:
+        """Kill this process and every other process in its group."""
+
+    def was_killed(self, status: int) -> bool:
+        """Return whether an exit status means a forced kill, as when the system runs out of memory."""
+
+    def cpu_seconds(self, pid: int) -> float:
+        """Return the processor time that a child has used. This also works inside the sandbox."""
+
+    def interrupt_on_terminate(self) -> AbstractContextManager[None]:
+        """Within the block, a request to terminate raises KeyboardInterrupt, as Ctrl-C does."""
+
+
+class Resources(Protocol):
+    def cores(self) -> int:
+        """Return the number of cores that this process may use."""
+
+    def allow_many_files(self) -> None:
+        """Raise the limit on open files as far as needed and permitted. A relay alone can exceed the default."""
+
+    def physical_memory(self) -> int:
+        """Return the machine's memory in bytes, or the limit of this process or its container if that is lower."""
+
+    def machine_memory(self) -> int:
+        """Like `physical_memory`, but including swap space."""
+
+    def limit_memory(self, most: int, process: int = 0) -> None:
+        """Make allocations fail that would take a process (by default this one) above `most` bytes."""
+
+    def die_first(self) -> None:
+        """Ask the system to kill this process before others if it runs out of memory."""
+
+    def keep_heap_small(self) -> bool:
+        """Configure the C allocator to retain little free memory. Returns whether it supports that."""
+
+    def give_memory_back(self) -> None:
+        """Return all free heap memory to the system."""
+
+
+class Sandbox(Protocol):
+    def confinement(self) -> Confined:
+        """Return the protections that `confine` would apply on this machine."""
+
+    def confine(self, read: Iterable[Path], write: Iterable[Path]) -> Confined:
+        """Restrict this process and its descendants to these paths and the usual system files, without a network.
+
+        The process must have a single thread. If this raises, the caller must not render.
+        """
+
+    def can_wrap(self) -> bool:
+        """Return whether `wrapping` adds a second layer of protection on this machine."""
+
+    def wrapping(self, writable: Path) -> tuple[str, ...]:
+        """Return a command prefix that allows writing only under `writable`. It may be empty."""
+
+
+class Sockets(Protocol):
+    LOOPBACK_INTERFACE: str
+
+    def listen_local(self, path: Path) -> AbstractContextManager[socket.socket]:
+        """Listen for local clients at `path`, without blocking. Only users who can enter its folder can connect.
+
+        A file at `path` is replaced. It exists while the block runs, and stays only if the process dies.
+        """
+
+    def connect_local(self, path: Path, timeout: float) -> socket.socket:
+        """Connect to the listener at `path`."""
+
+    def allow_rebind(self, listener: socket.socket) -> None:
+        """Let a TCP listener bind a port that the connections of a previous process still occupy."""
+
+    def share_port(self, datagrams: trio.socket.SocketType) -> None:
+        """Let several processes bind one UDP port and all receive its multicast and broadcast datagrams."""
+
+    def keep_alive(self, stream: trio.SocketStream, idle: int, interval: int, probes: int) -> None:
+        """Enable TCP keepalive: probe after `idle` seconds, then every `interval`, and give up after `probes`."""
+
+    def tune_for_throughput(self, stream: trio.SocketStream, unsent: int, bbr_from: float) -> None:
+        """Buffer up to `unsent` bytes, and use BBR if the round trip takes at least `bbr_from` seconds.
+
+        Options that the system lacks or refuses are skipped.
+        """

@@ -1,0 +1,70 @@
+"""File permissions, syncing and unbuffered I/O with POSIX calls."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import stat
+from contextlib import suppress
+from pathlib import Path
+from typing import IO, BinaryIO
+
+PRIVATE_FILE = 0o600
+PRIVATE_FOLDER = 0o700
+
+
+def make_private(folder: Path) -> None:
+    folder.chmod(PRIVATE_FOLDER)
+
+
+def create_private(path: Path) -> BinaryIO:
+    return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, PRIVATE_FILE), "wb")
+
+
+def exposed_mode(path: Path) -> int | None:
+    mode = stat.S_IMODE(path.stat().st_mode)
+    return mode if mode & 0o077 else None
+
+
+def sync(path: Path) -> None:
+    handle = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(handle)
+    finally:
+        os.close(handle)
+
+
+def sync_file(file: IO[bytes]) -> None:
+    file.flush()
+    os.fsync(file.fileno())
+
+
+def read(path: Path) -> bytes:
+    handle = os.open(path, os.O_RDONLY)
+    try:
+        data, size = b"", os.fstat(handle).st_size
+        while len(data) < size and (more := os.read(handle, size)):
+            data += more
+        return data
+    finally:
+        os.close(handle)
+
+
+def write(path: Path, data: bytes) -> None:
+    handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o666)
+    try:
+        left = memoryview(data)
+        while left:
+            left = left[os.write(handle, left) :]
+    finally:
+        os.close(handle)
+
+
+def remove_tree(folder: Path) -> None:
+    try:
+        shutil.rmtree(folder, ignore_errors=True)
+    except RecursionError:  # the folders are nested deeper than Python's recursion limit
+        import subprocess
+
+        with suppress(OSError):
+            subprocess.run(("rm", "-rf", "--", folder), stderr=subprocess.DEVNULL, check=False)

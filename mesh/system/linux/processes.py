@@ -1,0 +1,77 @@
+"""Child processes, process groups and signals."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from types import FrameType
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from mesh.system.interface import Redirect
+
+STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGTERM)
+
+
+def start(
+    command: Sequence[str],
+    *,
+    stdin: Redirect = None,
+    stdout: Redirect = None,
+    stderr: Redirect = None,
+    env: Mapping[str, str] | None = None,
+    cwd: Path | None = None,
+    detached: bool = False,
+    inherit: Sequence[int] = (),
+) -> subprocess.Popen[bytes]:
+    return subprocess.Popen(
+        command,
+        stdin=stdin,
+        stdout=stdout,
+        stderr=stderr,
+        env=env,
+        cwd=cwd,
+        start_new_session=detached,
+        pass_fds=inherit,
+    )
+
+
+def kill(process: subprocess.Popen[bytes]) -> None:
+    from mesh.system.linux.seccomp import end  # loads ctypes, which commands do not need
+
+    end(process)
+
+
+def kill_group(leader: int) -> None:
+    os.killpg(leader, signal.SIGKILL)
+
+
+def kill_own_group() -> None:
+    os.killpg(0, signal.SIGKILL)
+
+
+def was_killed(status: int) -> bool:
+    return status == -signal.SIGKILL
+
+
+def cpu_seconds(pid: int) -> float:
+    # A sandboxed process cannot read its child's entry in /proc, so read the child's CPU-time clock.
+    # The clock id is computed as in clock_getcpuclockid(3).
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+@contextmanager
+def interrupt_on_terminate() -> Iterator[None]:
+    def interrupt(_signal: int, _frame: FrameType | None) -> None:
+        raise KeyboardInterrupt
+
+    before = signal.signal(signal.SIGTERM, interrupt)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)
