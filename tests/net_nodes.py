@@ -16,13 +16,13 @@ from mesh.identity.folder import complete_join, found_mesh, own_key
 from mesh.identity.identity import Identity
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, NodeId
-from mesh.net.connection import Kind
-from mesh.net.endpoint import Endpoint, open_endpoint
-from mesh.net.frames import Frames
-from mesh.net.links import Links
-from mesh.net.reception import OnJoiner
-from mesh.net.tls import connected
-from mesh.net.tls_stream import TlsStream
+from mesh.net.links.acceptor import OnJoiner
+from mesh.net.links.connection import ConnectionKind
+from mesh.net.links.manager import Links
+from mesh.net.transport.endpoint import Endpoint, open_endpoint
+from mesh.net.transport.frames import Frames
+from mesh.net.transport.tls import connected
+from mesh.net.transport.tls_stream import TlsStream
 from mesh.sites.ways import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
@@ -89,7 +89,9 @@ class Network:
     def directions(self, node: NodeId) -> Directions | None:
         return Directions((self.addresses[node],)) if node in self.addresses else None
 
-    async def start(self, identity: Identity, door: OnJoiner | None = None, **options: object) -> Node:
+    async def start(
+        self, identity: Identity, join_endpoint: OnJoiner | None = None, **options: object
+    ) -> Node:
         endpoint = await open_endpoint("127.0.0.1", 0)
         self._stack.push_async_callback(endpoint.aclose)
         inbox_in, inbox = trio.open_memory_channel[tuple[NodeId, Message]](math.inf)
@@ -107,7 +109,7 @@ class Network:
             "on_send_failed": on_send_failed,
             "directions": self.directions,
             "bulk": BULK,
-            "door": door,
+            "join_endpoint": join_endpoint,
         }
         links = Links(identity, **(settings | options))  # type: ignore[arg-type]
         await self._nursery.start(links.serve, endpoint)
@@ -136,7 +138,7 @@ def block(size: int = BLOCK_DATA_MAX) -> BlockData:
 async def raw_connection(node: Node, identity: Identity) -> AsyncIterator[tuple[Frames, TlsStream]]:
     """A control connection whose frames the test writes itself, and the stream below them."""
     context = identity.client_context()
-    context.set_alpn_protocols([Kind.CONTROL.protocol])
+    context.set_alpn_protocols([ConnectionKind.CONTROL.protocol])
     async with connected(node.address, context) as (stream, _):
         frames = await Frames.dialled(stream)
         yield frames, stream

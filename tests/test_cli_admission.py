@@ -26,8 +26,8 @@ from mesh.identity.folder import found_mesh, load
 from mesh.identity.identity import Identity
 from mesh.identity.invites import new_code
 from mesh.identity.roles import Role
-from mesh.net.beacons import Heard
-from mesh.net.join import Joined
+from mesh.net.discovery.beacons import ReceivedBeacon
+from mesh.net.services.join_client import Joined
 from mesh.node.belonging import RemovedFromMesh, keep_statements
 from mesh.node.deeds import admission, founding, removal
 from tests.members import member
@@ -39,7 +39,7 @@ CONFIG = NodeConfig(name="ada", discovery=DiscoveryConfig(enabled=False))
 def paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     """Of a machine on whose network nobody is, and that any mesh lets in which it has a code of."""
 
-    async def nobody(*_: object) -> list[Heard]:
+    async def nobody(*_: object) -> list[ReceivedBeacon]:
         await trio.lowlevel.checkpoint()
         return []
 

@@ -11,8 +11,8 @@ import trio.testing
 from mesh.config.settings import ListenConfig, NodeConfig
 from mesh.control import daemon
 from mesh.control.daemon import listening
-from mesh.net.endpoint import Endpoint, open_endpoint
 from mesh.net.errors import NoSuchAddress
+from mesh.net.transport.endpoint import Endpoint, open_endpoint
 
 NOT_YET = ListenConfig(host="198.51.100.7", port=0)
 

@@ -17,12 +17,12 @@ from mesh.config.load import load_config
 from mesh.config.settings import ANY_ADDRESS, DiscoveryConfig, ListenConfig, NodeConfig
 from mesh.config.values import read_endpoint, write_endpoint
 from mesh.errors import BadConfig
-from mesh.net import endpoint as endpoint_module
-from mesh.net import interfaces, whereabouts
-from mesh.net.endpoint import Datagrams, Endpoint, open_endpoint
+from mesh.net.discovery import advertised, interfaces
+from mesh.net.discovery.advertised import AdvertisedAddress, best_address, source_address
+from mesh.net.discovery.interfaces import describe_search
 from mesh.net.errors import NoMeshHeard, PortInUse
-from mesh.net.interfaces import describe_search
-from mesh.net.whereabouts import Whereabouts, best_address, way_to
+from mesh.net.transport import endpoint as endpoint_module
+from mesh.net.transport.endpoint import Datagrams, Endpoint, open_endpoint
 from mesh.node.searching import what_was_tried
 from mesh.wire.effects import Address
 from tests.net_nodes import run
@@ -100,10 +100,10 @@ def test_a_node_tells_the_address_that_others_can_use(
 
 
 def test_others_are_told_anew_when_the_network_changes(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(whereabouts, "way_to", lambda _host: None)
+    monkeypatch.setattr(advertised, "source_address", lambda _host: None)
     # Given a node that starts before its network is up
     with_cards(monkeypatch, lo=LOOPBACK)
-    node = Whereabouts(ListenConfig(), ALL, 7401, [])
+    node = AdvertisedAddress(ListenConfig(), ALL, 7401, [])
     assert node.address == ("127.0.0.1", 7401)
     assert not node.look([])
     # When that comes, goes, comes back as it was, and is another one
@@ -118,12 +118,12 @@ def test_others_are_told_anew_when_the_network_changes(monkeypatch: pytest.Monke
 def test_an_address_that_was_given_is_told_whatever_the_network(monkeypatch: pytest.MonkeyPatch) -> None:
     with_cards(monkeypatch, lo=LOOPBACK, eth0=Card(LAN))
     listen = ListenConfig(advertise=("render.example", 80))
-    assert Whereabouts(listen, ALL, 7401, []).address == ("render.example", 80)
+    assert AdvertisedAddress(listen, ALL, 7401, []).address == ("render.example", 80)
 
 
 @pytest.mark.parametrize(("host", "way"), [("127.0.0.1", "127.0.0.1"), ("localhost", None), ("a..b", None)])
 def test_the_system_tells_by_which_address_others_are_reached(host: str, way: str | None) -> None:
-    assert way_to(host) == way
+    assert source_address(host) == way
 
 
 @pytest.mark.parametrize(

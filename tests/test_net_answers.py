@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 from mesh.model.ids import Digest, NodeId
-from mesh.net.frames import Frames
+from mesh.net.transport.frames import Frames
 from mesh.wire import codec
 from mesh.wire.blocks import BlockMissing
 from mesh.wire.messages import decode_all, encode

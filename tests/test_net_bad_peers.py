@@ -9,9 +9,9 @@ import pytest
 import trio
 
 from mesh.model.ids import Digest
-from mesh.net.connection import Kind
-from mesh.net.tls import connected
-from mesh.net.websocket import Broken
+from mesh.net.links.connection import ConnectionKind
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import Broken
 from mesh.wire import codec
 from mesh.wire.blocks import BlockRequest
 from mesh.wire.messages import encode
@@ -46,7 +46,7 @@ def test_a_malformed_frame_costs_its_sender_that_connection_only(tmp_path: Path,
 
             bob.links.send(ann.id, BlockRequest((Digest(b"d" * 32),)))
             assert await ann.inbox.receive() == (bob.id, BlockRequest((Digest(b"d" * 32),)))
-            assert bob.links.connected(ann.id, Kind.BULK)
+            assert bob.links.connected(ann.id, ConnectionKind.BULK)
 
     run(test)
 

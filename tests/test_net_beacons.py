@@ -19,21 +19,21 @@ from trio.testing import MockClock
 from mesh.config.settings import DiscoveryConfig
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId
-from mesh.net import interfaces
-from mesh.net.beacons import (
+from mesh.net.discovery import interfaces
+from mesh.net.discovery.beacons import (
     MAGIC,
     QUESTION,
     Beacon,
     Beacons,
-    Heard,
+    ReceivedBeacon,
     decode_beacon,
     encode_beacon,
     listen_for_meshes,
 )
-from mesh.net.door import Door
-from mesh.net.endpoint import Datagrams, open_endpoint
-from mesh.net.interfaces import Interface, usable_interfaces
-from mesh.net.join import join_mesh
+from mesh.net.discovery.interfaces import Interface, usable_interfaces
+from mesh.net.services.join_client import join_mesh
+from mesh.net.services.join_endpoint import JoinEndpoint
+from mesh.net.transport.endpoint import Datagrams, open_endpoint
 from mesh.wire.effects import Address
 from tests.net_nodes import make_mesh, network, run
 from tests.wire_strategies import instances
@@ -59,8 +59,8 @@ class Ears:
         self._nursery = nursery
         self._config = config
 
-    def start(self, beacon: Beacon) -> trio.MemoryReceiveChannel[Heard]:
-        heard_in, heard = trio.open_memory_channel[Heard](math.inf)
+    def start(self, beacon: Beacon) -> trio.MemoryReceiveChannel[ReceivedBeacon]:
+        heard_in, heard = trio.open_memory_channel[ReceivedBeacon](math.inf)
         self._nursery.start_soon(Beacons(self._config, beacon, heard_in.send).serve)
         return heard
 
@@ -74,7 +74,7 @@ def with_ears(config: DiscoveryConfig, test: Callable[[Ears], Awaitable[None]]) 
     run(bounded)
 
 
-async def names_heard(heard: trio.MemoryReceiveChannel[Heard], count: int) -> set[str]:
+async def names_heard(heard: trio.MemoryReceiveChannel[ReceivedBeacon], count: int) -> set[str]:
     names: set[str] = set()
     while len(names) < count:
         names.add((await heard.receive()).beacon.node_name)
@@ -97,7 +97,7 @@ def test_what_is_heard_names_the_senders_host_and_port(config: DiscoveryConfig) 
         ears.start(a_beacon("bob", port=7777))
         heard = await ears.start(a_beacon("ann")).receive()
 
-        assert heard == Heard(a_beacon("bob", port=7777), ("127.0.0.1", 7777))
+        assert heard == ReceivedBeacon(a_beacon("bob", port=7777), ("127.0.0.1", 7777))
 
     with_ears(config, test)
 
@@ -152,7 +152,7 @@ PROGRAM = """
 import sys, trio
 from mesh.config.settings import DiscoveryConfig
 from mesh.model.ids import NodeId
-from mesh.net.beacons import Beacon, Beacons
+from mesh.net.discovery.beacons import Beacon, Beacons
 
 port, name = sys.argv[1:]
 heard = set()
@@ -209,7 +209,7 @@ def test_a_node_is_known_by_a_link_local_address_only_where_it_has_no_other(
             host = next(self.coming, None)
             return (encode_beacon(a_beacon("ann")), host) if host else await trio.sleep_forever()
 
-    monkeypatch.setattr("mesh.net.beacons.open_loudspeaker", lambda *_: nullcontext(Speaker()))
+    monkeypatch.setattr("mesh.net.discovery.beacons.open_multicast", lambda *_: nullcontext(Speaker()))
     (heard,) = trio.run(listen_for_meshes, DiscoveryConfig(), 1.0, clock=MockClock(autojump_threshold=0))
     assert heard.address[0] == taken
 
@@ -218,7 +218,7 @@ def test_discovery_that_is_off_does_nothing() -> None:
     off = DiscoveryConfig(enabled=False)
 
     async def test() -> None:
-        async def on_heard(_heard: Heard) -> None:
+        async def on_heard(_heard: ReceivedBeacon) -> None:
             raise AssertionError("heard something")
 
         await Beacons(off, a_beacon("ann"), on_heard).serve()
@@ -244,7 +244,9 @@ def test_a_joiner_finds_the_mesh_of_its_code_by_ear(tmp_path: Path, config: Disc
     async def test() -> None:
         async with network() as net, trio.open_nursery() as nursery:
             ears = Ears(nursery, config)
-            ann = await net.start(ann_identity, door=Door(lambda: ann_identity, office.admitting.ask))
+            ann = await net.start(
+                ann_identity, join_endpoint=JoinEndpoint(lambda: ann_identity, office.admitting.ask)
+            )
             ears.start(a_beacon("eve", mesh=b"others 1"))
             mesh = ann_identity.fingerprint[:8]
             ears.start(Beacon(mesh, NodeId(b"not there".ljust(32)), 9, "studio", "dan"))

@@ -15,10 +15,10 @@ from mesh.identity.certificates import NODE_LIFE, Role, make_node, pem, utc_now
 from mesh.identity.files import write_private
 from mesh.identity.identity import Identity, joiner_context, key_file
 from mesh.model.ids import NodeId
-from mesh.net.connection import Timing
-from mesh.net.reception import DESK_PATH, MIRROR_PATH, Gate
-from mesh.net.tls import connected
-from mesh.net.websocket import Broken, dialled
+from mesh.net.links.acceptor import ADMIN_PATH, REACHABILITY_PATH, MemberCheck
+from mesh.net.links.connection import Timing
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import Broken, dialled
 from tests.net_nodes import Network, Node, control, make_mesh, network, run
 
 
@@ -58,12 +58,12 @@ def test_without_a_certificate_only_the_joiners_path_is_there(tmp_path: Path) ->
 
 
 async def _knock_is_refused(identity: Identity, context: ssl.SSLContext) -> None:
-    async def door(_host: str, _websocket: object) -> None:
+    async def join_endpoint(_host: str, _websocket: object) -> None:
         raise AssertionError("nobody who asks for another path reaches the door")
 
     async with network() as net:
-        node = await net.start(identity, door=door)
-        for path in (DESK_PATH, MIRROR_PATH):
+        node = await net.start(identity, join_endpoint=join_endpoint)
+        for path in (ADMIN_PATH, REACHABILITY_PATH):
             with pytest.raises(Broken, match=r"closed the connection|refused"):  # and not by waiting in vain
                 async with connected(node.address, context) as (stream, _), dialled(stream, path):
                     raise AssertionError("let in")
@@ -146,7 +146,7 @@ def test_a_node_that_is_no_longer_welcome_is_refused_and_dropped(tmp_path: Path)
 
     async def test() -> None:
         async with network() as net:
-            ann = await net.start(ann_identity, gate=Gate(dismissal=unwelcome.get))
+            ann = await net.start(ann_identity, gate=MemberCheck(dismissal=unwelcome.get))
             bob = await net.start(
                 bob_identity, timing=Timing(confirm=600.0, confirm_later=600.0, first_backoff=0.0)
             )

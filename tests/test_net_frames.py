@@ -11,9 +11,9 @@ import pytest
 import trio
 from hypothesis import given, strategies
 
-from mesh.net.frames import Frame, Frames, Kind
-from mesh.net.tls_stream import TlsStream
-from mesh.net.websocket import Broken, Dismissed, HungUp
+from mesh.net.transport.frames import Frame, FrameKind, Frames
+from mesh.net.transport.tls_stream import TlsStream
+from mesh.net.transport.websocket import Broken, HungUp, NodeRemoved
 
 
 class Loop:
@@ -64,7 +64,7 @@ def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_b
         await frames.close(b"proof")
 
         assert await frames.receive(9) == [(b"one", b""), (b"two", b"block")]
-        with pytest.raises(Dismissed):
+        with pytest.raises(NodeRemoved):
             await frames.receive(9)
         assert stream.reads == 1
 
@@ -74,12 +74,12 @@ def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_b
 @pytest.mark.parametrize(
     "head",
     [
-        (Kind.PING, 5, 0),
-        (Kind.PONG, 0, 3),
-        (Kind.BYE, 1, 1),
-        (Kind.HELLO, 0, 0),
+        (FrameKind.PING, 5, 0),
+        (FrameKind.PONG, 0, 3),
+        (FrameKind.BYE, 1, 1),
+        (FrameKind.HELLO, 0, 0),
         (9, 1000, 0),
-        (Kind.DATA, 1 << 30, 0),
+        (FrameKind.DATA, 1 << 30, 0),
     ],
 )
 def test_what_is_no_frame_is_known_by_its_head(head: tuple[int, int, int]) -> None:
@@ -89,8 +89,8 @@ def test_what_is_no_frame_is_known_by_its_head(head: tuple[int, int, int]) -> No
         trio.run(Frames(cast(TlsStream, stream)).receive)
 
 
-@pytest.mark.parametrize("kind", [Kind.PING, Kind.DATA])
-def test_a_flood_of_them_leaves_other_tasks_their_turns(kind: Kind) -> None:
+@pytest.mark.parametrize("kind", [FrameKind.PING, FrameKind.DATA])
+def test_a_flood_of_them_leaves_other_tasks_their_turns(kind: FrameKind) -> None:
     stream, turns = Loop(1 << 20), 0
     stream.put([struct.pack(">BII", kind, 0, 0)] * 1000)
 

@@ -16,13 +16,13 @@ from mesh.identity.errors import InviteExpired, InviteSpent, NotInvited
 from mesh.identity.folder import load, own_key
 from mesh.identity.identity import Identity, joiner_context
 from mesh.identity.invites import InviteCode, proof_statement
-from mesh.net.door import GUESSES_PER_MINUTE, Door
-from mesh.net.endpoint import open_endpoint
 from mesh.net.errors import CannotReach, DoorBusy, NoIssuerInReach, NoMeshHeard, WrongMesh
-from mesh.net.join import Joined, join_mesh
-from mesh.net.reception import JOIN_PATH
-from mesh.net.tls import connected
-from mesh.net.websocket import Broken, dialled
+from mesh.net.links.acceptor import JOIN_PATH
+from mesh.net.services.join_client import Joined, join_mesh
+from mesh.net.services.join_endpoint import GUESSES_PER_MINUTE, JoinEndpoint
+from mesh.net.transport.endpoint import open_endpoint
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import Broken, dialled
 from mesh.roster.inviting import open_invites
 from mesh.wire.admission import JoinChallenge, JoinHello, JoinProof, JoinRefusal, JoinRefused, Peer
 from mesh.wire.messages import decode, encode
@@ -49,7 +49,7 @@ def office_of(identity: Identity) -> Office:
 
 async def open_door(net: Network, office: Office) -> Node:
     identity = office.identity
-    return await net.start(identity, door=Door(lambda: identity, office.admitting.ask))
+    return await net.start(identity, join_endpoint=JoinEndpoint(lambda: identity, office.admitting.ask))
 
 
 def test_a_joiner_becomes_a_member_that_others_talk_to(tmp_path: Path) -> None:

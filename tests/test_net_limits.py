@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.net.limits import MOST_REMEMBERED, Guesses, Room, origin_of
-from mesh.net.websocket import Broken
+from mesh.net.transport.limits import MAX_ORIGINS, ConnectionLimiter, FailedAttempts, origin_of
+from mesh.net.transport.websocket import Broken
 
 
 @pytest.mark.parametrize(
@@ -24,7 +24,7 @@ def test_whoever_has_a_whole_network_is_one(host: str, origin: str) -> None:
 
 
 def test_one_address_takes_its_own_places_only_and_gives_them_back() -> None:
-    room = Room(total=3, each=2)
+    room = ConnectionLimiter(total=3, each=2)
     with room.place("10.0.0.1") as first, room.place("10.0.0.1"):
         with pytest.raises(Broken), room.place("10.0.0.1"):
             pass
@@ -39,7 +39,7 @@ def test_one_address_takes_its_own_places_only_and_gives_them_back() -> None:
 
 
 def test_wrong_guesses_count_for_a_minute_and_for_their_address_only() -> None:
-    guesses = Guesses(most=3)
+    guesses = FailedAttempts(most=3)
     for at in (0.0, 1.0, 2.0):
         assert not guesses.too_many("10.0.0.1", at)
         guesses.add("10.0.0.1", at)
@@ -49,8 +49,8 @@ def test_wrong_guesses_count_for_a_minute_and_for_their_address_only() -> None:
 
 
 def test_a_crowd_of_guessers_is_forgotten_and_not_collected() -> None:
-    guesses = Guesses(most=1)
-    for number in range(2 * MOST_REMEMBERED):
+    guesses = FailedAttempts(most=1)
+    for number in range(2 * MAX_ORIGINS):
         guesses.add(f"guesser{number}", 0.0)
     assert not guesses.too_many("guesser0", 1.0)
-    assert guesses.too_many(f"guesser{2 * MOST_REMEMBERED - 1}", 1.0)
+    assert guesses.too_many(f"guesser{2 * MAX_ORIGINS - 1}", 1.0)

@@ -9,10 +9,10 @@ import pytest
 import trio
 
 from mesh.model.ids import NodeId
-from mesh.net.connection import Kind, Timing
-from mesh.net.endpoint import open_endpoint
 from mesh.net.errors import PortInUse
-from mesh.net.links import TooLong
+from mesh.net.links.connection import ConnectionKind, Timing
+from mesh.net.links.manager import TooLong
+from mesh.net.transport.endpoint import open_endpoint
 from mesh.wire.base import Message
 from tests.net_nodes import Node, block, control, make_mesh, network, run
 
@@ -147,12 +147,12 @@ async def _first(node: Node, count: int) -> AsyncIterator[tuple[NodeId, Message]
 
 
 def _connections(node: Node, peer: NodeId) -> int:
-    lane = node.links._lanes.get((peer, Kind.CONTROL))
+    lane = node.links._queues.get((peer, ConnectionKind.CONTROL))
     return 0 if lane is None else len(lane._connections)
 
 
 def _dialler(node: Node, peer: NodeId) -> NodeId:
-    return node.links._lanes[peer, Kind.CONTROL]._connections[0].dialler
+    return node.links._queues[peer, ConnectionKind.CONTROL]._connections[0].dialler
 
 
 def test_control_messages_overtake_a_big_transfer(tmp_path: Path) -> None:
@@ -231,7 +231,7 @@ def test_a_confirmed_message_does_not_come_back(tmp_path: Path) -> None:
             bob = await net.start(bob_identity, timing=Timing(idle=600.0))
             ann.links.send(bob.id, control(1))
             await bob.inbox.receive()
-            connection = ann.links._lanes[bob.id, Kind.CONTROL]._connections[0]
+            connection = ann.links._queues[bob.id, ConnectionKind.CONTROL]._connections[0]
             while connection._unconfirmed:
                 await trio.lowlevel.checkpoint()
 

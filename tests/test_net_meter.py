@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from mesh.model.ids import NodeId
-from mesh.net.meter import SECONDS, Meter
+from mesh.net.links.throughput import SECONDS, ThroughputMeter
 
 ANN, BOB = NodeId(b"a" * 32), NodeId(b"b" * 32)
 
 
 def test_the_last_whole_seconds_count() -> None:
-    meter = Meter()
+    meter = ThroughputMeter()
     for second in range(20):
         meter.add(ANN, 600, second + 0.1)
         meter.add(ANN, 400, second + 0.9)

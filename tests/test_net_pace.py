@@ -12,7 +12,7 @@ import trio.testing
 
 from mesh.config.settings import LinkConfig, SiteConfig
 from mesh.config.values import read_hours
-from mesh.net.pace import Pace
+from mesh.net.links.rate_limit import RateLimiter
 from mesh.node.routing import Routing
 from mesh.sites.events import Met
 from mesh.sites.reachability import Reachability, ReachConfig
@@ -24,7 +24,7 @@ from tests.net_nodes import block, control, make_mesh, network, run
 
 def test_the_rate_is_shared_with_the_other_nodes_of_a_site() -> None:
     async def main() -> float:
-        pace, started = Pace(1000, None, lambda: 2), trio.current_time()
+        pace, started = RateLimiter(1000, None, lambda: 2), trio.current_time()
         for _ in range(11):
             await pace.take(100)
         return trio.current_time() - started
@@ -39,7 +39,7 @@ def test_outside_of_its_hours_nothing_goes() -> None:
             return time(minutes // 60, minutes % 60)
 
         started = trio.current_time()
-        await Pace(0, read_hours("19:00-07:00"), lambda: 1, clock).opened()
+        await RateLimiter(0, read_hours("19:00-07:00"), lambda: 1, clock).opened()
         return trio.current_time() - started
 
     assert trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0)) == 30 * 60
@@ -51,7 +51,7 @@ def test_a_node_sends_and_takes_blocks_at_the_pace_that_is_set(tmp_path: Path, s
 
     async def test() -> None:
         async with network() as net:
-            ann = await net.start(ann_identity, pace=lambda _node: Pace(1_000_000, None, lambda: 1))
+            ann = await net.start(ann_identity, pace=lambda _node: RateLimiter(1_000_000, None, lambda: 1))
             bob = await net.start(bob_identity)
             sender, taker = (ann, bob) if sends else (bob, ann)
             started = trio.current_time()
@@ -67,7 +67,7 @@ def test_a_node_sends_and_takes_blocks_at_the_pace_that_is_set(tmp_path: Path, s
 @pytest.mark.parametrize(("hour", "asks"), [(12, False), (23, True)])
 def test_blocks_are_asked_for_within_the_hours_only(tmp_path: Path, hour: int, asks: bool) -> None:
     ann_identity, bob_identity = make_mesh(tmp_path, "ann", "bob")
-    pace = Pace(0, read_hours("19:00-07:00"), lambda: 1, lambda: time(hour))
+    pace = RateLimiter(0, read_hours("19:00-07:00"), lambda: 1, lambda: time(hour))
     request = BlockRequest((block(1).digest,))
 
     async def test() -> None:

@@ -11,9 +11,9 @@ import trio
 
 from mesh.config.settings import LinkConfig, SiteConfig
 from mesh.config.values import Proxy
-from mesh.net.mirror import Mirror, look
-from mesh.net.tls import dial
-from mesh.net.websocket import Broken
+from mesh.net.services.reachability import ReachabilityEndpoint, look
+from mesh.net.transport.tls import dial
+from mesh.net.transport.websocket import Broken
 from mesh.sites.ways import Directions
 from tests.net_nodes import control, make_mesh, network, run
 
@@ -107,11 +107,16 @@ def test_a_dead_proxy_costs_its_own_link_and_no_other(tmp_path: Path) -> None:
 
 def test_a_node_is_dialled_back_in_the_way_that_it_would_be_dialled(tmp_path: Path) -> None:
     ann_identity, bob_identity = make_mesh(tmp_path, "ann", "bob")
-    mirror = Mirror(lambda: ann_identity, lambda *_: None, lambda _node: Directions(proxies=(DEAD,)))
+    reachability_endpoint = ReachabilityEndpoint(
+        lambda: ann_identity, lambda *_: None, lambda _node: Directions(proxies=(DEAD,))
+    )
 
     async def test() -> None:
         async with network() as net:
-            ann, bob = await net.start(ann_identity, mirror=mirror), await net.start(bob_identity)
+            ann, bob = (
+                await net.start(ann_identity, reachability_endpoint=reachability_endpoint),
+                await net.start(bob_identity),
+            )
             seen, _ = await look(ann.id, ann.address, bob_identity.client_context(), bob.endpoint.port, ())
             assert seen.dialled == ("", 0)
 

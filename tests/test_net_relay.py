@@ -11,11 +11,11 @@ import trio
 
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId
-from mesh.net import relay
-from mesh.net.connection import Kind, Timing
-from mesh.net.meetings import CALL, GO, KNOCK, show
-from mesh.net.mirror import Mirror, look
-from mesh.net.tls import dial
+from mesh.net.links.connection import ConnectionKind, Timing
+from mesh.net.relaying import relay
+from mesh.net.relaying.rendezvous import CALL, GO, PROBE, show
+from mesh.net.services.reachability import ReachabilityEndpoint, look
+from mesh.net.transport.tls import dial
 from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
 from mesh.wire.relays import CALL_SIZE, Called, CallThrough, Sight
@@ -144,7 +144,7 @@ def test_the_straight_way_is_taken_up_once_it_works(tmp_path: Path) -> None:
 
             while cat.links.relay.flows:
                 await trio.lowlevel.checkpoint()
-            assert all(ann.links.connected(bob.id, kind) for kind in Kind)
+            assert all(ann.links.connected(bob.id, kind) for kind in ConnectionKind)
             assert ann.links.relay_to(bob.id) is None
 
     run(test)
@@ -176,7 +176,7 @@ def test_who_has_the_address_of_a_relay_is_not_taken_for_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As where two networks have the same private addresses."""
-    monkeypatch.setattr("mesh.net.ways.PATIENCE", 0.05)
+    monkeypatch.setattr("mesh.net.relaying.dialer.ATTEMPT_DELAY", 0.05)
     ann_identity, bob_identity, cat_identity, dan_identity = make_mesh(tmp_path, "ann", "bob", "cat", "dan")
 
     async def test() -> None:
@@ -224,7 +224,7 @@ def test_a_connection_that_is_kept_stands_though_idle_and_is_made_anew(tmp_path:
 def test_a_call_that_no_member_has_asked_for_is_joined_with_nobody(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("mesh.net.meetings.MEET_SECONDS", 0.05)
+    monkeypatch.setattr("mesh.net.relaying.rendezvous.MEET_SECONDS", 0.05)
     (ann_identity,) = make_mesh(tmp_path, "ann")
 
     async def test() -> None:
@@ -261,7 +261,7 @@ def test_a_node_that_nobody_can_dial_dials_whom_it_keeps_a_connection_to(tmp_pat
 
 
 async def _connected(node: Node, *others: NodeId) -> None:
-    while not all(node.links.connected(other, Kind.CONTROL) for other in others):
+    while not all(node.links.connected(other, ConnectionKind.CONTROL) for other in others):
         await trio.lowlevel.checkpoint()
 
 
@@ -272,7 +272,10 @@ def test_a_node_of_another_site_says_how_it_sees_us(tmp_path: Path) -> None:
     async def test() -> None:
         async with network() as net:
             ann = await net.start(
-                ann_identity, mirror=Mirror(lambda: ann_identity, lambda *what: told.append(what))
+                ann_identity,
+                reachability_endpoint=ReachabilityEndpoint(
+                    lambda: ann_identity, lambda *what: told.append(what)
+                ),
             )
             bob = await net.start(bob_identity)
             context = bob_identity.client_context()
@@ -367,7 +370,7 @@ def test_a_relay_joins_nobody_with_what_is_no_node(tmp_path: Path) -> None:
                 await caller.send_all(GO + b"print this")
                 await printed.send_all(b"220 a printer")
                 # Then it gets no word of the caller's
-                assert await printed.receive_some() == KNOCK + printer_id
+                assert await printed.receive_some() == PROBE + printer_id
                 with suppress(trio.BrokenResourceError):
                     assert await printed.receive_some() == b""
 
@@ -390,7 +393,7 @@ def test_who_is_asked_to_dial_back_says_nothing_of_the_callers_to_what_is_no_nod
             async with await printer.accept() as printed:
                 await printed.send_all(b"220 a printer")
                 # Then the printer hears a knock and no more
-                assert await printed.receive_some() == KNOCK + ann.id
+                assert await printed.receive_some() == PROBE + ann.id
                 with suppress(trio.BrokenResourceError):
                     assert await printed.receive_some() == b""
 

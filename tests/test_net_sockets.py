@@ -9,8 +9,8 @@ import pytest
 import trio
 from hypothesis import given, strategies
 
-from mesh.net import tuning
-from mesh.net.tls_stream import _RECORD, _in_records
+from mesh.net.transport import tuning
+from mesh.net.transport.tls_stream import _RECORD, _in_records
 
 
 @given(

@@ -13,10 +13,10 @@ import trio
 from mesh.config.values import Proxy
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId
-from mesh.net.connection import Timing
-from mesh.net.endpoint import open_endpoint
-from mesh.net.reception import Gate
-from mesh.net.tls_stream import TlsStream
+from mesh.net.links.acceptor import MemberCheck
+from mesh.net.links.connection import Timing
+from mesh.net.transport.endpoint import open_endpoint
+from mesh.net.transport.tls_stream import TlsStream
 from mesh.sites.ways import Directions
 from mesh.wire import codec
 from mesh.wire.messages import encode
@@ -128,7 +128,7 @@ def test_who_turns_us_away_is_not_dialled_at_once_again(tmp_path: Path) -> None:
 
     async def test() -> None:
         async with network() as net:
-            bob = await net.start(bob_identity, gate=Gate(belongs=belongs))
+            bob = await net.start(bob_identity, gate=MemberCheck(belongs=belongs))
             ann = await net.start(ann_identity, timing=Timing(first_backoff=0.05, longest_backoff=10.0))
             ann.links.keep([bob.id])
             while len(dials) < 4:

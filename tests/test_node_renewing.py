@@ -20,10 +20,10 @@ from mesh.identity.folder import load
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId
 from mesh.model.status import MeshStatus, NodeState
-from mesh.net.desk import Desk
-from mesh.net.door import hear, say
-from mesh.net.tls import check_peer, connected
-from mesh.net.websocket import WebSocket, dialled
+from mesh.net.services.admin_requests import AdminEndpoint
+from mesh.net.services.join_endpoint import receive_message, send_message
+from mesh.net.transport.tls import check_peer, connected
+from mesh.net.transport.websocket import WebSocket, dialled
 from mesh.node.journal import Journal
 from mesh.node.renewing import LOOK_SECONDS, PATIENCE, Renewing
 from mesh.node.seals import Seals
@@ -95,7 +95,9 @@ def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: P
         async with network() as net:
             ann = await net.start(
                 ann_identity,
-                desk=Desk(lambda: ann_identity, Office(ann_identity).admitting.admit, lambda _: True),
+                admin_endpoint=AdminEndpoint(
+                    lambda: ann_identity, Office(ann_identity).admitting.admit, lambda _: True
+                ),
             )
             bob = await net.start(bob_identity)
             bob.links.send(ann.id, control(1))
@@ -136,14 +138,14 @@ Talk = Callable[[bytes, WebSocket], Awaitable[None]]
 
 def saying(answer: Answer) -> Talk:
     async def talk(_certificate: bytes, websocket: WebSocket) -> None:
-        await hear(websocket, RenewRequest)
-        await say(websocket, Renewed(*map(der, answer)))
+        await receive_message(websocket, RenewRequest)
+        await send_message(websocket, Renewed(*map(der, answer)))
 
     return talk
 
 
 async def _garbage(_certificate: bytes, websocket: WebSocket) -> None:
-    await say(websocket, Renewed(b"\x30\x00", b""))
+    await send_message(websocket, Renewed(b"\x30\x00", b""))
 
 
 async def _silence(_certificate: bytes, _websocket: WebSocket) -> None:
@@ -161,7 +163,7 @@ def test_a_false_answer_changes_nothing(tmp_path: Path, falsehood: str) -> None:
 
     async def test() -> None:
         async with network() as net:
-            liar = await net.start(ann, desk=talk)
+            liar = await net.start(ann, admin_endpoint=talk)
             keeper.issuers[liar.id] = liar.address
             assert 0.0 < await keeper.renewing().step() < LOOK_SECONDS
 
@@ -180,7 +182,10 @@ def test_an_expired_certificate_gets_nothing_from_an_issuer_that_knows_the_time(
         async with network() as net:
             # TLS still takes it: only the issuer's clock is past its end.
             issuer = await net.start(
-                ann, desk=Desk(lambda: ann, Office(ann).admitting.admit, lambda _: True, lambda: later)
+                ann,
+                admin_endpoint=AdminEndpoint(
+                    lambda: ann, Office(ann).admitting.admit, lambda _: True, lambda: later
+                ),
             )
             keeper.issuers[issuer.id] = issuer.address
             assert await keeper.renewing().step() > 0.0

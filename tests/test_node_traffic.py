@@ -14,8 +14,8 @@ import pytest
 import trio
 
 from mesh.model.ids import Boot, Digest
-from mesh.net.endpoint import Endpoint, open_endpoint
-from mesh.net.reception import Gate
+from mesh.net.links.acceptor import MemberCheck
+from mesh.net.transport.endpoint import Endpoint, open_endpoint
 from mesh.node.disk import NodeDisk
 from mesh.node.seals import Seals
 from mesh.node.traffic import Traffic
@@ -53,7 +53,7 @@ def test_a_member_at_an_odd_place_keeps_nobody_from_the_others(tmp_path: Path, h
             cast(Any, None),
             cast(Any, None),
             cast(Any, None),
-            Gate(),
+            MemberCheck(),
             nowhere,
             cast(Any, SimpleNamespace(to=lambda _node: None, pace=lambda _node: None)),
             lambda _node, _digests: (),
@@ -101,7 +101,7 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
                 unused,
                 unused,
                 unused,
-                Gate(),
+                MemberCheck(),
                 cast(
                     Any,
                     SimpleNamespace(

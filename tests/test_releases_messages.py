@@ -13,7 +13,7 @@ import pytest
 import tests
 from mesh.engines.registry import engine
 from mesh.model.extensible import features_of
-from mesh.net.beacons import Beacon
+from mesh.net.discovery.beacons import Beacon
 from mesh.wire.codec import BadMessage, decode_record, encode_record
 from mesh.wire.messages import MESSAGES, decode, encode
 from tools.releases.messages import layout

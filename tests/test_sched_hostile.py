@@ -13,7 +13,7 @@ from mesh.model.frames import MAX_RANGES, FrameSet
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_TAGS, FrameOrder, JobPolicy
 from mesh.model.units import Unit
-from mesh.net.connection import Kind
+from mesh.net.links.connection import ConnectionKind
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import ActOnJob, RetryJob, Start
 from mesh.sched.ledger.edits import AHEAD_MS
@@ -137,7 +137,7 @@ def test_the_largest_job_can_be_told_of() -> None:
     # then whoever comes can be told of it
     (offer,) = sent(bench.hear(B, JobWanted(job)), JobOffer)
     assert len(offer.edits) >= MAX_EDITS
-    assert len(encode(offer)) <= Kind.CONTROL.limit - BUNDLE_HEAD
+    assert len(encode(offer)) <= ConnectionKind.CONTROL.limit - BUNDLE_HEAD
 
 
 def test_who_submits_without_end_fills_nobody_s_memory() -> None:
@@ -229,7 +229,7 @@ def test_a_ledger_of_long_entries_is_told_in_messages_that_can_be_sent(bench: Be
     effects = bench.hear(B, LedgerVector(job_of(bench), (), b"", b"\xff" * 33, answer=False, watch=False))
     told = sent(effects, LedgerDelta, to=B)
     assert sum(len(run.entries) for delta in told for run in delta.runs if run.author == A) == 600
-    assert max(len(encode(delta)) for delta in told) < Kind.CONTROL.limit
+    assert max(len(encode(delta)) for delta in told) < ConnectionKind.CONTROL.limit
 
 
 ENDLESS: dict[str, Callable[[int], Entry]] = {

@@ -18,10 +18,10 @@ import trio
 from mesh.identity.folder import load
 from mesh.identity.identity import Identity, key_file
 from mesh.model.status import NodeState
-from mesh.net.connection import Kind
-from mesh.net.frames import Frames
-from mesh.net.tls import connected
-from mesh.net.websocket import Broken, Dismissed
+from mesh.net.links.connection import ConnectionKind
+from mesh.net.transport.frames import Frames
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import Broken, NodeRemoved
 from mesh.wire.effects import Address
 from tools.bench_report import Case, cost
 from tools.processes import NodeProcess, running_mesh
@@ -80,7 +80,7 @@ async def _hold_on(
 ) -> None:
     """Connects again and again, until it is told to stay out."""
     context = thief.client_context()
-    context.set_alpn_protocols([Kind.CONTROL.protocol])
+    context.set_alpn_protocols([ConnectionKind.CONTROL.protocol])
     while True:
         async with connected(address, context) as (stream, _):
             task_status.started()
@@ -89,7 +89,7 @@ async def _hold_on(
             try:
                 while True:
                     await frames.receive()
-            except Dismissed:
+            except NodeRemoved:
                 return
             except Broken:
                 continue

@@ -6,7 +6,7 @@ beside iperf3 over the same line, and once more while that relay is killed. Need
 
 Thirteen machines are played by one here, and it is the links that are to be measured. So the nodes have their folders in memory,
 do not interrupt each other (SCHED_BATCH), and have had a job of half the size before, for which they have loaded their engine and dialled
-each other. As root they get BBR (`mesh/net/tuning.py`); iperf3 has CUBIC.
+each other. As root they get BBR (`mesh/net/transport/tuning.py`); iperf3 has CUBIC.
 MESH_BENCH_FRAME_SECONDS sets how long a frame takes.
 """
 

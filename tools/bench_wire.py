@@ -24,10 +24,10 @@ from mesh.identity.folder import found_mesh
 from mesh.identity.identity import Identity
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, NodeId
-from mesh.net.door import Door
-from mesh.net.endpoint import open_endpoint
-from mesh.net.join import join_mesh
-from mesh.net.links import Links
+from mesh.net.links.manager import Links
+from mesh.net.services.join_client import join_mesh
+from mesh.net.services.join_endpoint import JoinEndpoint
+from mesh.net.transport.endpoint import open_endpoint
 from mesh.sites.ways import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
@@ -164,7 +164,7 @@ async def _two_nodes(folder: Path) -> AsyncIterator[_Nodes]:
     def directions(node: NodeId) -> Directions:
         return Directions((addresses[node],))
 
-    door = Door(lambda: ann, office.admitting.ask)
+    door = JoinEndpoint(lambda: ann, office.admitting.ask)
     links = Links(ann, ann_hears, failed, directions, (BlockData, BlockRequest), door)
     ann_end, bob_end = await open_endpoint("127.0.0.1", 0), await open_endpoint("127.0.0.1", 0)
     async with trio.open_nursery() as nursery:

@@ -11,7 +11,7 @@ from mesh.identity.identity import Identity
 from mesh.identity.invites import InviteCode, new_code
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId, short
-from mesh.net.websocket import WebSocket
+from mesh.net.transport.websocket import WebSocket
 from mesh.node.admitting import Admitting
 from mesh.node.belonging import kept_statements, root_of
 from mesh.node.deeds import invitation

@@ -26,9 +26,9 @@ from mesh.identity.folder import found_mesh, load
 from mesh.identity.identity import Identity, key_file
 from mesh.identity.invites import InviteCode, matches, parse_code
 from mesh.migration.upgrade import upgrade_identity
-from mesh.net.beacons import Heard, listen_for_meshes
-from mesh.net.interfaces import describe_search
-from mesh.net.join import join_mesh
+from mesh.net.discovery.beacons import ReceivedBeacon, listen_for_meshes
+from mesh.net.discovery.interfaces import describe_search
+from mesh.net.services.join_client import join_mesh
 from mesh.node.belonging import RemovedFromMesh, check_member, has_let_in
 from mesh.node.home import writing_in
 from mesh.wire.effects import Address
@@ -157,7 +157,7 @@ def _identity(folder: Path, *, replaced: bool) -> Identity | None:
     return None if is_alone and not identity.can_issue else identity
 
 
-def _ask_for_code(heard: Heard, wanted: Wanted) -> str:
+def _ask_for_code(heard: ReceivedBeacon, wanted: Wanted) -> str:
     name, node = heard.beacon.mesh_name, heard.beacon.node_name
     if wanted.ask is None:
         raise CodeNeeded(name=name)

@@ -13,9 +13,9 @@ from mesh.identity.keys import has_root_key
 from mesh.identity.roles import Role
 from mesh.identity.warrants import is_format1
 from mesh.model.ids import NodeId, short
-from mesh.net.desk import Talk, ask_to_admit
-from mesh.net.door import judge
-from mesh.net.websocket import Broken
+from mesh.net.services.admin_requests import Talk, ask_to_admit
+from mesh.net.services.join_endpoint import judge
+from mesh.net.transport.websocket import Broken
 from mesh.node.deeds import admission, grant
 from mesh.roster.inviting import check_invite
 from mesh.roster.roster import Roster

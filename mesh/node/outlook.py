@@ -14,11 +14,11 @@ from mesh.config.values import Proxies, Proxy, write_endpoint
 from mesh.gossip import events as gossip
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId, short
-from mesh.net import mirror
-from mesh.net.desk import Talk
-from mesh.net.tls import check_peer, connected
-from mesh.net.ways import first_of
-from mesh.net.websocket import Broken
+from mesh.net.relaying.dialer import first_of
+from mesh.net.services import reachability
+from mesh.net.services.admin_requests import Talk
+from mesh.net.transport.tls import check_peer, connected
+from mesh.net.transport.websocket import Broken
 from mesh.node.journal import Journal
 from mesh.sites.events import NOWHERE, AskToDial, Met, ReachChanged, ReachedAt, Seen, Unseen
 from mesh.sites.ways import Directions
@@ -109,7 +109,7 @@ class Outlook:
 
         async def straight(address: Address, proxy: Proxy | None) -> Seen:
             context = self._identity().client_context()
-            sight, round_trip = await mirror.look(node, address, context, self._port, places, proxy)
+            sight, round_trip = await reachability.look(node, address, context, self._port, places, proxy)
             self._feed(Met(node, address))
             return Seen(node, sight.host, sight.dialled, round_trip)
 
@@ -119,7 +119,7 @@ class Outlook:
             except Broken as error:
                 logger.debug("Node %s did not answer a direct reachability check: %s.", short(node), error)
         try:
-            sight = await mirror.look_from_afar(node, self._talk, places)
+            sight = await reachability.look_from_afar(node, self._talk, places)
         except Broken as error:
             logger.debug("Node %s did not answer a relayed reachability check: %s.", short(node), error)
             return Unseen(node)

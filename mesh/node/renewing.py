@@ -16,8 +16,8 @@ from mesh.identity.certificates import utc_now
 from mesh.identity.errors import Untrusted
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId, short
-from mesh.net.desk import Talk, ask_to_renew
-from mesh.net.websocket import Broken
+from mesh.net.services.admin_requests import Talk, ask_to_renew
+from mesh.net.transport.websocket import Broken
 from mesh.node.journal import Journal
 
 logger = logging.getLogger(__name__)

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from mesh.config.settings import SiteConfig
 from mesh.gossip.membership import Membership
 from mesh.model.ids import NodeId
-from mesh.net.pace import Pace
+from mesh.net.links.rate_limit import RateLimiter
 from mesh.sites.events import NOWHERE
 from mesh.sites.reachability import Reachability
 from mesh.sites.ways import Directions
@@ -21,7 +21,7 @@ class Routing:
         self._membership = membership
         self._reach = reach
         self._paces = {
-            link.url: Pace(link.max_rate, link.hours, lambda: 1 + reach.neighbours)
+            link.url: RateLimiter(link.max_rate, link.hours, lambda: 1 + reach.neighbours)
             for link in site.links
             if link.max_rate or link.hours is not None
         }
@@ -50,7 +50,7 @@ class Routing:
         addresses = () if address == NOWHERE else (address,)
         return Directions(addresses, relays, self._site.proxies_to(address), can_dial_us=not me.meta.via)
 
-    def pace(self, node: NodeId) -> Pace | None:
+    def pace(self, node: NodeId) -> RateLimiter | None:
         """Return the rate limiter for blocks to and from `node`. A site without its own link entry uses
         the limits of the first link that sets any."""
         member, me = self._membership.view(node), self._membership.view(self._membership.me)

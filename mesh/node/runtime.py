@@ -31,14 +31,14 @@ from mesh.gossip.keyring import (
 from mesh.identity.certificates import is_signed
 from mesh.identity.identity import Identity
 from mesh.model.ids import Boot, NodeId
-from mesh.net.beacons import FINGERPRINT_SIZE, Beacon, Beacons, Heard
-from mesh.net.desk import Desk
-from mesh.net.door import Door
-from mesh.net.endpoint import Endpoint
-from mesh.net.mirror import Mirror
-from mesh.net.reception import Gate
-from mesh.net.websocket import WebSocket
-from mesh.net.whereabouts import Whereabouts
+from mesh.net.discovery.advertised import AdvertisedAddress
+from mesh.net.discovery.beacons import FINGERPRINT_SIZE, Beacon, Beacons, ReceivedBeacon
+from mesh.net.links.acceptor import MemberCheck
+from mesh.net.services.admin_requests import AdminEndpoint
+from mesh.net.services.join_endpoint import JoinEndpoint
+from mesh.net.services.reachability import ReachabilityEndpoint
+from mesh.net.transport.endpoint import Endpoint
+from mesh.net.transport.websocket import WebSocket
 from mesh.node.admitting import Admitting
 from mesh.node.announcing import Announcing
 from mesh.node.awaited import Awaited
@@ -121,7 +121,7 @@ class Node:
         self.stopping = trio.Event()
         self.revision = Revision()
         self.awaited = Awaited(self.feed)
-        whereabouts = Whereabouts(config.listen, endpoint.hosts, endpoint.port, known)
+        whereabouts = AdvertisedAddress(config.listen, endpoint.hosts, endpoint.port, known)
         self._known = known = tuple(each for each in known if each != whereabouts.address)
 
         self._withheld = withheld(unconfined=config.unconfined)
@@ -222,10 +222,10 @@ class Node:
             identity,
             endpoint,
             self.seals,
-            Door(lambda: self.identity, admitting.ask),
-            Desk(lambda: self.identity, admitting.admit, admitting.may_renew),
-            Mirror(lambda: self.identity, self.outlook.reached, routing.to),
-            Gate(self.trust.belongs, self.trust.dismissal, self._dismissed),
+            JoinEndpoint(lambda: self.identity, admitting.ask),
+            AdminEndpoint(lambda: self.identity, admitting.admit, admitting.may_renew),
+            ReachabilityEndpoint(lambda: self.identity, self.outlook.reached, routing.to),
+            MemberCheck(self.trust.belongs, self.trust.dismissal, self._dismissed),
             self.disk,
             routing,
             self.core.scheduler.views.withheld,
@@ -319,7 +319,7 @@ class Node:
             admits=identity.can_issue,
         )
 
-    async def _hear(self, news: Heard) -> None:
+    async def _hear(self, news: ReceivedBeacon) -> None:
         self.feed(gossip.Heard((news.address,), news.beacon.node))
 
     def _move(self, address: Address) -> None:

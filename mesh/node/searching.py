@@ -8,8 +8,8 @@ from ipaddress import ip_address
 from mesh.config.settings import NodeConfig
 from mesh.config.values import write_endpoint
 from mesh.model.status import NodeState
-from mesh.net.endpoint import is_name
-from mesh.net.interfaces import all_interfaces, describe_search
+from mesh.net.discovery.interfaces import all_interfaces, describe_search
+from mesh.net.transport.endpoint import is_name
 from mesh.wire.effects import Address
 
 PATIENCE = 10.0

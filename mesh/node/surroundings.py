@@ -18,7 +18,7 @@ from mesh.gossip import events as gossip
 from mesh.gossip.membership import Membership
 from mesh.model.ids import NodeId
 from mesh.model.status import NodeState
-from mesh.net.whereabouts import Whereabouts
+from mesh.net.discovery.advertised import AdvertisedAddress
 from mesh.node.home import MAX_REMEMBERED, remember_peers
 from mesh.node.journal import Journal
 from mesh.node.revision import Revision
@@ -40,7 +40,7 @@ class Surroundings:
         identity: Path,
         known: Sequence[Address],
         membership: Membership,
-        whereabouts: Whereabouts,
+        whereabouts: AdvertisedAddress,
         searching: Searching,
         journal: Journal,
         revision: Revision,

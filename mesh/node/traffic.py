@@ -18,14 +18,14 @@ from mesh.blocks.events import BlocksLost, Serve
 from mesh.config.values import write_endpoint
 from mesh.identity.identity import Identity
 from mesh.model.ids import Digest, NodeId
-from mesh.net.desk import Desk
-from mesh.net.door import Door
-from mesh.net.endpoint import Datagrams, Endpoint, is_name
-from mesh.net.links import Links
-from mesh.net.mirror import Mirror
-from mesh.net.reception import Gate
-from mesh.net.relay import Flow
-from mesh.net.websocket import WebSocket
+from mesh.net.links.acceptor import MemberCheck
+from mesh.net.links.manager import Links
+from mesh.net.relaying.relay import Flow
+from mesh.net.services.admin_requests import AdminEndpoint
+from mesh.net.services.join_endpoint import JoinEndpoint
+from mesh.net.services.reachability import ReachabilityEndpoint
+from mesh.net.transport.endpoint import Datagrams, Endpoint, is_name
+from mesh.net.transport.websocket import WebSocket
 from mesh.node.disk import NodeDisk
 from mesh.node.routing import Routing
 from mesh.node.seals import Seals
@@ -65,10 +65,10 @@ class Traffic:
         identity: Identity,
         endpoint: Endpoint,
         seals: Seals,
-        door: Door,
-        desk: Desk,
-        mirror: Mirror,
-        gate: Gate,
+        join_endpoint: JoinEndpoint,
+        admin_endpoint: AdminEndpoint,
+        reachability_endpoint: ReachabilityEndpoint,
+        gate: MemberCheck,
         disk: NodeDisk,
         routing: Routing,
         withheld: Callable[[NodeId, tuple[Digest, ...]], tuple[Digest, ...]],
@@ -87,9 +87,9 @@ class Traffic:
             routing.to,
             bulk=(BlockData,),
             asking=(BlockRequest, PullThrough),
-            door=door,
-            desk=desk,
-            mirror=mirror,
+            join_endpoint=join_endpoint,
+            admin_endpoint=admin_endpoint,
+            reachability_endpoint=reachability_endpoint,
             pace=routing.pace,
             gate=gate,
             on_refused=lambda node: feed(PeerVanished(node)),

@@ -1,4 +1,4 @@
-"""The ways to another node, in the order in which they are tried: one rule, which `mesh/net/ways.py` follows with sockets and the
+"""The ways to another node, in the order in which they are tried: one rule, which `mesh/net/relaying/dialer.py` follows with sockets and the
 simulator without."""
 
 from __future__ import annotations

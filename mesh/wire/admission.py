@@ -1,4 +1,4 @@
-"""What a joiner and the door say to each other before the joiner is a member (`mesh/net/door.py`).
+"""What a joiner and the door say to each other before the joiner is a member (`mesh/net/services/join_endpoint.py`).
 
     joiner -> JoinHello      which invite, and the key that wants a certificate
     door   -> JoinChallenge  a nonce
@@ -8,7 +8,7 @@
 
 All of it runs inside TLS whose server certificate the joiner has checked against the root fingerprint in
 its invite code. What members ask of an admin, to renew their certificate or to admit a joiner, is here too
-(`mesh/net/desk.py`).
+(`mesh/net/services/admin_requests.py`).
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """What nodes of different sites ask of each other, so that all of them can be reached.
 
-Two that cannot dial each other get a stream through a relay (`mesh/net/relay.py`):
+Two that cannot dial each other get a stream through a relay (`mesh/net/relaying/relay.py`):
 
     caller -> CallThrough    a stream that will show this `call` is to be joined with one to `to`
     relay  -> Called         to whom is called, over the connection that it keeps to its relays: dial me, and show `call`
 
 Both then speak TLS with each other through the relay, which can neither read nor alter what it passes on.
 
-Who wants to know how it is seen from outside asks (`mesh/net/mirror.py`):
+Who wants to know how it is seen from outside asks (`mesh/net/services/reachability.py`):
 
     node   -> LookAtMe       can you dial me?
     other  -> Sight

@@ -48,13 +48,13 @@ certificates.utc_now = lambda: moment() - datetime.timedelta(seconds={late})
 """Every Python process reads this first, where it is in the path: the time of day is another one."""
 _CARDS = """\
 from pathlib import Path
-from mesh.net import whereabouts
+from mesh.net.discovery import advertised
 from mesh.net.interfaces import Interface
 def interfaces():
     address = Path({file!r}).read_text()
     return [Interface("lo", "127.0.0.1", ""), *([Interface("eth0", address, "")] if address else [])]
-whereabouts.all_interfaces = interfaces
-whereabouts.leads_outside = lambda address: address != "127.0.0.1"
+advertised.all_interfaces = interfaces
+advertised.leads_outside = lambda address: address != "127.0.0.1"
 """
 """The same: the machine has one network card, whose address a file tells, and which has none where that is empty."""
 _CONTROLS = re.compile(r"\x1b(\[[0-9;?]*[A-Za-z]|\][^\x07]*\x07)|\r")

@@ -24,9 +24,9 @@ from mesh.identity.roles import Role
 from mesh.model.ids import Boot, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
-from mesh.net.frames import Kind
-from mesh.net.join import join_mesh
-from mesh.net.websocket import Dismissed, HungUp
+from mesh.net.services.join_client import join_mesh
+from mesh.net.transport.frames import FrameKind
+from mesh.net.transport.websocket import HungUp, NodeRemoved
 from mesh.node.belonging import kept_statements
 from mesh.roster.standing import unsigned
 from mesh.sched.ledger.logs import digests_of, last_of
@@ -83,7 +83,7 @@ class Line:
         self._socket = context.wrap_socket(socket.create_connection(address_of(node), PATIENCE))
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._heard: list[Message] = []
-        self._write(_HEAD.pack(Kind.HELLO, 0, 0))
+        self._write(_HEAD.pack(FrameKind.HELLO, 0, 0))
 
     def close(self) -> None:
         self._socket.close()
@@ -93,8 +93,8 @@ class Line:
 
     def say_bytes(self, data: bytes) -> None:
         """Returns once the node has acted on them: it answers the ping that follows no sooner."""
-        self._write(_HEAD.pack(Kind.DATA, len(data), 0) + data + _HEAD.pack(Kind.PING, 0, 0))
-        while self._next() is not Kind.PONG:
+        self._write(_HEAD.pack(FrameKind.DATA, len(data), 0) + data + _HEAD.pack(FrameKind.PING, 0, 0))
+        while self._next() is not FrameKind.PONG:
             pass
 
     def hear(self, kind: type[Wanted]) -> Wanted:
@@ -105,16 +105,16 @@ class Line:
                     return message
             self._next()
 
-    def _next(self) -> Kind:
+    def _next(self) -> FrameKind:
         kind, length, _ = _HEAD.unpack(self._read(_HEAD.size))
         data = self._read(length)
-        if kind == Kind.BYE:
-            raise Dismissed(data) if data else HungUp()
-        if kind == Kind.PING:
-            self._write(_HEAD.pack(Kind.PONG, 0, 0))
-        if kind == Kind.DATA:
+        if kind == FrameKind.BYE:
+            raise NodeRemoved(data) if data else HungUp()
+        if kind == FrameKind.PING:
+            self._write(_HEAD.pack(FrameKind.PONG, 0, 0))
+        if kind == FrameKind.DATA:
             self._heard += decode_all(data, length)
-        return Kind(kind)
+        return FrameKind(kind)
 
     def _write(self, data: bytes) -> None:
         with suppress(ssl.SSLError, ConnectionError):  # reading tells why

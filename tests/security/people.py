@@ -17,10 +17,10 @@ from mesh.control.terms import JobTerms
 from mesh.identity.folder import load
 from mesh.identity.identity import Identity, key_file
 from mesh.model.status import ENDED, JobStatus
-from mesh.net.connection import Kind
-from mesh.net.frames import Frames
-from mesh.net.tls import connected
-from mesh.net.websocket import dialled
+from mesh.net.links.connection import ConnectionKind
+from mesh.net.transport.frames import Frames
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import dialled
 from mesh.wire.effects import Address
 from tests.real_nodes import PATIENCE, job_in, wait_for
 from tools.processes import NodeProcess
@@ -66,7 +66,7 @@ def address_of(node: NodeProcess) -> Address:
     return host, int(port)
 
 
-CONTROL = Kind.CONTROL.protocol
+CONTROL = ConnectionKind.CONTROL.protocol
 
 
 def knocks(thief: Identity, address: Address, path: str) -> None:

@@ -15,7 +15,7 @@ import trio
 
 from mesh.cli import main
 from mesh.model.ids import NodeId
-from mesh.net import relay
+from mesh.net.relaying import relay
 from mesh.node.routing import Routing
 from mesh.sites.ways import Directions
 

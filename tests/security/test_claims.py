@@ -10,7 +10,7 @@ import pytest
 
 from mesh.gossip.claims import open_record, sign_claim
 from mesh.model.ids import Boot
-from mesh.net.whereabouts import way_to
+from mesh.net.discovery.advertised import source_address
 from mesh.node.home import remember_peers, remembered_peers
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import MAX_CLAIM, Bulletin, Claim, Meta
@@ -40,7 +40,7 @@ def test_no_host_that_a_claim_may_have_costs_the_others_that_are_remembered(
 ) -> None:
     remember_peers(tmp_path, [(host, 0), ("10.0.0.1", 7401)])
     assert remembered_peers(tmp_path) == (("10.0.0.1", 7401),)
-    assert way_to(host) is None
+    assert source_address(host) is None
 
 
 def test_no_claim_ends_a_node(tmp_path: Path) -> None:

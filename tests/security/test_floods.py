@@ -8,9 +8,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from mesh.net.connection import MAX_BUNDLE
-from mesh.net.meetings import CALL, HERE, MOST_COMERS
-from mesh.net.websocket import HungUp
+from mesh.net.links.connection import MAX_BUNDLE
+from mesh.net.relaying.rendezvous import CALL, HERE, MAX_STREAMS
+from mesh.net.transport.websocket import HungUp
 from mesh.wire.blocks import BlockRequest
 from mesh.wire.relays import CALL_SIZE, CallThrough
 from tests.security.attacker import invited, line
@@ -37,9 +37,9 @@ def test_one_call_holds_only_so_many_sockets(ada: NodeProcess) -> None:
         deaf = invited(ada, "deaf")
         stack.enter_context(line(deaf, ada)).say(BlockRequest(()))  # so that its connection stands
         stack.enter_context(line(mallory, ada)).say(CallThrough(call, deaf.node_id, 0))
-        for _ in range(MOST_COMERS + 1):
+        for _ in range(MAX_STREAMS + 1):
             stream = stack.enter_context(socket.create_connection(address_of(ada), PATIENCE))
             stream.sendall(CALL + call)
             answers.append(stream.recv(len(HERE)))
 
-    assert answers == [*[HERE] * MOST_COMERS, b""]
+    assert answers == [*[HERE] * MAX_STREAMS, b""]

@@ -23,7 +23,7 @@ from mesh.model.ids import Boot, Digest
 from mesh.model.status import JobState, NodeState
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Grid, Unit
-from mesh.net.websocket import HungUp
+from mesh.net.transport.websocket import HungUp
 from mesh.render import pixels
 from mesh.sched.config import SchedConfig
 from mesh.wire.codec import decode_record

@@ -11,8 +11,8 @@ import trio
 from mesh.control.bodies import JobAction
 from mesh.control.terms import JobChange
 from mesh.model.status import JobState
-from mesh.net.reception import DESK_PATH, MIRROR_PATH
-from mesh.net.websocket import Dismissed
+from mesh.net.links.acceptor import ADMIN_PATH, REACHABILITY_PATH
+from mesh.net.transport.websocket import NodeRemoved
 from mesh.system.linux.sandbox import confinement
 from mesh.wire.jobs import MOST_REPLACED
 from tests.real_nodes import job_in, wait_for
@@ -33,9 +33,9 @@ def test_a_removed_machine_is_out_hears_why_and_comes_back_only_as_a_new_one(tmp
             wait_for(client, lambda status: [one.name for one in status.nodes] == ["carl", "ada"])
         assert "ada removed eve from the mesh" in does(carl, "log")
         # and its keys open no door any more, not even that for new certificates
-        for path in (CONTROL, MIRROR_PATH, DESK_PATH):
+        for path in (CONTROL, REACHABILITY_PATH, ADMIN_PATH):
             for node in (ada, carl):
-                with pytest.raises(Dismissed):
+                with pytest.raises(NodeRemoved):
                     knocks(thief, address_of(node), path)
         # and starting it again does not help
         again = types(eve, "join", "--headless", *LOOPBACK)

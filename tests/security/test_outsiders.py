@@ -21,10 +21,10 @@ from mesh.identity.errors import NotInvited
 from mesh.identity.folder import found_mesh
 from mesh.identity.identity import Identity, joiner_context, key_file
 from mesh.identity.invites import new_code
-from mesh.net.beacons import listen_for_meshes
-from mesh.net.door import GUESSES_PER_MINUTE
+from mesh.net.discovery.beacons import listen_for_meshes
 from mesh.net.errors import DoorBusy
-from mesh.net.websocket import HungUp
+from mesh.net.services.join_endpoint import GUESSES_PER_MINUTE
+from mesh.net.transport.websocket import HungUp
 from mesh.wire.seal import Sealer
 from tests.members import member
 from tests.real_nodes import PATIENCE

@@ -14,11 +14,11 @@ from mesh.identity.identity import Identity, make_mesh_key
 from mesh.identity.invites import new_code
 from mesh.identity.roles import Role
 from mesh.model.status import JobState
-from mesh.net.door import hear, say
 from mesh.net.errors import NoIssuerInReach
-from mesh.net.reception import DESK_PATH
-from mesh.net.tls import connected
-from mesh.net.websocket import Broken, Dismissed, HungUp, dialled
+from mesh.net.links.acceptor import ADMIN_PATH
+from mesh.net.services.join_endpoint import receive_message, send_message
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import Broken, HungUp, NodeRemoved, dialled
 from mesh.node import deeds
 from mesh.node.belonging import root_of
 from mesh.node.machines import KEYRING
@@ -178,7 +178,7 @@ def test_who_was_removed_is_cut_off_and_given_the_new_key_by_nobody(nodes: dict[
         # then it knows of the removal too
         with pytest.raises(HungUp):
             open_line.say(older)
-    with pytest.raises(Dismissed):
+    with pytest.raises(NodeRemoved):
         says(eve, bob, older)
 
 
@@ -241,10 +241,10 @@ def test_whom_an_admin_certified_in_secret_is_out_with_it(ada: NodeProcess, tmp_
     async def renews(who: Identity) -> None:
         async with (
             connected(address_of(ada), who.client_context()) as (stream, _),
-            dialled(stream, DESK_PATH) as desk,
+            dialled(stream, ADMIN_PATH) as desk,
         ):
-            await say(desk, RenewRequest())
-            await hear(desk, Renewed)
+            await send_message(desk, RenewRequest())
+            await receive_message(desk, Renewed)
 
     # It gets no certificate of another admin, which would outlast the thief's,
     trio.run(renews, known)

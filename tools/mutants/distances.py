@@ -56,20 +56,24 @@ MUTANTS = (
     ),
     Mutant(
         "relays-go-no-further",
-        "net/relay",
+        "net/relaying/relay",
         "if self._has_dialled_us(wanted.to):",
         "if True:",
         f"{_CALLS} -k no_further",
     ),
     Mutant(
         "relayed-one-way",
-        "net/relay",
+        "net/relaying/relay",
         "nursery.start_soon(copy, other, one)",
         "pass",
         f"{_CALLS} -k through_a_third",
     ),
     Mutant(
-        "flows-uncounted", "net/relay", "flow.passed += len(data)", "pass", f"{_CALLS} -k through_a_third"
+        "flows-uncounted",
+        "net/relaying/relay",
+        "flow.passed += len(data)",
+        "pass",
+        f"{_CALLS} -k through_a_third",
     ),
     Mutant(
         "rendered-at-any-site", "sched/state/constraints", "if not may_have(job, peer):", "if False:", _BOUND
@@ -90,15 +94,21 @@ MUTANTS = (
     ),
     Mutant(
         "a-handshake-is-a-hello",
-        "net/frames",
+        "net/transport/frames",
         "with trio.move_on_after(seconds):",
         "if frames:\n            return frames\n        with trio.move_on_after(seconds):",
         "tests/test_net_links.py -k by_mistake",
     ),
     Mutant(
-        "answers-pass-the-queue-s-bound", "net/connection", " or self._frames.has_backlog:", ":", _ANSWERS
+        "answers-pass-the-queue-s-bound",
+        "net/links/connection",
+        " or self._frames.has_backlog:",
+        ":",
+        _ANSWERS,
     ),
-    Mutant("answers-are-not-followed", "net/connection", "if outgoing.followed:", "if False:", _ANSWERS),
+    Mutant(
+        "answers-are-not-followed", "net/links/connection", "if outgoing.followed:", "if False:", _ANSWERS
+    ),
     Mutant("trade-with-the-holder-s-site", "blocks/fellows", " if site not in served))", "))", _FELLOWS),
     Mutant("trade-beyond-the-holder", "blocks/fellows", " <= nearest)", ")", _FELLOWS),
     Mutant(

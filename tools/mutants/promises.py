@@ -7,7 +7,7 @@ from tools.mutants.mutant import Mutant
 MUTANTS = (
     Mutant(
         "late-network-unnoticed",
-        "net/whereabouts",
+        "net/discovery/advertised",
         "return self._connected and before != (self.address, self._connected)",
         "return False",
         "tests/test_net_addresses.py -k told_anew",

@@ -101,7 +101,7 @@ MUTANTS = (
     ),
     Mutant(
         "calls-are-shown-to-anything",
-        "net/ways",
+        "net/relaying/dialer",
         "if isinstance(way, Dial):",
         "if isinstance(way, Dial) and not call:",
         _CALLS,
@@ -203,7 +203,7 @@ MUTANTS = (
     ),
     Mutant(
         "strangers-taken-for-relays",
-        "net/meetings",
+        "net/relaying/rendezvous",
         "if await _read(stream, len(HERE)) == HERE:",
         "if True:",
         f"{_CALLS} -k not_taken",
@@ -284,19 +284,21 @@ MUTANTS = (
     Mutant("own-relays-unused", "node/routing", " if relay not in relays)", " if False)", _ROUTERS),
     Mutant("as-fit-behind-a-router", "sites/fitness", "OPEN * is_open + ", "", _FITNESS),
     Mutant("fitness-wavers", "sites/fitness", ">= STEP", ">= 1", _FITNESS),
-    Mutant("the-whole-rate-for-each", "net/pace", "max(1, self._sharers())", "1", _PACE),
+    Mutant("the-whole-rate-for-each", "net/links/rate_limit", "max(1, self._sharers())", "1", _PACE),
     Mutant(
         "downloads-at-any-rate",
-        "net/connection",
+        "net/links/connection",
         "await self._pace.take(came)",
         "pass",
         _PACE,
     ),
-    Mutant("downloads-at-all-hours", "net/links", "pace is not None and not pace.is_open", "False", _PACE),
+    Mutant(
+        "downloads-at-all-hours", "net/links/manager", "pace is not None and not pace.is_open", "False", _PACE
+    ),
     Mutant("one-pace-for-all-links", "node/routing", "return self._paces.get(link.url)", "break", _PACE),
     Mutant(
         "relayed-for-ever",
-        "net/links",
+        "net/links/manager",
         "nursery.start_soon(self._straighten, *key)",
         "pass",
         f"{_CALLS} -k taken_up",
@@ -304,7 +306,7 @@ MUTANTS = (
     Mutant("one-proxy-for-all-links", "sites/ways", "in known.proxies", "in known.proxies[:1]", _PROXY),
     Mutant(
         "dialled-back-past-the-proxy",
-        "net/mirror",
+        "net/services/reachability",
         "(self._directions(node) or Directions())",
         "Directions()",
         _PROXY,

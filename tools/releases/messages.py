@@ -24,9 +24,12 @@ from typing import Annotated, Any, get_args, get_origin
 
 import mesh.wire
 from mesh.model.ids import Digest, JobId, NodeId
-from mesh.net.beacons import Beacon
 from mesh.wire.codec import Codec, encode_record
 from mesh.wire.messages import MESSAGES
+
+# This module also runs in older releases, where mesh/net has no sub-packages.
+_BEACONS = "mesh.net.discovery.beacons" if find_spec("mesh.net.discovery") else "mesh.net.beacons"
+Beacon = importlib.import_module(_BEACONS).Beacon
 
 _NOT_ENCODED = ("base", "codec", "coders", "effects", "scalars", "seal")
 """Modules of `mesh.wire` whose dataclasses never travel."""

@@ -1,6 +1,6 @@
 """Reliable connections between simulated nodes: ordered, never doubled, and broken by kills and partitions.
 
-A pair of nodes shares one, as `mesh/net/links.py` has it: who was dialled answers on the same connection.
+A pair of nodes shares one, as `mesh/net/links/manager.py` has it: who was dialled answers on the same connection.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ from typing import Any
 
 from mesh.gossip.claims import accusation_bytes, sign_claim
 from mesh.model.ids import Boot, JobId
-from mesh.net.connection import Kind
+from mesh.net.links.connection import ConnectionKind
 from mesh.node.core import NodeCore
 from mesh.node.traffic import MAX_DATAGRAM
 from mesh.sched.ledger.edits import makes_sense
@@ -86,7 +86,9 @@ class Witness(WholeNode):
 
     def _look(self, effect: Effect) -> None:
         if isinstance(effect, Send):
-            most = (Kind.BULK if isinstance(effect.message, BlockData) else Kind.CONTROL).limit - BUNDLE_HEAD
+            most = (
+                ConnectionKind.BULK if isinstance(effect.message, BlockData) else ConnectionKind.CONTROL
+            ).limit - BUNDLE_HEAD
             length = len(encode(effect.message))
             assert length <= most, f"{type(effect.message).__name__} of {length} bytes"
         elif isinstance(effect, SendDatagram):
@@ -141,7 +143,7 @@ class HostileNode(WholeNode):
             if type(message) in _GOSSIP and self._rng.random() < 0.7:
                 if _travels(message, MAX_DATAGRAM):
                     return SendDatagram(victim.place.address, (message,))
-            elif _travels(message, Kind.CONTROL.limit):
+            elif _travels(message, ConnectionKind.CONTROL.limit):
                 return Send(victim.node_id, message)
 
     def _invent(self) -> Message:

@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 
 import trio
 
-from mesh.net.tuning import tune
+from mesh.net.transport.tuning import tune
 
 _RECORD = 16 << 10
 """The maximum TLS record size (RFC 8446, section 5.1). OpenSSL returns at most one record per read."""

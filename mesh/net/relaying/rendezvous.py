@@ -15,12 +15,12 @@ from dataclasses import dataclass, field
 import trio
 
 from mesh.model.ids import NodeId
-from mesh.net.websocket import Broken
+from mesh.net.transport.websocket import Broken
 from mesh.wire.relays import CALL_SIZE
 
 CALL = b"mesh call 1\n"
 """Starts a stream that belongs to a call, followed by the call id. No TLS stream starts with these bytes."""
-KNOCK = b"knock 1\n"
+PROBE = b"knock 1\n"
 """Starts a stream that was dialled for a call, followed by the id of the expected node. A member can
 advertise any address, so without this check it could talk to any service that the dialling machine
 reaches."""
@@ -28,15 +28,15 @@ HERE, GO = b"here\n", b"\n"
 
 MEET_SECONDS = 10.0
 """How long to wait for all streams of a call."""
-MOST_COMERS = 8
+MAX_STREAMS = 8
 """Maximum number of streams for one call: two ends with a few routes each."""
 
 
 @dataclass(slots=True)
-class Meeting:
+class PendingCall:
     wanted: int = 0
     """The number of streams needed. It is known once a member has requested the call."""
-    comers: int = 0
+    arrivals: int = 0
     ends: list[trio.SocketStream] = field(default_factory=list)
     asked_for: trio.Event = field(default_factory=trio.Event)
     complete: trio.Event = field(default_factory=trio.Event)
@@ -48,15 +48,15 @@ class Meeting:
             self.complete.set()
 
 
-class Meetings:
+class Rendezvous:
     def __init__(self) -> None:
-        self._meetings: dict[bytes, Meeting] = {}
+        self._rendezvous: dict[bytes, PendingCall] = {}
 
     @contextmanager
-    def hold(self, call: bytes, wanted: int) -> Iterator[Meeting]:
+    def hold(self, call: bytes, wanted: int) -> Iterator[PendingCall]:
         """Register a call with `wanted` streams, which stay open until the block exits. Raises Broken if
         the call is already registered."""
-        meeting = self._meetings.setdefault(call, Meeting())
+        meeting = self._rendezvous.setdefault(call, PendingCall())
         if meeting.asked_for.is_set():
             raise Broken("the call id is already in use")
         meeting.wanted = wanted
@@ -64,7 +64,7 @@ class Meetings:
         try:
             yield meeting
         finally:
-            self._meetings.pop(call, None)
+            self._rendezvous.pop(call, None)
             meeting.over.set()
 
     async def expect(self, call: bytes) -> trio.SocketStream:
@@ -87,13 +87,13 @@ class Meetings:
         try:
             with trio.fail_after(MEET_SECONDS):
                 call = (await _read(stream, len(CALL) + CALL_SIZE))[len(CALL) :]
-                meeting = self._meetings.setdefault(call, Meeting())
+                meeting = self._rendezvous.setdefault(call, PendingCall())
                 await meeting.asked_for.wait()
         except (trio.TooSlowError, trio.BrokenResourceError) as error:
-            self._meetings.pop(call, None)
+            self._rendezvous.pop(call, None)
             raise Broken("no member requested this call") from error
-        meeting.comers += 1
-        if meeting.comers > MOST_COMERS:
+        meeting.arrivals += 1
+        if meeting.arrivals > MAX_STREAMS:
             raise Broken("too many streams for one call")
         known()
         await _say_here(stream)
@@ -103,7 +103,7 @@ class Meetings:
 
 
 async def show(stream: trio.SocketStream, words: bytes) -> None:
-    """Send a `CALL` or `KNOCK` preamble and wait for the peer to accept it. Raises Broken."""
+    """Send a `CALL` or `PROBE` preamble and wait for the peer to accept it. Raises Broken."""
     try:
         with trio.fail_after(MEET_SECONDS):
             await stream.send_all(words)
@@ -114,11 +114,11 @@ async def show(stream: trio.SocketStream, words: bytes) -> None:
     raise Broken("the called node did not answer")
 
 
-async def answer_knock(stream: trio.SocketStream, me: NodeId) -> None:
-    """Read and answer a `KNOCK` preamble. Raises Broken if it names another node."""
+async def answer_probe(stream: trio.SocketStream, me: NodeId) -> None:
+    """Read and answer a `PROBE` preamble. Raises Broken if it names another node."""
     try:
         with trio.fail_after(MEET_SECONDS):
-            if await _read(stream, len(KNOCK + me)) == KNOCK + me:
+            if await _read(stream, len(PROBE + me)) == PROBE + me:
                 return await stream.send_all(HERE)
     except (trio.TooSlowError, trio.BrokenResourceError):
         pass

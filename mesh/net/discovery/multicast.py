@@ -37,8 +37,8 @@ from trio.socket import (
 )
 
 from mesh.config.settings import DiscoveryConfig
-from mesh.net.endpoint import NO_SUCH_FAMILY, host_of
-from mesh.net.interfaces import Interface, usable_interfaces
+from mesh.net.discovery.interfaces import Interface, usable_interfaces
+from mesh.net.transport.endpoint import NO_SUCH_FAMILY, host_of
 from mesh.system import sockets
 
 logger = logging.getLogger(__name__)
@@ -94,7 +94,7 @@ class _IPv6:
         return [GROUP_IPV6]
 
 
-class Loudspeaker:
+class MulticastChannel:
     """Sends and receives on all usable interfaces, which may appear and disappear at any time."""
 
     def __init__(self, families: Sequence[_Family], config: DiscoveryConfig, most: int) -> None:
@@ -170,7 +170,7 @@ async def _bound(kind: Callable[[], _Family], host: str, port: int) -> _Family |
 
 
 @asynccontextmanager
-async def open_loudspeaker(config: DiscoveryConfig, most: int) -> AsyncIterator[Loudspeaker | None]:
+async def open_multicast(config: DiscoveryConfig, most: int) -> AsyncIterator[MulticastChannel | None]:
     """Open the channel, or yield None if the port cannot be bound. Datagrams over `most` bytes are
     truncated."""
     families: list[_Family] = []
@@ -185,12 +185,12 @@ async def open_loudspeaker(config: DiscoveryConfig, most: int) -> AsyncIterator[
             family.socket.close()
         yield None
         return
-    speaker = Loudspeaker(families, config, most)
+    channel = MulticastChannel(families, config, most)
     try:
         async with trio.open_nursery() as nursery:
             for family in families:
-                nursery.start_soon(speaker.listen, family)
-            yield speaker
+                nursery.start_soon(channel.listen, family)
+            yield channel
             nursery.cancel_scope.cancel()
     finally:
         for family in families:

@@ -15,8 +15,8 @@ from enum import IntEnum
 
 import trio
 
-from mesh.net.tls_stream import TlsStream
-from mesh.net.websocket import CLOSE_SECONDS, MAX_MESSAGE, Broken, Dismissed, HungUp
+from mesh.net.transport.tls_stream import TlsStream
+from mesh.net.transport.websocket import CLOSE_SECONDS, MAX_MESSAGE, Broken, HungUp, NodeRemoved
 
 _HEAD = struct.Struct(">BII")
 _AHEAD = 1 << 20
@@ -27,7 +27,7 @@ Frame = tuple[bytes, bytes]
 """The encoded messages and the attached block."""
 
 
-class Kind(IntEnum):
+class FrameKind(IntEnum):
     DATA = 0
     PING = 1
     PONG = 2
@@ -35,8 +35,8 @@ class Kind(IntEnum):
     HELLO = 4
 
 
-_DATA = Kind.DATA.value
-_LONGEST: dict[int, int] = {Kind.PING: 0, Kind.PONG: 0, Kind.BYE: MAX_MESSAGE}
+_DATA = FrameKind.DATA.value
+_LONGEST: dict[int, int] = {FrameKind.PING: 0, FrameKind.PONG: 0, FrameKind.BYE: MAX_MESSAGE}
 """Maximum data size in bytes for each kind of control frame."""
 
 
@@ -88,7 +88,7 @@ class Frames:
         """Start the client side by sending HELLO, after the peer's identity has been verified. Raises
         Broken."""
         frames = cls(stream)
-        await frames._say(Kind.HELLO)
+        await frames._say(FrameKind.HELLO)
         return frames
 
     @classmethod
@@ -102,7 +102,7 @@ class Frames:
         with trio.move_on_after(seconds):
             while frames._ahead.size < _HEAD.size:
                 await frames._read()
-            if frames._ahead.take(_HEAD.size) == _HEAD.pack(Kind.HELLO, 0, 0):
+            if frames._ahead.take(_HEAD.size) == _HEAD.pack(FrameKind.HELLO, 0, 0):
                 return frames
         raise Broken("it sent no hello frame")
 
@@ -165,13 +165,13 @@ class Frames:
     def _hear(self, kind: int, data: bytes) -> None:
         """Handle a control frame. Raises Broken."""
         match kind:
-            case Kind.PING:
+            case FrameKind.PING:
                 self._pongs += 1
                 self._pinged.set()
-            case Kind.PONG if self._awaited:
+            case FrameKind.PONG if self._awaited:
                 self._awaited.popleft().set()
-            case Kind.BYE:
-                raise Dismissed(data) if data else Broken("closed")
+            case FrameKind.BYE:
+                raise NodeRemoved(data) if data else Broken("closed")
             case _:
                 raise Broken("it sent an invalid frame")
 
@@ -185,7 +185,7 @@ class Frames:
             self._pinged = trio.Event()
             while self._pongs:
                 self._pongs -= 1
-                await self._say(Kind.PONG)
+                await self._say(FrameKind.PONG)
 
     async def ping(self, seconds: float) -> None:
         """Wait until the peer has read everything sent so far. Raises Broken, also after `seconds`."""
@@ -193,7 +193,7 @@ class Frames:
         self._awaited.append(answered)
         try:
             with trio.fail_after(seconds):
-                await self._say(Kind.PING)
+                await self._say(FrameKind.PING)
                 await answered.wait()
         except trio.TooSlowError:
             raise Broken(f"no answer for {seconds:g} s") from None
@@ -207,11 +207,11 @@ class Frames:
             return
         with trio.move_on_after(CLOSE_SECONDS):
             try:
-                await self._say(Kind.BYE, dismissal)
+                await self._say(FrameKind.BYE, dismissal)
             except Broken:
                 return
 
-    async def _say(self, kind: Kind, data: bytes = b"") -> None:
+    async def _say(self, kind: FrameKind, data: bytes = b"") -> None:
         await trio.lowlevel.checkpoint()
         self._stream.put((_HEAD.pack(kind, len(data), 0), data))
         await self.flush()

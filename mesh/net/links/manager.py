@@ -18,17 +18,24 @@ import trio
 
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId, short
-from mesh.net.connection import Connection, Kind, OnMessages, Outgoing, Timing
-from mesh.net.endpoint import Endpoint
-from mesh.net.frames import Frames
-from mesh.net.lane import Lane
-from mesh.net.meetings import Meetings
-from mesh.net.meter import Meter
-from mesh.net.pace import Pace
-from mesh.net.reception import PROTOCOLS, Gate, OnAsked, OnJoiner, OnLook, Reception
-from mesh.net.relay import Relay
-from mesh.net.ways import Ways
-from mesh.net.websocket import Broken, Refused, WebSocket, dialled
+from mesh.net.links.acceptor import (
+    PROTOCOLS,
+    Acceptor,
+    MemberCheck,
+    OnAdminRequest,
+    OnJoiner,
+    OnReachabilityCheck,
+)
+from mesh.net.links.connection import Connection, ConnectionKind, OnMessages, Outgoing, Timing
+from mesh.net.links.rate_limit import RateLimiter
+from mesh.net.links.send_queue import SendQueue
+from mesh.net.links.throughput import ThroughputMeter
+from mesh.net.relaying.dialer import Dialer
+from mesh.net.relaying.relay import Relay
+from mesh.net.relaying.rendezvous import Rendezvous
+from mesh.net.transport.endpoint import Endpoint
+from mesh.net.transport.frames import Frames
+from mesh.net.transport.websocket import Broken, Refused, WebSocket, dialled
 from mesh.sites.ways import Directions
 from mesh.wire import codec
 from mesh.wire.base import Message
@@ -55,12 +62,12 @@ class Links:
         on_send_failed: Callable[[NodeId, Message], Awaitable[None]],
         directions: Callable[[NodeId], Directions | None],
         bulk: Collection[type[Message]],
-        door: OnJoiner | None = None,
-        desk: OnAsked | None = None,
-        mirror: OnLook | None = None,
-        gate: Gate | None = None,
+        join_endpoint: OnJoiner | None = None,
+        admin_endpoint: OnAdminRequest | None = None,
+        reachability_endpoint: OnReachabilityCheck | None = None,
+        gate: MemberCheck | None = None,
         on_refused: Callable[[NodeId], None] = lambda _node: None,
-        pace: Callable[[NodeId], Pace | None] = lambda _node: None,
+        pace: Callable[[NodeId], RateLimiter | None] = lambda _node: None,
         timing: Timing | None = None,
         asking: Collection[type[Message]] = (),
         on_bulk_lost: Callable[[NodeId], None] = lambda _node: None,
@@ -82,29 +89,31 @@ class Links:
         self._directions = directions
         self._bulk = frozenset(bulk)
         self._asking = frozenset(asking)
-        self._gate = gate or Gate()
+        self._gate = gate or MemberCheck()
         self._on_refused = on_refused
         self._on_bulk_lost = on_bulk_lost
         self._pace = pace
         self._timing = timing or Timing()
-        self._lanes: dict[tuple[NodeId, Kind], Lane] = {}
+        self._queues: dict[tuple[NodeId, ConnectionKind], SendQueue] = {}
         self._failures, self._failed = trio.open_memory_channel[tuple[NodeId, Message]](math.inf)
         self._nursery: trio.Nursery | None = None
-        self._meter = Meter()
-        self._reception = Reception(self._me, self, door, desk, mirror, self._gate)
-        self._meetings = Meetings()
-        self._ways = Ways(self._me, directions, self._meetings, self.send, self._has_dialled_us)
+        self._meter = ThroughputMeter()
+        self._acceptor = Acceptor(
+            self._me, self, join_endpoint, admin_endpoint, reachability_endpoint, self._gate
+        )
+        self._rendezvous = Rendezvous()
+        self._dialer = Dialer(self._me, directions, self._rendezvous, self.send, self._has_dialled_us)
         self.relay = Relay(
-            self._ways, self._meetings, self.send, self._has_dialled_us, self._reception.answer
+            self._dialer, self._rendezvous, self.send, self._has_dialled_us, self._acceptor.answer
         )
         self.use(identity)
 
     def use(self, identity: Identity) -> None:
         """Use a renewed certificate for new connections. Open connections are not affected."""
-        self._reception.context = identity.server_context()
-        self._reception.context.set_alpn_protocols(PROTOCOLS)
+        self._acceptor.context = identity.server_context()
+        self._acceptor.context.set_alpn_protocols(PROTOCOLS)
         self._client_context = identity.client_context()
-        self._contexts = {kind: identity.client_context() for kind in Kind}
+        self._contexts = {kind: identity.client_context() for kind in ConnectionKind}
         for kind, context in self._contexts.items():
             context.set_alpn_protocols([kind.protocol])
 
@@ -118,82 +127,85 @@ class Links:
                 nursery.start_soon(self._report_failures)
                 nursery.start_soon(self._keep_contact, nursery)
                 task_status.started()
-                await trio.serve_listeners(self._reception.answer, endpoint.listeners)
+                await trio.serve_listeners(self._acceptor.answer, endpoint.listeners)
 
     # --- sending ------------------------------------------------------------------------------------
 
     def send(self, node: NodeId, message: Message) -> None:
         """Queue `message` for `node`. Sending fails if the queue is full, or if the message requests
         blocks outside the link's hours."""
-        lane, outgoing = self._prepare(node, message)
+        queue, outgoing = self._prepare(node, message)
         pace = self._pace(node) if type(message) in self._asking else None
         if pace is not None and not pace.is_open:
             self._fail(node, [message])
-        elif lane.answer(outgoing):
+        elif queue.answer(outgoing):
             return
-        elif lane.has_room(outgoing.size):
-            lane.put(outgoing)
-            self._dial_if_needed(lane)
+        elif queue.has_room(outgoing.size):
+            queue.put(outgoing)
+            self._dial_if_needed(queue)
         else:
             self._fail(node, [message])
 
     async def send_when_room(self, node: NodeId, message: Message) -> None:
         """Wait for space in the queue, then queue `message`. Use this for large amounts of data."""
-        lane, outgoing = self._prepare(node, message)
-        while not lane.has_room(outgoing.size):
-            await lane.wait_for_room(outgoing.size)
-            lane = self._lane(node, lane.kind)  # the queue may have been discarded meanwhile
-        lane.put(outgoing)
-        self._dial_if_needed(lane)
+        queue, outgoing = self._prepare(node, message)
+        while not queue.has_room(outgoing.size):
+            await queue.wait_for_room(outgoing.size)
+            queue = self._queue_for(node, queue.kind)  # the queue may have been discarded meanwhile
+        queue.put(outgoing)
+        self._dial_if_needed(queue)
 
     def drop(self, node: NodeId) -> None:
         """Close all connections to `node` and report its queued messages as failed."""
-        for kind in Kind:
-            lane = self._lanes.get((node, kind))
-            if lane is not None:
-                lane.abandon()
-                self._fail(node, lane.take_all())
+        for kind in ConnectionKind:
+            queue = self._queues.get((node, kind))
+            if queue is not None:
+                queue.abandon()
+                self._fail(node, queue.take_all())
 
     def follow(self, node: NodeId) -> None:
         """Close the connections that we dialled to a node whose address changed. They would take long to
         time out."""
-        for kind in Kind:
-            lane = self._lanes.get((node, kind))
-            if lane is not None:
-                lane.abandon(self._me)
-                lane.retry_at = 0.0
+        for kind in ConnectionKind:
+            queue = self._queues.get((node, kind))
+            if queue is not None:
+                queue.abandon(self._me)
+                queue.retry_at = 0.0
 
     def redial(self) -> None:
         """Close all connections and reset all backoffs, because this machine's network has changed."""
-        for lane in self._lanes.values():
-            lane.abandon()
-            lane.retry_at = 0.0
+        for queue in self._queues.values():
+            queue.abandon()
+            queue.retry_at = 0.0
 
     def peers(self) -> set[NodeId]:
         """Return the nodes that have an open or pending connection."""
-        return {node for node, _ in self._lanes}
+        return {node for node, _ in self._queues}
 
-    def connected(self, node: NodeId, kind: Kind = Kind.CONTROL) -> bool:
-        lane = self._lanes.get((node, kind))
-        return lane is not None and lane.connected
+    def connected(self, node: NodeId, kind: ConnectionKind = ConnectionKind.CONTROL) -> bool:
+        queue = self._queues.get((node, kind))
+        return queue is not None and queue.connected
 
-    def _prepare(self, node: NodeId, message: Message) -> tuple[Lane, Outgoing]:
+    def _prepare(self, node: NodeId, message: Message) -> tuple[SendQueue, Outgoing]:
         if node == self._me:
             raise ValueError("a node does not send to itself")
         is_bulk = type(message) in self._bulk
-        if is_bulk or (type(message) in self._asking and not self.connected(node, Kind.BULK)):
-            kind, outgoing = Kind.BULK, Outgoing(message, *encode_apart(message), followed=not is_bulk)
+        if is_bulk or (type(message) in self._asking and not self.connected(node, ConnectionKind.BULK)):
+            kind, outgoing = (
+                ConnectionKind.BULK,
+                Outgoing(message, *encode_apart(message), followed=not is_bulk),
+            )
         else:
-            kind, outgoing = Kind.CONTROL, Outgoing(message, encode(message))
+            kind, outgoing = ConnectionKind.CONTROL, Outgoing(message, encode(message))
         if outgoing.size > kind.limit - codec.BUNDLE_HEAD:
             raise TooLong(f"{type(message).__name__} of {outgoing.size} bytes on a {kind} connection")
-        return self._lane(node, kind), outgoing
+        return self._queue_for(node, kind), outgoing
 
-    def _lane(self, node: NodeId, kind: Kind) -> Lane:
-        lane = self._lanes.get((node, kind))
-        if lane is None:
-            lane = self._lanes[node, kind] = Lane(node, kind, self._timing)
-        return lane
+    def _queue_for(self, node: NodeId, kind: ConnectionKind) -> SendQueue:
+        queue = self._queues.get((node, kind))
+        if queue is None:
+            queue = self._queues[node, kind] = SendQueue(node, kind, self._timing)
+        return queue
 
     def _fail(self, node: NodeId, messages: list[Message]) -> None:
         for message in messages:
@@ -209,142 +221,146 @@ class Links:
         """Keep connections to these nodes open, so that they can relay calls to us."""
         kept = frozenset(nodes) - {self._me}
         for node in kept:
-            self._lane(node, Kind.CONTROL)
-        for (node, kind), lane in self._lanes.items():
-            lane.keep(kept=kind is Kind.CONTROL and node in kept)
-            if lane.kept:
-                self._dial_if_needed(lane)
+            self._queue_for(node, ConnectionKind.CONTROL)
+        for (node, kind), queue in self._queues.items():
+            queue.keep(kept=kind is ConnectionKind.CONTROL and node in kept)
+            if queue.kept:
+                self._dial_if_needed(queue)
 
     async def _keep_contact(self, nursery: trio.Nursery) -> None:
         while True:
             await trio.sleep(KEEP_SECONDS)
-            for key, lane in list(self._lanes.items()):
-                if trio.current_time() < lane.retry_at:
+            for key, queue in list(self._queues.items()):
+                if trio.current_time() < queue.retry_at:
                     continue
-                if lane.wants_straight_way(trio.current_time()):
-                    lane.dialled_at = trio.current_time()
+                if queue.wants_straight_way(trio.current_time()):
+                    queue.dialled_at = trio.current_time()
                     nursery.start_soon(self._straighten, *key)
-                if lane.kept:
-                    self._dial_if_needed(lane)
-                elif lane.forgettable:
-                    del self._lanes[key]
+                if queue.kept:
+                    self._dial_if_needed(queue)
+                elif queue.forgettable:
+                    del self._queues[key]
 
     def relay_to(self, node: NodeId) -> NodeId | None:
         """Return the relay that carries the connection to `node`, or None if it is direct or not open."""
-        lane = self._lanes.get((node, Kind.CONTROL))
-        return None if lane is None else lane.relay
+        queue = self._queues.get((node, ConnectionKind.CONTROL))
+        return None if queue is None else queue.relay
 
     def rates(self) -> Counter[NodeId]:
         """Return the current throughput per peer, in bytes per second for both directions together."""
         return self._meter.rates(trio.current_time())
 
     def _has_dialled_us(self, node: NodeId) -> bool:
-        lane = self._lanes.get((node, Kind.CONTROL))
-        return lane is not None and lane.has_dialled_us
+        queue = self._queues.get((node, ConnectionKind.CONTROL))
+        return queue is not None and queue.has_dialled_us
 
     @asynccontextmanager
     async def talk(self, node: NodeId, path: str) -> AsyncIterator[WebSocket]:
         """Open a dedicated WebSocket connection to `node`, such as for an admin request. Raises Broken."""
         async with (
-            self._ways.connected(node, self._client_context) as (stream, _certificate, _relay),
+            self._dialer.connected(node, self._client_context) as (stream, _certificate, _relay),
             dialled(stream, path) as websocket,
         ):
             yield websocket
 
     async def reach(self, node: NodeId) -> NodeId | None:
         """Make a test connection to `node` and return the relay that it used, if any. Raises Broken."""
-        async with self._ways.connected(node, self._client_context) as (_stream, _certificate, relay):
+        async with self._dialer.connected(node, self._client_context) as (_stream, _certificate, relay):
             return relay
 
-    def _dial_if_needed(self, lane: Lane) -> None:
-        if not lane.wants_dial:
+    def _dial_if_needed(self, queue: SendQueue) -> None:
+        if not queue.wants_dial:
             return
         if self._nursery is None:
             raise RuntimeError("serve() has not started")
-        lane.doubtful = False
-        if trio.current_time() < lane.retry_at:
-            self._fail(lane.peer, lane.take_all())
+        queue.doubtful = False
+        if trio.current_time() < queue.retry_at:
+            self._fail(queue.peer, queue.take_all())
             return
-        lane.dialling, lane.dialled_at = True, trio.current_time()
-        self._nursery.start_soon(self._dial, lane)
+        queue.dialling, queue.dialled_at = True, trio.current_time()
+        self._nursery.start_soon(self._dial, queue)
 
-    async def _dial(self, lane: Lane) -> None:
+    async def _dial(self, queue: SendQueue) -> None:
         reached = False
         try:
-            if self._gate.dismissal(lane.peer) is not None:
+            if self._gate.dismissal(queue.peer) is not None:
                 raise Broken("it was removed from the mesh")
-            context = self._contexts[lane.kind]
-            async with self._ways.connected(lane.peer, context) as (stream, certificate, relay):
+            context = self._contexts[queue.kind]
+            async with self._dialer.connected(queue.peer, context) as (stream, certificate, relay):
                 frames = await Frames.dialled(stream)
                 if not self._gate.belongs(certificate):
                     raise Broken("its certificate is no longer valid")
-                reached, lane.dialling = True, False
-                await self._run(lane, self._me, frames, relay)
+                reached, queue.dialling = True, False
+                await self._run(queue, self._me, frames, relay)
         except Broken as error:
             if not reached:
-                lane.dialling = False
-                self._fail_to_reach(lane, error)
-        self._settle(lane)
+                queue.dialling = False
+                self._fail_to_reach(queue, error)
+        self._settle(queue)
 
-    async def _straighten(self, node: NodeId, kind: Kind) -> None:
+    async def _straighten(self, node: NodeId, kind: ConnectionKind) -> None:
         """Try to replace a relayed connection with a direct one. Failure is expected and ignored."""
         with suppress(Broken):
-            async with self._ways.connected(node, self._contexts[kind], hops=0) as (stream, certificate, _):
+            async with self._dialer.connected(node, self._contexts[kind], hops=0) as (stream, certificate, _):
                 frames = await Frames.dialled(stream)
                 if self._gate.dismissal(node) is None and self._gate.belongs(certificate):
-                    lane = self._lane(node, kind)
-                    await self._run(lane, self._me, frames)
-                    self._settle(lane)
+                    queue = self._queue_for(node, kind)
+                    await self._run(queue, self._me, frames)
+                    self._settle(queue)
 
-    def _fail_to_reach(self, lane: Lane, error: Broken) -> None:
-        if not lane.connected:
-            logger.info("Node %s could not be reached: %s.", short(lane.peer), error)
-            lane.back_off(trio.current_time())
-            self._fail(lane.peer, lane.take_all())
-            self._tell_unreachable(lane, error)
+    def _fail_to_reach(self, queue: SendQueue, error: Broken) -> None:
+        if not queue.connected:
+            logger.info("Node %s could not be reached: %s.", short(queue.peer), error)
+            queue.back_off(trio.current_time())
+            self._fail(queue.peer, queue.take_all())
+            self._tell_unreachable(queue, error)
 
-    def _tell_unreachable(self, lane: Lane, error: Broken) -> None:
+    def _tell_unreachable(self, queue: SendQueue, error: Broken) -> None:
         """Report a refused connection, unless another connection shows that the peer is running."""
-        if isinstance(error, Refused) and not any(self.connected(lane.peer, kind) for kind in Kind):
-            self._on_refused(lane.peer)
+        if isinstance(error, Refused) and not any(
+            self.connected(queue.peer, kind) for kind in ConnectionKind
+        ):
+            self._on_refused(queue.peer)
 
-    async def _run(self, lane: Lane, dialler: NodeId, frames: Frames, relay: NodeId | None = None) -> None:
+    async def _run(
+        self, queue: SendQueue, dialler: NodeId, frames: Frames, relay: NodeId | None = None
+    ) -> None:
         """Run a connection until it ends."""
-        pace = self._pace(lane.peer) if lane.kind is Kind.BULK else None
+        pace = self._pace(queue.peer) if queue.kind is ConnectionKind.BULK else None
         connection = Connection(
-            lane.peer,
-            lane.kind,
+            queue.peer,
+            queue.kind,
             dialler,
             frames,
             self._timing,
             relay,
             pace,
-            partial(self._meter.add, lane.peer),
+            partial(self._meter.add, queue.peer),
         )
-        lane.add(connection)
+        queue.add(connection)
         try:
-            self._fail(lane.peer, await connection.run(lane.take, self._hear))
+            self._fail(queue.peer, await connection.run(queue.take, self._hear))
         finally:
-            lane.remove(connection)
+            queue.remove(connection)
             if not connection.turned_away:
-                lane.reached()
+                queue.reached()
             elif dialler == self._me:
-                lane.back_off(trio.current_time())
-            lane.doubtful = lane.doubtful or connection.hung_up
+                queue.back_off(trio.current_time())
+            queue.doubtful = queue.doubtful or connection.hung_up
             if connection.dismissal:
-                self._gate.dismissed(lane.peer, connection.dismissal)
-        replaced = connection.retired and lane.connected
-        if lane.kind is Kind.BULK and not (replaced or connection.turned_away):
+                self._gate.dismissed(queue.peer, connection.dismissal)
+        replaced = connection.retired and queue.connected
+        if queue.kind is ConnectionKind.BULK and not (replaced or connection.turned_away):
             # Both ends request their missing blocks again, so queued blocks would be sent twice.
-            self._fail(lane.peer, lane.take_all())
-            self._on_bulk_lost(lane.peer)
+            self._fail(queue.peer, queue.take_all())
+            self._on_bulk_lost(queue.peer)
 
-    def _settle(self, lane: Lane) -> None:
+    def _settle(self, queue: SendQueue) -> None:
         """After a connection ends, dial again if messages are waiting, or discard the queue."""
-        self._dial_if_needed(lane)
-        key = lane.peer, lane.kind
-        if lane.forgettable and trio.current_time() >= lane.retry_at and self._lanes.get(key) is lane:
-            del self._lanes[key]
+        self._dial_if_needed(queue)
+        key = queue.peer, queue.kind
+        if queue.forgettable and trio.current_time() >= queue.retry_at and self._queues.get(key) is queue:
+            del self._queues[key]
 
     # --- receiving ----------------------------------------------------------------------------------
 
@@ -360,14 +376,14 @@ class Links:
         if others:
             await self._on_messages(sender, others)
 
-    async def welcome(self, node: NodeId, kind: Kind, frames: Frames) -> None:
+    async def welcome(self, node: NodeId, kind: ConnectionKind, frames: Frames) -> None:
         """Run a connection that a member has dialled."""
-        lane = self._lane(node, kind)
+        queue = self._queue_for(node, kind)
         try:
-            await self._run(lane, node, frames)
+            await self._run(queue, node, frames)
         finally:
-            self._settle(lane)
+            self._settle(queue)
 
     async def join(self, stream: trio.SocketStream, known: Callable[[], None]) -> None:
         """Pass an incoming stream to the relay call that it belongs to."""
-        await self._meetings.arrive(stream, known)
+        await self._rendezvous.arrive(stream, known)

@@ -15,40 +15,40 @@ from typing import Protocol
 import trio
 
 from mesh.model.ids import NodeId, short
-from mesh.net.connection import Kind
-from mesh.net.endpoint import host_of
-from mesh.net.frames import Frames
-from mesh.net.limits import Place, Room
-from mesh.net.meetings import CALL, KNOCK, answer_knock
-from mesh.net.tls import accepted, check_peer
-from mesh.net.websocket import HANDSHAKE_SECONDS, Broken, WebSocket, answered
+from mesh.net.links.connection import ConnectionKind
+from mesh.net.relaying.rendezvous import CALL, PROBE, answer_probe
+from mesh.net.transport.endpoint import host_of
+from mesh.net.transport.frames import Frames
+from mesh.net.transport.limits import ConnectionLimiter, ConnectionSlot
+from mesh.net.transport.tls import accepted, check_peer
+from mesh.net.transport.websocket import HANDSHAKE_SECONDS, Broken, WebSocket, answered
 
 logger = logging.getLogger(__name__)
 
-MAX_STRANGERS = 512
-STRANGERS_EACH = 64
+MAX_UNAUTHENTICATED = 512
+UNAUTHENTICATED_EACH = 64
 """Maximum number of unauthenticated connections, in total and per address. Further ones are closed."""
 
 JOIN_PATH = "/v1/join"
-DESK_PATH = "/v1/desk"
-MIRROR_PATH = "/v1/mirror"
+ADMIN_PATH = "/v1/desk"
+REACHABILITY_PATH = "/v1/mirror"
 
-PROTOCOLS = [kind.protocol for kind in Kind]
-_KINDS = {kind.protocol: kind for kind in Kind}
+PROTOCOLS = [kind.protocol for kind in ConnectionKind]
+_KINDS = {kind.protocol: kind for kind in ConnectionKind}
 
 OnJoiner = Callable[[str, WebSocket], Awaitable[None]]
-"""Serves a join attempt from the given host (`mesh/net/door.py`). Raises Broken."""
+"""Serves a join attempt from the given host (`mesh/net/services/join_endpoint.py`). Raises Broken."""
 
-OnAsked = Callable[[bytes, WebSocket], Awaitable[None]]
-"""Serves an admin request from the member with this DER certificate (`mesh/net/desk.py`). Raises Broken."""
+OnAdminRequest = Callable[[bytes, WebSocket], Awaitable[None]]
+"""Serves an admin request from the member with this DER certificate (`mesh/net/services/admin_requests.py`). Raises Broken."""
 
 
-OnLook = Callable[[str, NodeId, WebSocket], Awaitable[None]]
-"""Serves a reachability check for a member at the given host (`mesh/net/mirror.py`). Raises Broken."""
+OnReachabilityCheck = Callable[[str, NodeId, WebSocket], Awaitable[None]]
+"""Serves a reachability check for a member at the given host (`mesh/net/services/reachability.py`). Raises Broken."""
 
 
 @dataclass(frozen=True, slots=True)
-class Gate:
+class MemberCheck:
     """Membership checks beyond the certificate chain that TLS has verified."""
 
     belongs: Callable[[bytes], bool] = lambda _certificate: True
@@ -59,34 +59,34 @@ class Gate:
     """Called when a peer presents proof that this node was removed."""
 
 
-class Hosts(Protocol):
+class ConnectionHandler(Protocol):
     """Takes over accepted connections."""
 
-    async def welcome(self, node: NodeId, kind: Kind, frames: Frames) -> None:
+    async def welcome(self, node: NodeId, kind: ConnectionKind, frames: Frames) -> None:
         """Run a member's connection until it ends."""
 
     async def join(self, stream: trio.SocketStream, known: Callable[[], None]) -> None:
-        """Serve a stream that starts with `CALL` (`mesh/net/relay.py`) until it ends. Calls `known` once a
+        """Serve a stream that starts with `CALL` (`mesh/net/relaying/relay.py`) until it ends. Calls `known` once a
         member has requested the call. Raises Broken."""
 
 
-class Reception:
+class Acceptor:
     def __init__(
         self,
         me: NodeId,
-        hosts: Hosts,
-        door: OnJoiner | None,
-        desk: OnAsked | None,
-        mirror: OnLook | None,
-        gate: Gate,
+        hosts: ConnectionHandler,
+        join_endpoint: OnJoiner | None,
+        admin_endpoint: OnAdminRequest | None,
+        reachability_endpoint: OnReachabilityCheck | None,
+        gate: MemberCheck,
     ) -> None:
         self._me = me
         self._hosts = hosts
-        self._door = door
-        self._desk = desk
-        self._mirror = mirror
+        self._join_endpoint = join_endpoint
+        self._admin_endpoint = admin_endpoint
+        self._reachability_endpoint = reachability_endpoint
         self._gate = gate
-        self._strangers = Room(MAX_STRANGERS, STRANGERS_EACH)
+        self._unauthenticated = ConnectionLimiter(MAX_UNAUTHENTICATED, UNAUTHENTICATED_EACH)
         self.context: ssl.SSLContext
         """Must be set before the first connection is accepted."""
 
@@ -94,27 +94,27 @@ class Reception:
         """Serve one incoming connection until it ends."""
         try:
             host = host_of(plain.socket.getpeername())
-            with self._strangers.place(host) as place:
+            with self._unauthenticated.place(host) as place:
                 first = await _first_byte(plain)
-                if first == KNOCK[:1]:
-                    await answer_knock(plain, self._me)
+                if first == PROBE[:1]:
+                    await answer_probe(plain, self._me)
                     first = await _first_byte(plain)
                 if first == CALL[:1]:
                     await self._hosts.join(plain, place.leave)
                 else:
-                    await self._answer_stranger(plain, host, place)
+                    await self._authenticate(plain, host, place)
         except OSError:
             await trio.aclose_forcefully(plain)
         except Broken as error:
             await trio.aclose_forcefully(plain)
             logger.debug("An incoming connection ended: %s.", error)
 
-    async def _answer_stranger(self, plain: trio.SocketStream, host: str, place: Place) -> None:
+    async def _authenticate(self, plain: trio.SocketStream, host: str, place: ConnectionSlot) -> None:
         async with accepted(plain, self.context) as (stream, certificate):
             if certificate is None:
-                if self._door is not None:
+                if self._join_endpoint is not None:
                     async with answered(stream, (JOIN_PATH,)) as (_, websocket):
-                        await self._door(host, websocket)
+                        await self._join_endpoint(host, websocket)
                 return
             node = check_peer(certificate)
             kind = _KINDS.get(stream.protocol or "")
@@ -129,14 +129,14 @@ class Reception:
                 place.leave()
                 await self._hosts.welcome(node, kind, frames)
                 return
-            async with answered(stream, (DESK_PATH, MIRROR_PATH), dismissal) as (path, websocket):
-                if path == DESK_PATH:
-                    if self._desk is not None:
-                        await self._desk(certificate, websocket)
+            async with answered(stream, (ADMIN_PATH, REACHABILITY_PATH), dismissal) as (path, websocket):
+                if path == ADMIN_PATH:
+                    if self._admin_endpoint is not None:
+                        await self._admin_endpoint(certificate, websocket)
                     return
-                if path == MIRROR_PATH:
-                    if self._mirror is not None:
-                        await self._mirror(host, node, websocket)
+                if path == REACHABILITY_PATH:
+                    if self._reachability_endpoint is not None:
+                        await self._reachability_endpoint(host, node, websocket)
                     return
 
 

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from mesh.config.settings import ListenConfig
-from mesh.net.interfaces import all_interfaces
+from mesh.net.discovery.interfaces import all_interfaces
 from mesh.wire.effects import Address
 
 _ASKED = 16
@@ -24,7 +24,7 @@ _DISCARD = 9
 """The port does not matter, because nothing is sent."""
 
 
-def way_to(host: str) -> str | None:
+def source_address(host: str) -> str | None:
     """Return the source address for packets to `host`, or None if there is no route. Names are not
     resolved and also give None."""
     try:
@@ -63,7 +63,7 @@ def best_address(bound: Sequence[str], mine: Sequence[str], ways: Sequence[str],
     return max(fit, key=lambda one: (count[one] * (2 if one == told else 1), ":" not in one, one == told))
 
 
-class Whereabouts:
+class AdvertisedAddress:
     def __init__(
         self, listen: ListenConfig, bound: Sequence[str], port: int, others: Iterable[Address]
     ) -> None:
@@ -85,10 +85,10 @@ class Whereabouts:
         """Check the network. Returns whether the address changed or the network came back."""
         mine = [each.address for each in all_interfaces()]
         hosts = [host for host, _ in others][:_ASKED]
-        ways = [way for way in map(way_to, hosts) if way and leads_outside(way)]
+        ways = [way for way in map(source_address, hosts) if way and leads_outside(way)]
         before = self.address, self._connected
         self._host = best_address(
-            self._bound, mine, ways or [way for way in map(way_to, _ANYWHERE) if way], self._host
+            self._bound, mine, ways or [way for way in map(source_address, _ANYWHERE) if way], self._host
         )
         self._connected = any(map(leads_outside, mine))
         return self._connected and before != (self.address, self._connected)

@@ -25,13 +25,13 @@ from mesh.identity.errors import InviteExpired, InviteSpent, NotInvited, Untrust
 from mesh.identity.folder import complete_join, own_key
 from mesh.identity.identity import Identity, MeshKey, joiner_context
 from mesh.identity.invites import InviteCode, matches, proof_statement
-from mesh.net.beacons import FINGERPRINT_SIZE, Heard, listen_for_meshes
-from mesh.net.door import Expected, hear, say
+from mesh.net.discovery.beacons import FINGERPRINT_SIZE, ReceivedBeacon, listen_for_meshes
+from mesh.net.discovery.interfaces import describe_search
 from mesh.net.errors import CannotReach, DoorBusy, NoIssuerInReach, NoMeshHeard, WrongMesh
-from mesh.net.interfaces import describe_search
-from mesh.net.reception import JOIN_PATH
-from mesh.net.tls import connected
-from mesh.net.websocket import Broken, WebSocket, dialled
+from mesh.net.links.acceptor import JOIN_PATH
+from mesh.net.services.join_endpoint import Expected, receive_message, send_message
+from mesh.net.transport.tls import connected
+from mesh.net.transport.websocket import Broken, WebSocket, dialled
 from mesh.wire.admission import (
     JoinChallenge,
     JoinHello,
@@ -121,10 +121,10 @@ async def _doors(
 
 
 async def _hear_doors(code: InviteCode, discovery: DiscoveryConfig) -> list[Address]:
-    def is_ours(heard: Heard) -> bool:
+    def is_ours(heard: ReceivedBeacon) -> bool:
         return heard.beacon.mesh == code.fingerprint[:FINGERPRINT_SIZE]
 
-    def is_best(heard: Heard) -> bool:
+    def is_best(heard: ReceivedBeacon) -> bool:
         return is_ours(heard) and heard.beacon.admits
 
     everyone = await listen_for_meshes(discovery, LISTEN_SECONDS, enough=is_best)
@@ -169,17 +169,17 @@ async def _talk(
 ) -> JoinWelcome:
     invite_key = code.key()
     invite, joiner = raw_public(invite_key.public_key()), raw_public(key.public_key())
-    await say(websocket, JoinHello(invite, joiner, node_name))
+    await send_message(websocket, JoinHello(invite, joiner, node_name))
     challenge = await _hear(websocket, JoinChallenge, where)
     fingerprint = _check_door(code, door_certificate, challenge, where)
     statement = proof_statement(challenge.nonce, invite, joiner, node_name, door_certificate, fingerprint)
-    await say(websocket, JoinProof(invite_key.sign(statement), key.sign(statement)))
+    await send_message(websocket, JoinProof(invite_key.sign(statement), key.sign(statement)))
     return await _hear(websocket, JoinWelcome, where)
 
 
 async def _hear(websocket: WebSocket, expected: type[Expected], where: str) -> Expected:
     """Receive the member's next message. A refusal is raised as an error for the user."""
-    answer: Message = await hear(websocket, expected, JoinRefused)
+    answer: Message = await receive_message(websocket, expected, JoinRefused)
     if answer == JoinRefused(JoinRefusal.REMOVED):
         raise KeyRemoved
     if isinstance(answer, JoinRefused):

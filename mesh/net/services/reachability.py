@@ -17,11 +17,11 @@ import trio
 from mesh.config.values import Proxy
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId, short
-from mesh.net.desk import Talk
-from mesh.net.door import hear, say
-from mesh.net.reception import MIRROR_PATH
-from mesh.net.tls import check_peer, connected, dial, shaken
-from mesh.net.websocket import Broken, WebSocket, dialled
+from mesh.net.links.acceptor import REACHABILITY_PATH
+from mesh.net.services.admin_requests import Talk
+from mesh.net.services.join_endpoint import receive_message, send_message
+from mesh.net.transport.tls import check_peer, client_handshake, connected, dial
+from mesh.net.transport.websocket import Broken, WebSocket, dialled
 from mesh.sites.events import NOWHERE
 from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
@@ -34,7 +34,7 @@ LOOKS_EACH = 1
 """Maximum concurrent checks, in total and per member."""
 
 
-class Mirror:
+class ReachabilityEndpoint:
     """Serves reachability checks by dialling the requester back."""
 
     def __init__(
@@ -58,12 +58,12 @@ class Mirror:
         self._looking[node] += 1
         try:
             with trio.fail_after(LOOK_SECONDS):
-                asked = await hear(websocket, LookAtMe)
+                asked = await receive_message(websocket, LookAtMe)
                 if asked.at != NOWHERE:
                     self._reached(node, asked.at)
                 seen = host if asked.port else ""
                 places = dict.fromkeys((*asked.places, (seen, asked.port)))
-                await say(websocket, Sight(seen, await self._dial_back(node, places)))
+                await send_message(websocket, Sight(seen, await self._dial_back(node, places)))
         except trio.TooSlowError:
             raise Broken(f"a reachability check took longer than {LOOK_SECONDS:g} s") from None
         finally:
@@ -107,12 +107,12 @@ async def look(
             started = trio.current_time()
             plain = await dial(at, proxy)
             round_trip = trio.current_time() - started
-            stream, certificate = await shaken(plain, context)
+            stream, certificate = await client_handshake(plain, context)
             with closing(stream):
                 check_peer(certificate, node)
-                async with dialled(stream, MIRROR_PATH) as websocket:
-                    await say(websocket, LookAtMe(tuple(places), port, at))
-                    return await hear(websocket, Sight), round_trip
+                async with dialled(stream, REACHABILITY_PATH) as websocket:
+                    await send_message(websocket, LookAtMe(tuple(places), port, at))
+                    return await receive_message(websocket, Sight), round_trip
     except trio.TooSlowError:
         raise Broken(f"no answer for {LOOK_SECONDS:g} s") from None
 
@@ -121,8 +121,8 @@ async def look_from_afar(node: NodeId, talk: Talk, places: Sequence[Address]) ->
     """Ask `node` through a relay whether it can dial this node at one of `places`. Raises Broken."""
     try:
         with trio.fail_after(LOOK_SECONDS):
-            async with talk(node, MIRROR_PATH) as websocket:
-                await say(websocket, LookAtMe(tuple(places), 0, NOWHERE))
-                return await hear(websocket, Sight)
+            async with talk(node, REACHABILITY_PATH) as websocket:
+                await send_message(websocket, LookAtMe(tuple(places), 0, NOWHERE))
+                return await receive_message(websocket, Sight)
     except trio.TooSlowError:
         raise Broken(f"no answer for {LOOK_SECONDS:g} s") from None

@@ -14,7 +14,7 @@ import trio
 from mesh.config.values import Hours
 
 
-class Pace:
+class RateLimiter:
     def __init__(
         self,
         rate: int,

@@ -17,9 +17,9 @@ from enum import StrEnum
 import trio
 
 from mesh.model.ids import NodeId, short
-from mesh.net.frames import Frame, Frames
-from mesh.net.pace import Pace
-from mesh.net.websocket import Broken, Dismissed, HungUp
+from mesh.net.links.rate_limit import RateLimiter
+from mesh.net.transport.frames import Frame, Frames
+from mesh.net.transport.websocket import Broken, HungUp, NodeRemoved
 from mesh.wire import codec
 from mesh.wire.base import Message
 from mesh.wire.messages import decode_all, decode_apart
@@ -34,7 +34,7 @@ _BYTES_AT_ONCE = 1 << 20
 """How much to read or write before yielding. Yielding after every frame would slow a busy node down."""
 
 
-class Kind(StrEnum):
+class ConnectionKind(StrEnum):
     """The traffic that a connection carries. Control messages never queue behind bulk data."""
 
     CONTROL = "control"
@@ -48,7 +48,7 @@ class Kind(StrEnum):
     @property
     def limit(self) -> int:
         """Maximum frame size in bytes."""
-        return 1 << 20 if self is Kind.CONTROL else 2 << 20
+        return 1 << 20 if self is ConnectionKind.CONTROL else 2 << 20
 
     @property
     def bundle(self) -> int:
@@ -57,12 +57,12 @@ class Kind(StrEnum):
 
     @property
     def queue_messages(self) -> int:
-        return 8192 if self is Kind.CONTROL else 1024
+        return 8192 if self is ConnectionKind.CONTROL else 1024
 
     @property
     def queue_bytes(self) -> int:
         """Capacity of the send queue. A bulk queue holds the response to one request for 64 blocks."""
-        return (8 if self is Kind.CONTROL else 72) << 20
+        return (8 if self is ConnectionKind.CONTROL else 72) << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,12 +119,12 @@ class Connection:
     def __init__(
         self,
         peer: NodeId,
-        kind: Kind,
+        kind: ConnectionKind,
         dialler: NodeId,
         frames: Frames,
         timing: Timing,
         relay: NodeId | None = None,
-        pace: Pace | None = None,
+        pace: RateLimiter | None = None,
         passed: Callable[[int, float], None] = lambda _size, _now: None,
     ) -> None:
         """`passed(size, now)` is called with the size of the messages sent or received."""
@@ -219,7 +219,7 @@ class Connection:
         except Broken as error:
             self.hung_up = self.hung_up or (self._has_heard and isinstance(error, HungUp))
             self.turned_away = not self._has_heard
-            if isinstance(error, Dismissed):
+            if isinstance(error, NodeRemoved):
                 self.dismissal = error.proof
             logger.debug("%s connection to %s ended: %s", self.kind, short(self.peer), error)
         self.abandon()
@@ -311,7 +311,7 @@ class Connection:
                     await self._retiring.wait()  # ping early: the peer is about to close
             self._sent = trio.Event()
             count = len(self._unconfirmed)
-            bulk = self.kind is Kind.BULK
+            bulk = self.kind is ConnectionKind.BULK
             await self._frames.ping(self._timing.bulk_pong if bulk else self._timing.pong)
             self._has_heard = True
             for _ in range(count):

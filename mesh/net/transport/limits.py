@@ -7,32 +7,32 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from mesh.net.websocket import Broken
+from mesh.net.transport.websocket import Broken
 
-MOST_REMEMBERED = 1024
+MAX_ORIGINS = 1024
 
 
-class Room:
+class ConnectionLimiter:
     def __init__(self, total: int, each: int) -> None:
         self._total = total
         self._each = each
         self._inside: Counter[str] = Counter()
 
     @contextmanager
-    def place(self, host: str) -> Iterator[Place]:
+    def place(self, host: str) -> Iterator[ConnectionSlot]:
         """Reserve a slot for a connection from `host`. Raises Broken if a limit is reached."""
         origin = origin_of(host)
         if self._inside.total() >= self._total or self._inside[origin] >= self._each:
             raise Broken(f"too many unauthenticated connections from {origin}")
         self._inside[origin] += 1
-        place = Place(self._inside, origin)
+        place = ConnectionSlot(self._inside, origin)
         try:
             yield place
         finally:
             place.leave()
 
 
-class Place:
+class ConnectionSlot:
     def __init__(self, inside: Counter[str], origin: str) -> None:
         self._inside = inside
         self._origin = origin
@@ -46,7 +46,7 @@ class Place:
             self._inside += Counter()  # drops the zero counts
 
 
-class Guesses:
+class FailedAttempts:
     """Counts the failed join attempts of the last minute, per address."""
 
     def __init__(self, most: int) -> None:
@@ -58,7 +58,7 @@ class Guesses:
         recent = self._recent(origin, now)
         self._at.pop(origin, None)
         self._at[origin] = [*recent, now][-self._most :]
-        if len(self._at) > MOST_REMEMBERED:
+        if len(self._at) > MAX_ORIGINS:
             del self._at[next(iter(self._at))]
 
     def too_many(self, host: str, now: float) -> bool:

@@ -9,7 +9,7 @@ import h11
 import trio
 
 from mesh.config.values import Proxy, write_endpoint
-from mesh.net.websocket import Broken
+from mesh.net.transport.websocket import Broken
 from mesh.wire.effects import Address
 
 _MAX_RESPONSE = 16 << 10

@@ -14,7 +14,7 @@ import trio
 import trio_websocket
 from wsproto.utilities import ProtocolError
 
-from mesh.net.tls_stream import TlsStream
+from mesh.net.transport.tls_stream import TlsStream
 
 RECEIVE_BUFFER = 256 << 10
 """trio_websocket's default read size of 4 KiB would cost most of the throughput."""
@@ -44,7 +44,7 @@ class Refused(Broken):
     """The host refused the connection, so no process listens on that port."""
 
 
-class Dismissed(Broken):
+class NodeRemoved(Broken):
     """This node was removed from the mesh. `proof` is the admin's signed statement."""
 
     def __init__(self, proof: bytes) -> None:
@@ -233,7 +233,7 @@ def _single(error: BaseException) -> BaseException:
 
 def _broken(error: BaseException) -> Broken:
     if isinstance(error, trio_websocket.ConnectionRejected) and error.status_code == GONE:
-        return Dismissed(error.body or b"")
+        return NodeRemoved(error.body or b"")
     return Broken(_reason(error))
 
 

@@ -2,7 +2,7 @@
 seconds.
 
 A beacon is only a hint. A node that follows it verifies the peer with TLS. A node that has just started
-sends a query, which the others answer at once. `mesh/net/loudspeaker.py` sends and receives the datagrams.
+sends a query, which the others answer at once. `mesh/net/discovery/multicast.py` sends and receives the datagrams.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import trio
 from mesh.config.settings import DiscoveryConfig
 from mesh.model.bounds import AtMost
 from mesh.model.ids import NodeId
-from mesh.net.loudspeaker import Loudspeaker, open_loudspeaker
+from mesh.net.discovery.multicast import MulticastChannel, open_multicast
 from mesh.sites.addresses import is_on_link
 from mesh.wire import codec
 from mesh.wire.admission import Port
@@ -31,7 +31,7 @@ FINGERPRINT_SIZE = 8
 FIRST_INTERVALS = (0.25, 0.5, 1.0, 2.0)
 """Seconds between the first beacons. Later ones are `INTERVAL` apart."""
 INTERVAL = 5.0
-LEAST_INTERVAL = 0.25
+MIN_INTERVAL = 0.25
 """Minimum time between two beacons in seconds, however many queries arrive."""
 
 
@@ -50,7 +50,7 @@ class Beacon:
 
 
 @dataclass(frozen=True, slots=True)
-class Heard:
+class ReceivedBeacon:
     """A received beacon. The address combines the sender's host with the port in the beacon."""
 
     beacon: Beacon
@@ -79,7 +79,7 @@ class Beacons:
         self,
         config: DiscoveryConfig,
         beacon: Beacon,
-        on_heard: Callable[[Heard], Awaitable[None]],
+        on_heard: Callable[[ReceivedBeacon], Awaitable[None]],
     ) -> None:
         self._config = config
         self._beacon = beacon
@@ -96,59 +96,59 @@ class Beacons:
         """Send and listen until cancelled. Returns at once if discovery is disabled or unavailable."""
         if not self._config.enabled:
             return
-        async with open_loudspeaker(self._config, MAX_DATAGRAM) as speaker:
-            if speaker is None:
+        async with open_multicast(self._config, MAX_DATAGRAM) as channel:
+            if channel is None:
                 return
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._send, speaker)
-                nursery.start_soon(self._listen, speaker)
+                nursery.start_soon(self._send, channel)
+                nursery.start_soon(self._listen, channel)
 
-    async def _send(self, speaker: Loudspeaker) -> None:
+    async def _send(self, channel: MulticastChannel) -> None:
         data = encode_beacon(self._beacon)
         intervals = iter(FIRST_INTERVALS)
         while True:
             if self._asks:
                 self._asks, intervals = False, iter(FIRST_INTERVALS)
-                await speaker.send(QUESTION)
+                await channel.send(QUESTION)
             self._asked = trio.Event()
-            await speaker.send(data)
-            await trio.sleep(LEAST_INTERVAL)
-            with trio.move_on_after(next(intervals, INTERVAL) - LEAST_INTERVAL):
+            await channel.send(data)
+            await trio.sleep(MIN_INTERVAL)
+            with trio.move_on_after(next(intervals, INTERVAL) - MIN_INTERVAL):
                 await self._asked.wait()
 
-    async def _listen(self, speaker: Loudspeaker) -> None:
+    async def _listen(self, channel: MulticastChannel) -> None:
         while True:
-            data, host = await speaker.receive()
+            data, host = await channel.receive()
             if data == QUESTION:
                 self._asked.set()
                 continue
             beacon = decode_beacon(data)
             if beacon and beacon.mesh == self._beacon.mesh and beacon.node != self._beacon.node:
-                await self._on_heard(Heard(beacon, (host, beacon.port)))
+                await self._on_heard(ReceivedBeacon(beacon, (host, beacon.port)))
 
 
 async def listen_for_meshes(
-    config: DiscoveryConfig, seconds: float, enough: Callable[[Heard], bool] = lambda _heard: False
-) -> tuple[Heard, ...]:
+    config: DiscoveryConfig, seconds: float, enough: Callable[[ReceivedBeacon], bool] = lambda _heard: False
+) -> tuple[ReceivedBeacon, ...]:
     """Return the nodes of any mesh that answer within `seconds`. Stops early when one satisfies `enough`.
 
     Each node is listed once. A link-local address is used only if the node has no other.
     """
-    heard: dict[NodeId, Heard] = {}
+    heard: dict[NodeId, ReceivedBeacon] = {}
     if not config.enabled:
         return ()
-    async with open_loudspeaker(config, MAX_DATAGRAM) as speaker:
-        if speaker is None:
+    async with open_multicast(config, MAX_DATAGRAM) as channel:
+        if channel is None:
             return ()
         with trio.move_on_after(seconds):
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(_ask, speaker)
+                nursery.start_soon(_ask, channel)
                 while True:
-                    data, host = await speaker.receive()
+                    data, host = await channel.receive()
                     beacon = decode_beacon(data)
                     if beacon is None:
                         continue
-                    new = Heard(beacon, (host, beacon.port))
+                    new = ReceivedBeacon(beacon, (host, beacon.port))
                     # A link-local address is unusable for about a second after its interface comes up.
                     if is_on_link(host):
                         heard.setdefault(beacon.node, new)
@@ -160,7 +160,7 @@ async def listen_for_meshes(
     return tuple(heard.values())
 
 
-async def _ask(speaker: Loudspeaker) -> None:
+async def _ask(channel: MulticastChannel) -> None:
     while True:
-        await speaker.send(QUESTION)
+        await channel.send(QUESTION)
         await trio.sleep(1.0)

@@ -19,34 +19,34 @@ from typing import TypeVar
 import trio
 
 from mesh.model.ids import NodeId
-from mesh.net.meetings import CALL, GO, KNOCK, Meetings, show
-from mesh.net.tls import check_peer, dial, shaken
-from mesh.net.tls_stream import TlsStream
-from mesh.net.websocket import Broken, Refused
+from mesh.net.relaying.rendezvous import CALL, GO, PROBE, Rendezvous, show
+from mesh.net.transport.tls import check_peer, client_handshake, dial
+from mesh.net.transport.tls_stream import TlsStream
+from mesh.net.transport.websocket import Broken, Refused
 from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
 from mesh.wire.relays import CALL_SIZE, MOST_HOPS, Called, CallThrough
 
-PATIENCE = 1.0
+ATTEMPT_DELAY = 1.0
 """Seconds before the next route is tried in parallel. A busy node needs this long to answer."""
 
 T = TypeVar("T")
 
 
-class Ways:
+class Dialer:
     def __init__(
         self,
         me: NodeId,
         directions: Callable[[NodeId], Directions | None],
-        meetings: Meetings,
+        rendezvous: Rendezvous,
         say: Callable[[NodeId, CallThrough | Called], None],
         has_dialled_us: Callable[[NodeId], bool],
     ) -> None:
         """`directions` returns the routes to a node, if known. `has_dialled_us` returns whether a node has
-        an open connection to us, which `say` then uses. `meetings` receives the streams of nodes that dial
+        an open connection to us, which `say` then uses. `rendezvous` receives the streams of nodes that dial
         back."""
         self._me = me
         self._directions = directions
-        self._meetings = meetings
+        self._rendezvous = rendezvous
         self._say = say
         self._has_dialled_us = has_dialled_us
 
@@ -71,7 +71,7 @@ class Ways:
     async def _secured(
         self, way: Way, node: NodeId, context: ssl.SSLContext
     ) -> tuple[TlsStream, bytes, NodeId | None]:
-        stream, certificate = await shaken(await self._go(way, node), context)
+        stream, certificate = await client_handshake(await self._go(way, node), context)
         try:
             check_peer(certificate, node)
         except Broken:
@@ -88,7 +88,7 @@ class Ways:
         stream = await self._go(way, node)
         try:
             if isinstance(way, Dial):
-                await show(stream, KNOCK + node)
+                await show(stream, PROBE + node)
             if call:
                 await show(stream, CALL + call)
         except BaseException:
@@ -119,7 +119,7 @@ class Ways:
         """Ask `node` to dial back, and return that stream."""
         call = secrets.token_bytes(CALL_SIZE)
         self._say(node, Called(call))
-        return await self._meetings.expect(call)
+        return await self._rendezvous.expect(call)
 
     async def _through(self, relay: NodeId, node: NodeId, hops: int) -> trio.SocketStream:
         call = secrets.token_bytes(CALL_SIZE)
@@ -175,7 +175,7 @@ async def first_of(tries: Sequence[Callable[[], Awaitable[T]]], dispose: Callabl
             for number in range(len(tries)):
                 over = trio.Event()
                 nursery.start_soon(attempt, number, over)
-                with trio.move_on_after(PATIENCE):
+                with trio.move_on_after(ATTEMPT_DELAY):
                     await over.wait()
         if results:
             return results.pop(0)

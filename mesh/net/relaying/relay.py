@@ -20,16 +20,16 @@ from dataclasses import dataclass
 import trio
 
 from mesh.model.ids import NodeId, short
-from mesh.net.meetings import MEET_SECONDS, Meetings
-from mesh.net.tuning import tune
-from mesh.net.ways import Ways
-from mesh.net.websocket import Broken
+from mesh.net.relaying.dialer import Dialer
+from mesh.net.relaying.rendezvous import MEET_SECONDS, Rendezvous
+from mesh.net.transport.tuning import tune
+from mesh.net.transport.websocket import Broken
 from mesh.system import sockets
 from mesh.wire.relays import CALL_SIZE, Called, CallThrough
 
 logger = logging.getLogger(__name__)
 
-MOST_CALLS = 1024
+MAX_CALLS = 1024
 CALLS_EACH = 128
 """Maximum number of active and pending calls, in total and per member."""
 CHUNK = 256 << 10
@@ -51,16 +51,16 @@ class Flow:
 class Relay:
     def __init__(
         self,
-        ways: Ways,
-        meetings: Meetings,
+        ways: Dialer,
+        rendezvous: Rendezvous,
         say: Callable[[NodeId, Called], None],
         has_dialled_us: Callable[[NodeId], bool],
         answer: Callable[[trio.SocketStream], Awaitable[None]],
     ) -> None:
         """`has_dialled_us` returns whether a node has an open connection to us, which `say` then uses.
         `answer` serves a relayed stream as an incoming connection."""
-        self._ways = ways
-        self._meetings = meetings
+        self._dialer = ways
+        self._rendezvous = rendezvous
         self._say = say
         self._has_dialled_us = has_dialled_us
         self._answer = answer
@@ -85,7 +85,7 @@ class Relay:
         """Accept a call through `relay`, and serve it like any other incoming connection."""
         # Hold the slot only while dialling, so that one relay can carry many calls to this node.
         with self._place(relay):
-            stream = await self._ways.answer(relay, call)
+            stream = await self._dialer.answer(relay, call)
         try:
             await self._answer(stream)
         finally:
@@ -93,13 +93,13 @@ class Relay:
 
     async def _join(self, caller: NodeId, wanted: CallThrough) -> None:
         """Connect the caller's stream to the callee's, and forward data until either side closes."""
-        with self._meetings.hold(wanted.call, 2) as meeting:
+        with self._rendezvous.hold(wanted.call, 2) as meeting:
             try:
                 with trio.move_on_after(MEET_SECONDS):
                     if self._has_dialled_us(wanted.to):
                         self._say(wanted.to, Called(wanted.call))
                     else:
-                        meeting.add(await self._ways.open(wanted.to, wanted.hops))
+                        meeting.add(await self._dialer.open(wanted.to, wanted.hops))
                     await meeting.complete.wait()
                 if not meeting.complete.is_set():
                     raise Broken(f"one end of a call to {short(wanted.to)} did not connect")
@@ -116,7 +116,7 @@ class Relay:
 
     @contextmanager
     def _place(self, member: NodeId) -> Iterator[None]:
-        if self._calls[member] >= CALLS_EACH or self._calls.total() >= MOST_CALLS:
+        if self._calls[member] >= CALLS_EACH or self._calls.total() >= MAX_CALLS:
             raise Broken("this relay has too many calls")
         self._calls[member] += 1
         try:

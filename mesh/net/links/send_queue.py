@@ -12,12 +12,12 @@ from collections import deque
 import trio
 
 from mesh.model.ids import NodeId
-from mesh.net.connection import MAX_BUNDLE, Connection, Kind, Outgoing, Timing
+from mesh.net.links.connection import MAX_BUNDLE, Connection, ConnectionKind, Outgoing, Timing
 from mesh.wire.base import Message
 
 
-class Lane:
-    def __init__(self, peer: NodeId, kind: Kind, timing: Timing) -> None:
+class SendQueue:
+    def __init__(self, peer: NodeId, kind: ConnectionKind, timing: Timing) -> None:
         self.peer = peer
         self.kind = kind
         self.dialling = False
@@ -116,7 +116,7 @@ class Lane:
         """
         if self.relay is None:
             return False
-        busy_at = self._connections[0].used if self.kind is Kind.BULK else 0.0
+        busy_at = self._connections[0].used if self.kind is ConnectionKind.BULK else 0.0
         return now >= max(self.dialled_at, busy_at) + self._timing.straighten
 
     def add(self, connection: Connection) -> None:

@@ -12,9 +12,9 @@ from mesh.config.values import Proxy
 from mesh.identity.errors import Untrusted
 from mesh.identity.identity import peer_of
 from mesh.model.ids import NodeId, short
-from mesh.net.proxy import tunnel
-from mesh.net.tls_stream import TlsStream
-from mesh.net.websocket import HANDSHAKE_SECONDS, Broken, Refused
+from mesh.net.transport.proxy import tunnel
+from mesh.net.transport.tls_stream import TlsStream
+from mesh.net.transport.websocket import HANDSHAKE_SECONDS, Broken, Refused
 from mesh.wire.effects import Address
 
 CONNECT_SECONDS = 10.0
@@ -26,7 +26,7 @@ async def connected(
 ) -> AsyncIterator[tuple[TlsStream, bytes]]:
     """Connect to `address`, and yield the stream and the peer's certificate (DER). Raises Refused or
     Broken."""
-    stream, certificate = await shaken(await dial(address, proxy), context)
+    stream, certificate = await client_handshake(await dial(address, proxy), context)
     with closing(stream):
         yield stream, certificate
 
@@ -37,7 +37,7 @@ async def accepted(
 ) -> AsyncIterator[tuple[TlsStream, bytes | None]]:
     """Run the server handshake, and yield the stream and the client's certificate (DER), if any. Raises
     Broken."""
-    stream = await _shake(plain, context, server_side=True)
+    stream = await _handshake(plain, context, server_side=True)
     with closing(stream):
         yield stream, stream.certificate
 
@@ -81,16 +81,16 @@ def _is_refusal(error: OSError) -> bool:
     return all(isinstance(each, ConnectionRefusedError) for each in tries)
 
 
-async def shaken(plain: trio.SocketStream, context: ssl.SSLContext) -> tuple[TlsStream, bytes]:
+async def client_handshake(plain: trio.SocketStream, context: ssl.SSLContext) -> tuple[TlsStream, bytes]:
     """Run the client handshake, and return the stream and the server's certificate (DER). Raises Broken."""
-    stream = await _shake(plain, context, server_side=False)
+    stream = await _handshake(plain, context, server_side=False)
     if stream.certificate is None:
         stream.close()
         raise Broken("it presented no certificate")
     return stream, stream.certificate
 
 
-async def _shake(plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool) -> TlsStream:
+async def _handshake(plain: trio.SocketStream, context: ssl.SSLContext, *, server_side: bool) -> TlsStream:
     """Take over `plain` and run the handshake. On failure, closes the socket and raises Broken."""
     stream = None
     try:

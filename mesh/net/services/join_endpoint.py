@@ -17,8 +17,8 @@ import trio
 from mesh.identity.certificates import der, is_signed
 from mesh.identity.identity import Identity
 from mesh.identity.invites import NONCE_SIZE, proof_statement
-from mesh.net.limits import Guesses, Room
-from mesh.net.websocket import BAD_DATA, Broken, WebSocket
+from mesh.net.transport.limits import ConnectionLimiter, FailedAttempts
+from mesh.net.transport.websocket import BAD_DATA, Broken, WebSocket
 from mesh.wire import codec
 from mesh.wire.admission import (
     AdmitRequest,
@@ -34,8 +34,8 @@ from mesh.wire.messages import decode, encode
 TALK_SECONDS = 15.0
 TALK_LIMIT = 64 << 10
 """Maximum message size in bytes."""
-MAX_GUESTS = 64
-GUESTS_EACH = 8
+MAX_JOINERS = 64
+JOINERS_EACH = 8
 GUESSES_PER_MINUTE = 30
 """Failed proofs allowed per address."""
 
@@ -45,7 +45,7 @@ Admit = Callable[[JoinHello], Message]
 """Decides on a joining node that has proven its key and invite. Returns JoinWelcome or JoinRefused."""
 
 
-class Door:
+class JoinEndpoint:
     def __init__(
         self, identity: Callable[[], Identity], ask: Callable[[AdmitRequest], Awaitable[Message]]
     ) -> None:
@@ -53,28 +53,28 @@ class Door:
         admin node, which may be this node."""
         self._identity = identity
         self._ask = ask
-        self._guests = Room(MAX_GUESTS, GUESTS_EACH)
-        self._guesses = Guesses(GUESSES_PER_MINUTE)
+        self._joiners = ConnectionLimiter(MAX_JOINERS, JOINERS_EACH)
+        self._failures = FailedAttempts(GUESSES_PER_MINUTE)
 
     async def __call__(self, host: str, websocket: WebSocket) -> None:
         """Serve one join attempt from `host`. Raises Broken."""
         try:
-            with self._guests.place(host), trio.fail_after(TALK_SECONDS):
-                await say(websocket, await self._talk(host, websocket))
+            with self._joiners.place(host), trio.fail_after(TALK_SECONDS):
+                await send_message(websocket, await self._talk(host, websocket))
         except trio.TooSlowError:
             raise Broken(f"a joining node took longer than {TALK_SECONDS:g} s") from None
 
     async def _talk(self, host: str, websocket: WebSocket) -> Message:
-        hello = await hear(websocket, JoinHello)
-        if self._guesses.too_many(host, trio.current_time()):
+        hello = await receive_message(websocket, JoinHello)
+        if self._failures.too_many(host, trio.current_time()):
             return JoinRefused(JoinRefusal.BUSY)
         identity = self._identity()
         nonce = secrets.token_bytes(NONCE_SIZE)
-        await say(websocket, JoinChallenge(nonce, der(identity.issuer), der(identity.root)))
-        proof = await hear(websocket, JoinProof)
+        await send_message(websocket, JoinChallenge(nonce, der(identity.issuer), der(identity.root)))
+        proof = await receive_message(websocket, JoinProof)
         answer = await self._ask(AdmitRequest(hello, nonce, proof))
         if isinstance(answer, JoinRefused) and answer.reason not in (JoinRefusal.BUSY, JoinRefusal.NO_ISSUER):
-            self._guesses.add(host, trio.current_time())
+            self._failures.add(host, trio.current_time())
         return answer
 
 
@@ -91,7 +91,7 @@ def judge(identity: Identity, door: bytes, asked: AdmitRequest, admit: Admit) ->
     return admit(hello)
 
 
-async def hear(websocket: WebSocket, *expected: type[Expected]) -> Expected:
+async def receive_message(websocket: WebSocket, *expected: type[Expected]) -> Expected:
     """Receive the next message, which must have one of the expected types. Raises Broken."""
     try:
         message = decode(await websocket.receive(), TALK_LIMIT)
@@ -104,5 +104,5 @@ async def hear(websocket: WebSocket, *expected: type[Expected]) -> Expected:
     return message
 
 
-async def say(websocket: WebSocket, message: Message) -> None:
+async def send_message(websocket: WebSocket, message: Message) -> None:
     await websocket.send(encode(message))

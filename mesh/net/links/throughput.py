@@ -10,7 +10,7 @@ SECONDS = 5
 """Rates are averaged over this many complete seconds."""
 
 
-class Meter:
+class ThroughputMeter:
     def __init__(self) -> None:
         self._seconds: deque[tuple[int, dict[NodeId, int]]] = deque()
         """Bytes per peer for each recent second, oldest first."""

@@ -25,10 +25,17 @@ from mesh.identity.errors import NotIssuer, Untrusted
 from mesh.identity.identity import Identity
 from mesh.identity.renewal import renew_for
 from mesh.model.ids import NodeId, short
-from mesh.net.door import TALK_SECONDS, Admit, Expected, hear, judge, say
-from mesh.net.reception import DESK_PATH
-from mesh.net.tls import check_peer
-from mesh.net.websocket import Broken, WebSocket
+from mesh.net.links.acceptor import ADMIN_PATH
+from mesh.net.services.join_endpoint import (
+    TALK_SECONDS,
+    Admit,
+    Expected,
+    judge,
+    receive_message,
+    send_message,
+)
+from mesh.net.transport.tls import check_peer
+from mesh.net.transport.websocket import Broken, WebSocket
 from mesh.wire.admission import AdmitRequest, JoinRefused, JoinWelcome, Renewed, RenewRequest
 from mesh.wire.base import Message
 
@@ -38,7 +45,7 @@ TALKS_EACH = 4
 """Maximum concurrent requests per member, so that one member cannot block the others."""
 
 
-class Desk:
+class AdminEndpoint:
     """Serves the requests on an admin node."""
 
     def __init__(
@@ -65,14 +72,14 @@ class Desk:
         self._talking[node] += 1
         try:
             with trio.fail_after(TALK_SECONDS):
-                asked: Message = await hear(websocket, RenewRequest, AdmitRequest)
+                asked: Message = await receive_message(websocket, RenewRequest, AdmitRequest)
                 if isinstance(asked, AdmitRequest):
                     answer = judge(self._identity(), certificate, asked, self._admit)
                 elif self._is_admitted(certificate):
                     answer = self._renew(certificate)
                 else:
                     raise Broken(f"the roster has no admission for node {short(node)}")
-                await say(websocket, answer)
+                await send_message(websocket, answer)
         except trio.TooSlowError:
             raise Broken(f"a member took longer than {TALK_SECONDS:g} s") from None
         finally:
@@ -106,8 +113,8 @@ async def ask_to_admit(talk: Talk, admin: NodeId, request: AdmitRequest) -> Mess
 async def _ask(talk: Talk, admin: NodeId, request: Message, *expected: type[Expected]) -> Expected:
     try:
         with trio.fail_after(TALK_SECONDS):
-            async with talk(admin, DESK_PATH) as websocket:
-                await say(websocket, request)
-                return await hear(websocket, *expected)
+            async with talk(admin, ADMIN_PATH) as websocket:
+                await send_message(websocket, request)
+                return await receive_message(websocket, *expected)
     except trio.TooSlowError:
         raise Broken(f"no answer for {TALK_SECONDS:g} s") from None

@@ -1,0 +1,7 @@
+"""Finds nodes on the local network, and this machine's own addresses.
+
+beacons       announces this node and listens for others
+multicast     sends and receives datagrams on every interface
+interfaces    lists this machine's addresses
+advertised    chooses the address to advertise
+"""

@@ -1,0 +1,7 @@
+"""Requests that use a WebSocket connection of their own.
+
+join_client       joins a mesh with an invite code
+join_endpoint     serves join attempts on every member
+admin_requests    certificate renewal and admission, served by admin nodes
+reachability      asks a node of another site to dial back
+"""
