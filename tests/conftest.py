@@ -13,7 +13,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from mesh.config.paths import Paths
-from mesh.node.mistakes import STRICT
+from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
 from tests.soak import examples
 from tools.sim.host import dealt_out

@@ -70,7 +70,7 @@ def _use_additions():
     from mesh.control import opening
     from mesh.model.policy import FrameOrder
     from mesh.model.tolerance import Tolerance
-    from mesh.node import deeds
+    from mesh.node.membership import statements
     from mesh.sched.ledger.edits import Edits
     from mesh.sched.sync.dissemination import Dissemination
     from mesh.wire.jobs import EditName
@@ -100,7 +100,7 @@ def _use_additions():
     _wrap(opening.Opening, "check", policy)
     _wrap(opening, "Manifest", lambda plain: _noted(plain) if plain.picture.note else plain)
     _wrap(Edits, "draft", _noted)
-    _wrap(deeds, "_statement", statement)
+    _wrap(statements, "_statement", statement)
 
 
 if __name__ == "__main__":

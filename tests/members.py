@@ -7,9 +7,9 @@ from pathlib import Path
 from mesh.identity.certificates import Role, raw_public
 from mesh.identity.folder import complete_join, own_key
 from mesh.identity.identity import Identity
-from mesh.node.belonging import kept_statements, root_of
-from mesh.node.rights import NodeRights
-from mesh.node.trust import Trust
+from mesh.node.membership.local_member import kept_statements, root_of
+from mesh.node.membership.rights import NodeRights
+from mesh.node.membership.trust import Trust
 from mesh.roster.standing import judge, name_of
 from mesh.wire.codec import encode_record
 from mesh.wire.roster import RosterRecord

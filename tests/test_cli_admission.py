@@ -28,8 +28,8 @@ from mesh.identity.invites import new_code
 from mesh.identity.roles import Role
 from mesh.net.discovery.beacons import ReceivedBeacon
 from mesh.net.services.join_client import Joined
-from mesh.node.belonging import RemovedFromMesh, keep_statements
-from mesh.node.deeds import admission, founding, removal
+from mesh.node.membership.local_member import RemovedFromMesh, keep_statements
+from mesh.node.membership.statements import admission, founding, removal
 from tests.members import member
 
 CONFIG = NodeConfig(name="ada", discovery=DiscoveryConfig(enabled=False))

@@ -11,8 +11,8 @@ from mesh.control.collection import Looked
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
-from mesh.node.journal import Journal
-from mesh.node.narrator import Narrator
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.event_messages import EventFormatter
 from mesh.sched.notifications import FrameFailed
 from tests.statuses import event, job_status, mesh_status
 
@@ -61,12 +61,12 @@ def test_successful_attempts_are_told_one_by_one() -> None:
 
 
 def test_a_frame_given_up_names_the_command_that_tells_why() -> None:
-    journal = Journal()
-    narrator = Narrator(
-        journal, lambda _node: "two", lambda _said: "two", lambda _job: "film", lambda _job: 40
+    event_log = EventLog()
+    event_formatter = EventFormatter(
+        event_log, lambda _node: "two", lambda _said: "two", lambda _job: "film", lambda _job: 40
     )
-    narrator.tell(FrameFailed(JOB, 12, "a damaged image"))
-    (said,) = journal.newest(5)
+    event_formatter.tell(FrameFailed(JOB, 12, "a damaged image"))
+    (said,) = event_log.newest(5)
     assert said.text == "frame 12 of film failed permanently; see: mesh logs 0001-0203 12"
 
 

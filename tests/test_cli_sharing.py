@@ -17,7 +17,7 @@ from mesh.cli.join import CommandRendersHere, _refuse_second
 from mesh.cli.solo import NodeStillStarts, any_node
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.node.occupancy import Doing, occupied
+from mesh.node.storage.folder_lock import HolderKind, occupied
 from tests.fake_service import FakeService, serving
 
 WAIT = 60.0
@@ -93,7 +93,7 @@ def test_a_node_that_does_not_come_up_is_not_waited_for_in_vain(
 
 def test_nobody_waits_for_a_node_that_waits_for_somebody_to_type(paths: Paths) -> None:
     with occupied(paths.home) as tell:
-        tell(Doing.ASKING)
+        tell(HolderKind.ASKING)
         with pytest.raises(NodeAsks, match="is waiting for an invite code"), any_node(paths):
             pass
         with pytest.raises(NodeAsks):
@@ -108,7 +108,7 @@ def test_other_commands_tell_a_node_that_starts_from_none(paths: Paths) -> None:
 
 
 def test_joining_beside_a_command_that_renders_by_itself_says_what_to_wait_for(paths: Paths) -> None:
-    with serving(FakeService(), paths), occupied(paths.home, Doing.ONE_COMMAND):
+    with serving(FakeService(), paths), occupied(paths.home, HolderKind.ONE_COMMAND):
         with pytest.raises(CommandRendersHere, match="with a temporary node"):
             _refuse_second(paths)
         Client.connect(paths).close()

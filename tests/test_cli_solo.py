@@ -17,7 +17,7 @@ from mesh.config.paths import Paths
 from mesh.engines.protocol import WriteFrame, Written
 from mesh.errors import ExitCode
 from mesh.model.status import JobState
-from mesh.node.occupancy import Doing, occupied, using
+from mesh.node.storage.folder_lock import HolderKind, occupied, using
 from tests.command_line import Mesh
 from tests.fake_service import FakeService, serving
 from tests.joining_writer import JoiningWriter
@@ -90,7 +90,7 @@ def test_a_node_ends_when_its_command_is_killed(paths: Paths) -> None:
 def test_what_is_left_to_a_node_for_commands_is_told_with_what_has_it_go_on(
     mesh: Mesh, home: Paths, service: FakeService
 ) -> None:
-    with serving(service, home), occupied(home.home, Doing.ONE_COMMAND):
+    with serving(service, home), occupied(home.home, HolderKind.ONE_COMMAND):
         left = mesh("submit", "triangle.gltf", "--detach")
         assert "stops with the last command that uses it; resume the job then with `mesh join`" in left.out
         box = job_status("box", state=JobState.RUNNING, short="1234-5678")

@@ -19,7 +19,7 @@ from mesh.config.names import name_from_host, read_name
 from mesh.config.settings import NodeConfig
 from mesh.config.toml_file import BadToml, parse_toml
 from mesh.errors import BadConfig
-from mesh.node.installed import installed_engines
+from mesh.node.rendering.installed import installed_engines
 
 PLAIN = '# Für das Büro\nname = "Büro-1"\ntags = ["gpu", "fast"]\nthreads = 2\n[cache]\nlimit = "20.5 GB"\n'
 

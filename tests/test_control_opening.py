@@ -19,9 +19,9 @@ from mesh.control.opening import Opening
 from mesh.control.steering import Steering
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.model.ids import Digest, NodeId
-from mesh.node.disk import NodeDisk
 from mesh.node.errors import SceneNotKept, TooMuchSubmitted
 from mesh.node.runtime import Node
+from mesh.node.storage.disk import NodeDisk
 from mesh.scenes.folder import NotOfScene
 from tools.jobs import traced_parts
 

@@ -18,9 +18,9 @@ from mesh.engines.host import EngineHost
 from mesh.engines.protocol import Compiling, Done, Opened, Progress, Refused
 from mesh.model.status import NodeStatus, Stage
 from mesh.model.units import Unit
-from mesh.node.installed import Installed
-from mesh.node.presence import Presence
-from mesh.node.report import _PREPARING
+from mesh.node.presence.metadata import NodeMetadata
+from mesh.node.rendering.installed import Installed
+from mesh.node.status.report import _PREPARING
 from mesh.ui.status_view import render_status
 from mesh.wire.codec import decode_record, encode_record
 from mesh.wire.effects import Attempt
@@ -74,7 +74,7 @@ def test_only_kernels_that_nobody_has_rendered_with_are_to_be_compiled(
 
 
 def test_a_change_of_stage_is_news_for_everybody() -> None:
-    presence = Presence(load_config(), (Installed(EngineBuild("builtin", "1"), Build("1")),))
+    presence = NodeMetadata(load_config(), (Installed(EngineBuild("builtin", "1"), Build("1")),))
     presence.refresh([], Stage.READY, None, in_office=False)
     assert presence.refresh([], Stage.COMPILING, None, in_office=False)
     told = decode_record(Meta, encode_record(presence.meta()))

@@ -43,11 +43,10 @@ def read_rooms(section: str) -> Rooms:
 
 
 ROOMS = read_rooms((ROOT / "ARCHITECTURE.md").read_text().split("## The rooms", 1)[1].split("\n## ", 1)[0])
-SCHED = ROOT / "mesh/sched"
-SCHED_MAP = ast.get_docstring(ast.parse((SCHED / "__init__.py").read_text())) or ""
-SCHED_ROOMS = read_rooms(SCHED_MAP.split("**Folders.**", 1)[1].split("\n**", 1)[0])
+MAPPED = ("sched", "node", "net")
+"""Packages whose `__init__.py` lists their folders as layers."""
 ROOF = (-1, 0)
-"""Modules of the scheduler that its map does not name, above all others."""
+"""The layer of modules that a map does not name, above all others."""
 
 
 def may_import(importer: str, imported: str, rooms: Rooms = ROOMS) -> bool:
@@ -113,23 +112,38 @@ def test_nobody_knows_an_engine_but_itself() -> None:
                     assert not is_inside(name, f"mesh.engines.{folder.name}"), f"{path}:{line} imports {name}"
 
 
-def test_the_map_of_the_scheduler_names_every_folder_and_nothing_else() -> None:
-    assert {folder.parent.name for folder in SCHED.glob("*/__init__.py")} <= SCHED_ROOMS.keys()
-    assert all((SCHED / name).is_dir() or (SCHED / f"{name}.py").is_file() for name in SCHED_ROOMS)
-    assert may_import("stealing", "running", SCHED_ROOMS)
-    assert may_import("lifecycle", "stealing", SCHED_ROOMS)
-    assert not may_import("trust", "storage", SCHED_ROOMS), "a wall stands between them"
-    assert not may_import("events", "scheduler", SCHED_ROOMS)
+@cache
+def layers_of(package: str) -> Rooms:
+    docstring = ast.get_docstring(ast.parse((ROOT / "mesh" / package / "__init__.py").read_text())) or ""
+    return read_rooms(docstring.split("**Folders.**", 1)[1].split("\n**", 1)[0])
 
 
-@pytest.mark.parametrize("path", [path for path in MODULES if SCHED in path.parents], ids=module_name)
-def test_imports_within_the_scheduler_point_only_downward(path: Path) -> None:
-    here = module_name(path).split(".")
-    for line, name in imports(path):
-        there = name.split(".")
-        if there[:2] == ["mesh", "sched"] and len(there) > 2 and len(here) > 2:
-            allowed = may_import(here[2], there[2], SCHED_ROOMS)
-            assert allowed, f"{path}:{line}: {here[2]} may not import {there[2]}"
+def test_the_map_of_a_package_is_understood() -> None:
+    sched = layers_of("sched")
+    assert may_import("stealing", "running", sched)
+    assert may_import("lifecycle", "stealing", sched)
+    assert not may_import("trust", "storage", sched), "they are separate parts of one layer"
+    assert not may_import("events", "scheduler", sched)
+
+
+@pytest.mark.parametrize("package", MAPPED)
+def test_the_map_of_a_package_names_every_folder_and_nothing_else(package: str) -> None:
+    folder, layers = ROOT / "mesh" / package, layers_of(package)
+    assert {init.parent.name for init in folder.glob("*/__init__.py")} <= layers.keys()
+    assert all((folder / name).is_dir() or (folder / f"{name}.py").is_file() for name in layers)
+
+
+@pytest.mark.parametrize("package", MAPPED)
+def test_imports_within_a_package_point_only_downward(package: str) -> None:
+    for path in MODULES:
+        here = module_name(path).split(".")
+        if here[:2] != ["mesh", package] or len(here) == 2:
+            continue
+        for line, name in imports(path):
+            there = name.split(".")
+            if there[:2] == here[:2] and len(there) > 2:
+                allowed = may_import(here[2], there[2], layers_of(package))
+                assert allowed, f"{path}:{line}: {here[2]} may not import {there[2]}"
 
 
 def test_the_root_package_imports_no_room() -> None:

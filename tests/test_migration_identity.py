@@ -24,10 +24,10 @@ from mesh.migration import format1_identity
 from mesh.migration.format1_pending import migrate_pending
 from mesh.migration.formats import migrated_from_format1
 from mesh.migration.upgrade import upgrade_identity
-from mesh.node import deeds
-from mesh.node.belonging import root_of
-from mesh.node.home import remembered_peers
-from mesh.node.trust import Trust
+from mesh.node.membership import statements
+from mesh.node.membership.local_member import root_of
+from mesh.node.membership.trust import Trust
+from mesh.node.storage.data_folder import remembered_peers
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import judge
 from tests.recorded_farms import contents, states_during
@@ -130,7 +130,7 @@ def test_ending_the_founders_right_ends_its_old_key_but_keeps_the_members(farm):
     forged = make_warrant(old_key, stranger, Role.ARTIST, 2**40)
     assert trust.role(stranger, forged, 0) is Role.ARTIST
 
-    office.say(*deeds.removal(founder, founder.node_id, "founder", office.roster.statements))
+    office.say(*statements.removal(founder, founder.node_id, "founder", office.roster.statements))
 
     assert trust.role(stranger, forged, 0) is None
     assert role_seen(trust, member) is Role.ARTIST

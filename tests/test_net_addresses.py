@@ -23,7 +23,7 @@ from mesh.net.discovery.interfaces import describe_search
 from mesh.net.errors import NoMeshHeard, PortInUse
 from mesh.net.transport import endpoint as endpoint_module
 from mesh.net.transport.endpoint import Datagrams, Endpoint, open_endpoint
-from mesh.node.searching import what_was_tried
+from mesh.node.network.isolation import what_was_tried
 from mesh.wire.effects import Address
 from tests.net_nodes import run
 

@@ -13,7 +13,7 @@ import trio.testing
 from mesh.config.settings import LinkConfig, SiteConfig
 from mesh.config.values import read_hours
 from mesh.net.links.rate_limit import RateLimiter
-from mesh.node.routing import Routing
+from mesh.node.network.routing import Routing
 from mesh.sites.events import Met
 from mesh.sites.reachability import Reachability, ReachConfig
 from mesh.wire.blocks import BlockRequest

@@ -6,7 +6,7 @@ import trio
 import trio.testing
 
 from mesh.model.ids import Digest, NodeId
-from mesh.node.awaited import Awaited
+from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.wire.effects import BlobFailed, BlobReady, Fetch
 
 ROOT, OTHER = Digest(b"r" * 32), Digest(b"o" * 32)
@@ -17,7 +17,7 @@ async def outcomes(news: BlobReady | BlobFailed) -> tuple[list[object], list[str
     """What the machines are asked when two wait for ROOT, and what both are told after `news`."""
     asked: list[object] = []
     told: list[str | None] = []
-    awaited = Awaited(asked.append)
+    awaited = BlobWaiters(asked.append)
 
     async def wait() -> None:
         told.append(await awaited.fetch(ROOT, [HOLDER]))
@@ -46,7 +46,7 @@ def test_all_who_wait_for_a_blob_are_told_why_it_cannot_be_had() -> None:
 
 def test_a_failure_of_earlier_is_not_told_to_who_asks_again() -> None:
     async def again() -> str | None:
-        awaited = Awaited(lambda _event: None)
+        awaited = BlobWaiters(lambda _event: None)
         awaited.settle(BlobFailed(ROOT, "too early"))
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_settle_soon, awaited)
@@ -55,6 +55,6 @@ def test_a_failure_of_earlier_is_not_told_to_who_asks_again() -> None:
     assert trio.run(again) is None
 
 
-async def _settle_soon(awaited: Awaited) -> None:
+async def _settle_soon(awaited: BlobWaiters) -> None:
     await trio.testing.wait_all_tasks_blocked()
     awaited.settle(BlobReady(ROOT))

@@ -15,7 +15,7 @@ from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import JobId, NodeId
 from mesh.model.units import Grid, Unit
-from mesh.node.disk import NodeDisk
+from mesh.node.storage.disk import NodeDisk
 from mesh.render.pixels import Payload, encode
 from mesh.wire.effects import Compare, Compared, Persist
 from mesh.wire.records import EndedRecord

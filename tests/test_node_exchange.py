@@ -13,7 +13,7 @@ from mesh.blocks.events import SaveBlock, Serve
 from mesh.blocks.recent import Recent
 from mesh.blocks.recipe import Part, digest_of
 from mesh.blocks.store import BlockStore
-from mesh.node.exchange import SERVING, Exchange
+from mesh.node.storage.block_exchange import SERVING, BlockExchange
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest, PullThrough
 from tests.swarm_lab import node
 
@@ -35,7 +35,7 @@ def test_true_blocks_are_handed_on_from_memory_for_a_while(tmp_path: Path) -> No
 
     async def test(store: BlockStore) -> None:
         saved = trio.Event()
-        exchange = Exchange(store, trio.CapacityLimiter(1), lambda _: saved.set(), print)
+        exchange = BlockExchange(store, trio.CapacityLimiter(1), lambda _: saved.set(), print)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(exchange.run)
             for each in (true, false):
@@ -76,7 +76,7 @@ def test_who_asks_and_never_reads_has_nothing_fetched_for_it(tmp_path: Path) -> 
         refused.set()
 
     async def test(store: BlockStore) -> None:
-        exchange, digest = Exchange(store, trio.CapacityLimiter(1), tell, print), store.put(b"here")
+        exchange, digest = BlockExchange(store, trio.CapacityLimiter(1), tell, print), store.put(b"here")
         async with trio.open_nursery() as nursery:
             for _ in range(SERVING + 1):
                 nursery.start_soon(exchange.pull, Serve(node(1), PullThrough(digest, (digest,), ())), send)

@@ -12,7 +12,7 @@ from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.recipe import digest_of, inline_recipe
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest, JobId
-from mesh.node.gathering import Gathering, NotStored, Outcome, Stored
+from mesh.node.storage.blob_writer import BlobNotStored, BlobStored, BlobWriter, Outcome
 from mesh.wire.effects import Together
 from tests.counting_disk import CountingDisk
 
@@ -29,7 +29,7 @@ class Bench:
         self.batches: list[tuple[tuple[str, Outcome], ...]] = []
         self._send, self._receive = trio.open_memory_channel[None](100)
         limiter = trio.CapacityLimiter(1)
-        self.gathering = Gathering(self.store, limiter, self._told, self.refusals.append)
+        self.gathering = BlobWriter(self.store, limiter, self._told, self.refusals.append)
 
     def _told(self, event: object) -> None:
         assert isinstance(event, Together)
@@ -69,7 +69,7 @@ def test_what_comes_at_one_time_shares_one_sync(tmp_path: Path) -> None:
         assert len(outcomes) == 50
         for number in range(50):
             stored = outcomes[str(number)]
-            assert isinstance(stored, Stored)
+            assert isinstance(stored, BlobStored)
             assert b"".join(bench.store.read_blob(stored.root)) == b"pixels %d" % number
 
     with_bench(tmp_path, body)
@@ -80,7 +80,7 @@ def test_a_copy_is_stored_under_its_name_and_kept_for_its_job(tmp_path: Path) ->
 
     async def body(bench: Bench) -> None:
         bench.gathering.keep(JOB, digest_of(block), block, bench.named("copy"))
-        assert await bench.next_batch() == {"copy": Stored(digest_of(block), block)}
+        assert await bench.next_batch() == {"copy": BlobStored(digest_of(block), block)}
         assert bench.store.owners() == (JOB,)
 
     with_bench(tmp_path, body)
@@ -101,8 +101,8 @@ def test_a_block_that_is_not_what_it_should_be_is_refused_and_its_neighbours_are
         bench.gathering.keep(JOB, root, block, bench.named("false"))
         bench.gathering.put(JOB, b"honest", bench.named("honest"))
         outcomes = await bench.next_batch()
-        assert isinstance(outcomes["false"], NotStored)
-        assert isinstance(outcomes["honest"], Stored)
+        assert isinstance(outcomes["false"], BlobNotStored)
+        assert isinstance(outcomes["honest"], BlobStored)
         assert not bench.store.has(root)
 
     with_bench(tmp_path, body)
@@ -132,11 +132,11 @@ def test_what_a_full_disk_refuses_is_said_of_every_blob_and_pins_are_made_once_t
         bench.gathering.put(JOB, b"one", bench.named("one"))
         bench.gathering.put(JOB, b"two", bench.named("two"))
         outcomes = await bench.next_batch()
-        assert [type(outcome) for outcome in outcomes.values()] == [NotStored, NotStored]
+        assert [type(outcome) for outcome in outcomes.values()] == [BlobNotStored, BlobNotStored]
         assert len(bench.refusals) == 1
         monkeypatch.undo()
         bench.gathering.put(JOB, b"one", bench.named("one"))
-        assert isinstance((await bench.next_batch())["one"], Stored)
+        assert isinstance((await bench.next_batch())["one"], BlobStored)
         assert bench.store.owners() == (JOB, OTHER)
 
     with_bench(tmp_path, body)

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from mesh.node import home
 from mesh.node.errors import HomeUnwritable
-from mesh.node.home import next_boot, remember_peers, remembered_peers, writing_in
+from mesh.node.storage import data_folder
+from mesh.node.storage.data_folder import next_boot, remember_peers, remembered_peers, writing_in
 
 
 def full_disk(*_: object) -> None:
@@ -51,7 +51,7 @@ def test_a_running_node_survives_that_it_cannot_note_where_others_are(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     remember_peers(tmp_path, (("10.0.0.5", 7401),))
-    monkeypatch.setattr(home, "write_private", full_disk)
+    monkeypatch.setattr(data_folder, "write_private", full_disk)
     remember_peers(tmp_path, (("10.0.0.6", 7401),))
     assert remembered_peers(tmp_path) == (("10.0.0.5", 7401),)
 

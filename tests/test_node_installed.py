@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from mesh.config.load import load_config
-from mesh.node.installed import installed_engines, why_withheld, withheld
+from mesh.node.rendering.installed import installed_engines, why_withheld, withheld
 from mesh.system.confined import Confined
 from mesh.system.linux import sandbox
 

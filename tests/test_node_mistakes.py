@@ -8,8 +8,8 @@ import pytest
 
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.units import Unit
-from mesh.node.journal import Journal
-from mesh.node.mistakes import STRICT, Mistakes
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.internal_errors import STRICT, InternalErrors
 from mesh.sched.events import Restore, Start
 from mesh.sched.ledger.facts import Change, Facts
 from mesh.sched.notifications import JobUnreadable
@@ -109,15 +109,15 @@ def test_a_mistake_is_told_once_with_its_story(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.delenv(STRICT)
-    journal = Journal()
-    mistakes = Mistakes(journal, lambda _node: "mallory")
+    event_log = EventLog()
+    mistakes = InternalErrors(event_log, lambda _node: "mallory")
     for _ in range(3):
         try:
             divide_by_zero()
         except ZeroDivisionError as error:
             with caplog.at_level(logging.ERROR):
                 mistakes.survive(error, MessageReceived(A, JobWanted(job_id(manifest()))))
-    (event,) = journal.newest(10)
+    (event,) = event_log.newest(10)
     assert event.text.startswith("an internal error dropped a JobWanted from mallory; the node continues")
     assert "ZeroDivisionError" in event.text
     (record,) = caplog.records
@@ -130,4 +130,4 @@ def divide_by_zero() -> None:
 
 def test_tests_and_simulations_are_not_spared() -> None:
     with pytest.raises(KeyError):
-        Mistakes(Journal(), str).survive(KeyError(), None)
+        InternalErrors(EventLog(), str).survive(KeyError(), None)

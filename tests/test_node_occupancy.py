@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from mesh.node.errors import AlreadyRunning
-from mesh.node.occupancy import Doing, Occupant, occupant, occupied, using, wait_until_unused
+from mesh.node.storage.folder_lock import HolderKind, LockHolder, occupant, occupied, using, wait_until_unused
 
 
 def test_a_folder_that_nobody_has_has_no_occupant(tmp_path: Path) -> None:
@@ -20,10 +20,10 @@ def test_a_folder_that_nobody_has_has_no_occupant(tmp_path: Path) -> None:
 
 
 def test_others_learn_who_has_a_folder_and_what_it_is_at(tmp_path: Path) -> None:
-    with occupied(tmp_path, Doing.ONE_COMMAND) as tell:
-        assert occupant(tmp_path) == Occupant(os.getpid(), Doing.ONE_COMMAND)
-        tell(Doing.ASKING)
-        assert occupant(tmp_path) == Occupant(os.getpid(), Doing.ASKING)
+    with occupied(tmp_path, HolderKind.ONE_COMMAND) as tell:
+        assert occupant(tmp_path) == LockHolder(os.getpid(), HolderKind.ONE_COMMAND)
+        tell(HolderKind.ASKING)
+        assert occupant(tmp_path) == LockHolder(os.getpid(), HolderKind.ASKING)
 
 
 def test_a_second_node_is_refused_with_the_first_one_s_process(tmp_path: Path) -> None:
@@ -38,7 +38,7 @@ def test_a_second_node_is_refused_with_the_first_one_s_process(tmp_path: Path) -
 def test_what_an_older_program_wrote_is_a_node(tmp_path: Path) -> None:
     with occupied(tmp_path):
         (tmp_path / "lock").write_text("4711\n")
-        assert occupant(tmp_path) == Occupant(4711, Doing.NODE)
+        assert occupant(tmp_path) == LockHolder(4711, HolderKind.NODE)
 
 
 def test_the_last_command_is_the_one_beside_which_no_other_uses_the_node(tmp_path: Path) -> None:

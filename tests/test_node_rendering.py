@@ -15,9 +15,9 @@ from mesh.engines.protocol import Failed, Refused
 from mesh.errors import MeshError
 from mesh.model.ids import JobId, NodeId
 from mesh.model.units import Unit
-from mesh.node.disk import NodeDisk
-from mesh.node.rendering import Rendering
-from mesh.node.room import Room
+from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.storage.disk import NodeDisk
+from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.wire.effects import Attempt, Render, RenderFailed, RenderPreparing, Together
 from tests.engine_lab import hears, sleeping_job
 
@@ -47,8 +47,8 @@ class RoomyDisk:
         await trio.lowlevel.checkpoint()
 
 
-def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = None) -> Rendering:
-    return Rendering(
+def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = None) -> RenderExecutor:
+    return RenderExecutor(
         cast(NodeDisk, EmptyDisk(wrong)),
         tmp_path,
         1,
@@ -58,7 +58,7 @@ def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = No
         lambda _job, _sentence: None,
         lambda _buckets, _of_frame: None,
         lambda _job: False,
-        cast(Room, RoomyDisk()),
+        cast(FreeSpaceMonitor, RoomyDisk()),
     )
 
 

@@ -24,9 +24,9 @@ from mesh.net.services.admin_requests import AdminEndpoint
 from mesh.net.services.join_endpoint import receive_message, send_message
 from mesh.net.transport.tls import check_peer, connected
 from mesh.net.transport.websocket import WebSocket, dialled
-from mesh.node.journal import Journal
-from mesh.node.renewing import LOOK_SECONDS, PATIENCE, Renewing
-from mesh.node.seals import Seals
+from mesh.node.membership.credentials import Credentials
+from mesh.node.membership.renewal import FAILURES_BEFORE_WARNING, POLL_SECONDS, CertificateRenewer
+from mesh.node.monitoring.event_log import EventLog
 from mesh.wire.admission import Renewed, RenewRequest
 from mesh.wire.effects import Address
 from tests.net_nodes import Node, control, make_mesh, network, run
@@ -49,9 +49,9 @@ def aged(founder: Identity, identity: Identity, age: timedelta) -> Identity:
 class Keeper:
     """What looks after one node's certificate, without the rest of the node."""
 
-    seals: Seals
+    seals: Credentials
     issuers: dict[NodeId, Address] = field(default_factory=dict)
-    journal: Journal = field(default_factory=Journal)
+    event_log: EventLog = field(default_factory=EventLog)
     now: datetime | None = None
     """Instead of the true time."""
     node: Node | None = None
@@ -61,14 +61,14 @@ class Keeper:
         if self.node is not None:
             self.node.links.use(self.seals.identity)
 
-    def renewing(self) -> Renewing:
-        return Renewing(
+    def renewing(self) -> CertificateRenewer:
+        return CertificateRenewer(
             lambda: self.seals.identity,
             lambda: False,
             lambda: tuple(self.issuers),
             self.talk,
             self.adopt,
-            self.journal,
+            self.event_log,
             random.Random(1),
             self.clock,
         )
@@ -84,7 +84,7 @@ class Keeper:
         return self.now or utc_now()
 
     def sentences(self) -> list[str]:
-        return [event.text for event in self.journal.newest(100)]
+        return [event.text for event in self.event_log.newest(100)]
 
 
 def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: Path) -> None:
@@ -102,11 +102,11 @@ def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: P
             bob = await net.start(bob_identity)
             bob.links.send(ann.id, control(1))
             assert await ann.inbox.receive() == (bob.id, control(1))
-            keeper = Keeper(Seals(bob_identity), {ann.id: ann.address}, node=bob)
+            keeper = Keeper(Credentials(bob_identity), {ann.id: ann.address}, node=bob)
             renewing = keeper.renewing()
 
             assert await renewing.step() == 0.0
-            assert await renewing.step() == LOOK_SECONDS
+            assert await renewing.step() == POLL_SECONDS
 
             renewed = keeper.seals.identity
             assert renewed.certificate.not_valid_after_utc > utc_now() + timedelta(days=89)
@@ -125,7 +125,7 @@ def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: P
 
 def test_a_founder_signs_its_own_and_asks_nobody(tmp_path: Path) -> None:
     (ann,) = make_mesh(tmp_path, "ann")
-    keeper = Keeper(Seals(aged(ann, ann, NEARLY_OVER)))
+    keeper = Keeper(Credentials(aged(ann, ann, NEARLY_OVER)))
 
     assert run(keeper.renewing().step) == 0.0
 
@@ -159,13 +159,13 @@ def test_a_false_answer_changes_nothing(tmp_path: Path, falsehood: str) -> None:
     before = (bob.folder / "node.crt").read_bytes()
     talks: dict[str, Talk] = {"garbage": _garbage, "nothing": _silence}
     talk = talks.get(falsehood) or saying(FALSE_ANSWERS[falsehood](ann, bob, utc_now()))
-    keeper = Keeper(Seals(bob))
+    keeper = Keeper(Credentials(bob))
 
     async def test() -> None:
         async with network() as net:
             liar = await net.start(ann, admin_endpoint=talk)
             keeper.issuers[liar.id] = liar.address
-            assert 0.0 < await keeper.renewing().step() < LOOK_SECONDS
+            assert 0.0 < await keeper.renewing().step() < POLL_SECONDS
 
     run(test)
     assert keeper.seals.identity is bob
@@ -176,7 +176,7 @@ def test_an_expired_certificate_gets_nothing_from_an_issuer_that_knows_the_time(
     ann, bob_identity = make_mesh(tmp_path, "ann", "bob")
     bob = aged(ann, bob_identity, NEARLY_OVER)
     later = bob.certificate.not_valid_after_utc + timedelta(seconds=1)
-    keeper = Keeper(Seals(bob))
+    keeper = Keeper(Credentials(bob))
 
     async def test() -> None:
         async with network() as net:
@@ -196,7 +196,7 @@ def test_an_expired_certificate_gets_nothing_from_an_issuer_that_knows_the_time(
 
 def test_a_member_without_issuers_key_is_asked_in_vain(tmp_path: Path) -> None:
     ann, bob, carol_identity = make_mesh(tmp_path, "ann", "bob", "carol")
-    keeper = Keeper(Seals(aged(ann, carol_identity, NEARLY_OVER)))
+    keeper = Keeper(Credentials(aged(ann, carol_identity, NEARLY_OVER)))
 
     async def test() -> None:
         async with network() as net:
@@ -212,7 +212,7 @@ def test_where_no_issuer_is_in_reach_people_are_told_once_before_and_once_after_
 ) -> None:
     ann, bob_identity = make_mesh(tmp_path, "ann", "bob")
     bob = aged(ann, bob_identity, timedelta(days=70))
-    keeper = Keeper(Seals(bob))
+    keeper = Keeper(Credentials(bob))
     renewing = keeper.renewing()
     start, ends = utc_now(), bob.certificate.not_valid_after_utc
 
@@ -226,7 +226,7 @@ def test_where_no_issuer_is_in_reach_people_are_told_once_before_and_once_after_
             (ends + timedelta(days=2), 2),
         ):
             keeper.now = now
-            for _ in range(PATIENCE):
+            for _ in range(FAILURES_BEFORE_WARNING):
                 await renewing.step()
             assert len(keeper.sentences()) == told, now
 
@@ -244,7 +244,7 @@ def test_a_certificate_that_cannot_be_kept_is_not_used(
 ) -> None:
     (ann,) = make_mesh(tmp_path, "ann")
     old = aged(ann, ann, NEARLY_OVER)
-    keeper = Keeper(Seals(old))
+    keeper = Keeper(Credentials(old))
     monkeypatch.setattr(os, "fsync", full_disk)
 
     assert run(keeper.renewing().step) > 0.0

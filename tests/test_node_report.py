@@ -12,12 +12,12 @@ from mesh.gossip.events import Member
 from mesh.model.ids import Boot, JobId
 from mesh.model.status import JobState, NodeState
 from mesh.model.units import Unit
-from mesh.node.directory import Directory
-from mesh.node.journal import Journal
-from mesh.node.progress import Progress
-from mesh.node.report import mesh_status, pace
+from mesh.node.membership.directory import Directory
+from mesh.node.membership.trust import Trust
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.progress import ProgressSmoother
 from mesh.node.runtime import Node
-from mesh.node.trust import Trust
+from mesh.node.status.report import mesh_status, pace
 from mesh.roster.standing import judge
 from mesh.sched.ledger.layout import Layout
 from mesh.wire.effects import RenderEnded
@@ -46,11 +46,11 @@ class DeskNode:
         self.me = ME
         self.identity = SimpleNamespace(mesh_name="lab", fingerprint=bytes(32))
         self.revision = SimpleNamespace(number=1)
-        self.journal = Journal()
-        self.progress = Progress()
-        self.surroundings = SimpleNamespace(alone="")
-        self.belonging = SimpleNamespace(damage="")
-        self.traffic = SimpleNamespace(relay_to=lambda _node: None)
+        self.event_log = EventLog()
+        self.progress = ProgressSmoother()
+        self.network_monitor = SimpleNamespace(alone="")
+        self.local_member = SimpleNamespace(damage="")
+        self.transport = SimpleNamespace(relay_to=lambda _node: None)
         self.rights = SimpleNamespace(steers=lambda _submitter: True)
         self.disk = SimpleNamespace(store=SimpleNamespace(usage=lambda: Usage(0, 0, 1)))
         self.core = SimpleNamespace(

@@ -15,7 +15,7 @@ import trio
 from mesh.blocks import disk
 from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.store import BlockStore
-from mesh.node.room import Room
+from mesh.node.storage.free_space import FreeSpaceMonitor
 from tests.store_lab import ROOMY, HastyDisk, noise
 
 GB = 1 << 30
@@ -35,7 +35,7 @@ class Bench:
         self.free = 50 * GB
         self.told: list[DiskFault | None] = []
         self.store = store
-        self.room = Room(store, (store.folder / "spool",), self.told.append)
+        self.room = FreeSpaceMonitor(store, (store.folder / "spool",), self.told.append)
         monkeypatch.setattr(
             shutil, "disk_usage", lambda _path: Usage(100 * GB, 0, self.free - store.usage().bytes)
         )
@@ -91,9 +91,9 @@ def refuse(code: int) -> Callable[[Path], OSError]:
 def test_what_a_disk_refuses_though_it_has_room_is_said_as_the_system_says_it(
     bench: Bench, monkeypatch: pytest.MonkeyPatch, code: int, said: str
 ) -> None:
-    monkeypatch.setattr("mesh.node.room.objection", refuse(code))
+    monkeypatch.setattr("mesh.node.storage.free_space.objection", refuse(code))
     assert said in str(bench.look(50 * GB))
-    monkeypatch.setattr("mesh.node.room.objection", disk.objection)
+    monkeypatch.setattr("mesh.node.storage.free_space.objection", disk.objection)
     assert bench.look(50 * GB) is None
 
 

@@ -12,22 +12,22 @@ import pytest
 from mesh.gossip.keyring import KeyForgotten, KeyInUse, KeyLearned
 from mesh.identity.folder import found_mesh, load
 from mesh.identity.identity import key_file
-from mesh.node.seals import Seals, key_in, news_of
+from mesh.node.membership.credentials import Credentials, key_in, news_of
 from tests.members import trust_of
 
 ADA, GRACE = ("127.0.0.1", 7401), ("127.0.0.1", 7402)
 
 
 @pytest.fixture
-def pair(tmp_path: Path) -> tuple[Seals, Seals]:
+def pair(tmp_path: Path) -> tuple[Credentials, Credentials]:
     """Two nodes' seals under the same first key; the first is an issuer's."""
     founder = found_mesh(tmp_path / "ada", "studio", "ada")
     shutil.copytree(tmp_path / "ada", tmp_path / "grace")
     shutil.copy(key_file(tmp_path / "ada"), key_file(tmp_path / "grace"))
-    return Seals(founder), Seals(load(tmp_path / "grace"))
+    return Credentials(founder), Credentials(load(tmp_path / "grace"))
 
 
-def test_no_datagram_is_lost_while_a_key_is_rotated(pair: tuple[Seals, Seals]) -> None:
+def test_no_datagram_is_lost_while_a_key_is_rotated(pair: tuple[Credentials, Credentials]) -> None:
     ada, grace = pair
     news = news_of(ada.identity.next_mesh_key())
 
@@ -48,7 +48,9 @@ def test_no_datagram_is_lost_while_a_key_is_rotated(pair: tuple[Seals, Seals]) -
         both_ways()
 
 
-def test_who_slept_through_a_rotation_is_answered_under_the_key_it_has(pair: tuple[Seals, Seals]) -> None:
+def test_who_slept_through_a_rotation_is_answered_under_the_key_it_has(
+    pair: tuple[Credentials, Credentials],
+) -> None:
     ada, grace = pair
     ada.notice(KeyLearned(news_of(ada.identity.next_mesh_key())))
     ada.notice(KeyInUse(2))
@@ -67,7 +69,7 @@ def test_who_slept_through_a_rotation_is_answered_under_the_key_it_has(pair: tup
     assert ada.seal(GRACE, b"good")[0] == 2
 
 
-def test_a_learned_key_is_on_disk_and_a_forgotten_one_is_not(pair: tuple[Seals, Seals]) -> None:
+def test_a_learned_key_is_on_disk_and_a_forgotten_one_is_not(pair: tuple[Credentials, Credentials]) -> None:
     ada, grace = pair
     news = news_of(ada.identity.next_mesh_key())
     grace.notice(KeyLearned(news))
@@ -77,7 +79,7 @@ def test_a_learned_key_is_on_disk_and_a_forgotten_one_is_not(pair: tuple[Seals, 
     assert load(grace.identity.folder).gossip_keys == (key_in(news),)
 
 
-def test_however_many_keys_come_at_once_the_one_in_use_stays(pair: tuple[Seals, Seals]) -> None:
+def test_however_many_keys_come_at_once_the_one_in_use_stays(pair: tuple[Credentials, Credentials]) -> None:
     """Each removal brings one, and several machines may go together."""
     ada, grace = pair
     for _ in range(8):
@@ -92,7 +94,7 @@ def test_however_many_keys_come_at_once_the_one_in_use_stays(pair: tuple[Seals, 
 
 
 def test_a_key_that_no_disk_takes_holds_all_the_same(
-    pair: tuple[Seals, Seals], monkeypatch: pytest.MonkeyPatch
+    pair: tuple[Credentials, Credentials], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ada, grace = pair
 
@@ -109,7 +111,9 @@ def test_a_key_that_no_disk_takes_holds_all_the_same(
     assert [key.number for key in ada.identity.gossip_keys] == [2, 1]
 
 
-def test_only_an_issuer_s_key_of_this_mesh_is_genuine(pair: tuple[Seals, Seals], tmp_path: Path) -> None:
+def test_only_an_issuer_s_key_of_this_mesh_is_genuine(
+    pair: tuple[Credentials, Credentials], tmp_path: Path
+) -> None:
     ada, grace = pair
     trust = trust_of(grace.identity)
     stranger = found_mesh(tmp_path / "elsewhere", "elsewhere", "eve")

@@ -14,8 +14,8 @@ from mesh.config.paths import Paths
 from mesh.config.settings import CacheConfig
 from mesh.model.ids import JobId
 from mesh.model.policy import JobPolicy
-from mesh.node.journal import Journal
-from mesh.node.stores import Stores
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.storage.stores import Stores
 from mesh.sched.events import DiskDamaged, Record
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.migration import JobUnverified, Origin
@@ -33,12 +33,12 @@ def living(
     folder: Path, body: Callable[[Stores], None], mesh: bytes = b"m" * 32
 ) -> tuple[list[str], list[object]]:
     """What people and machines hear in one life."""
-    journal, fed = Journal(), list[object]()
+    event_log, fed = EventLog(), list[object]()
 
     async def main() -> None:
         with ExitStack() as resources:
             stores = Stores(
-                Paths(folder, folder), CacheConfig(), resources, journal, fed.append, lambda: None, mesh
+                Paths(folder, folder), CacheConfig(), resources, event_log, fed.append, lambda: None, mesh
             )
             body(stores)
             async with trio.open_nursery() as nursery:
@@ -50,7 +50,7 @@ def living(
                 nursery.cancel_scope.cancel()
 
     trio.run(main)
-    return [event.text for event in journal.newest(50)], fed
+    return [event.text for event in event_log.newest(50)], fed
 
 
 def write(folder: Path, *records: tuple[JobId, tuple[str, ...], bytes]) -> None:

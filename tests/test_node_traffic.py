@@ -16,9 +16,9 @@ import trio
 from mesh.model.ids import Boot, Digest
 from mesh.net.links.acceptor import MemberCheck
 from mesh.net.transport.endpoint import Endpoint, open_endpoint
-from mesh.node.disk import NodeDisk
-from mesh.node.seals import Seals
-from mesh.node.traffic import Traffic
+from mesh.node.membership.credentials import Credentials
+from mesh.node.network.transport import Transport
+from mesh.node.storage.disk import NodeDisk
 from mesh.wire.blocks import BlockMissing, BlockRequest, BlocksComing, BlocksHeld, PullThrough
 from mesh.wire.effects import DatagramReceived, SendDatagram
 from mesh.wire.gossip import Handle, Ping
@@ -44,12 +44,12 @@ def test_a_member_at_an_odd_place_keeps_nobody_from_the_others(tmp_path: Path, h
     (identity,) = make_mesh(tmp_path, "ann")
     heard_in, heard = trio.open_memory_channel[object](math.inf)
 
-    def traffic(endpoint: Endpoint) -> Traffic:
+    def traffic(endpoint: Endpoint) -> Transport:
         nowhere = cast(NodeDisk, None)
-        return Traffic(
+        return Transport(
             identity,
             endpoint,
-            Seals(identity),
+            Credentials(identity),
             cast(Any, None),
             cast(Any, None),
             cast(Any, None),
@@ -94,10 +94,10 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
     async def test() -> None:
         endpoint = await open_endpoint("127.0.0.1", 0)
         async with network() as net, trio.open_nursery() as nursery:
-            traffic = Traffic(
+            traffic = Transport(
                 ann,
                 endpoint,
-                Seals(ann),
+                Credentials(ann),
                 unused,
                 unused,
                 unused,

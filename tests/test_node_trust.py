@@ -12,7 +12,7 @@ from mesh.identity.folder import found_mesh
 from mesh.identity.identity import Identity
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId
-from mesh.node.deeds import admission, grant, removal, revocation
+from mesh.node.membership.statements import admission, grant, removal, revocation
 from tests.members import member
 from tools.office import Office
 
@@ -66,7 +66,7 @@ def test_whom_an_admin_let_in_stays_when_that_is_none_any_more(studio: Studio, r
 def test_nothing_that_an_admin_did_is_forgotten_for_being_much(
     studio: Studio, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("mesh.node.deeds.MOST_STANDING", 2)
+    monkeypatch.setattr("mesh.node.membership.statements.MOST_STANDING", 2)
     monkeypatch.setattr("mesh.roster.roster._MOST_VOID", 1)
     out = {NodeId(bytes([number]) * 32) for number in range(5)}
     for node in out:

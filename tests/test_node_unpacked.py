@@ -14,7 +14,7 @@ import trio
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.model.ids import Digest
-from mesh.node.unpacked import Unpacked
+from mesh.node.rendering.scene_folders import SceneFolders
 
 
 class Spool:
@@ -22,7 +22,7 @@ class Spool:
         self._store, self.scenes = store, scenes
         self._tasks: list[Any] = []
         disk = SimpleNamespace(materialise=partial(trio.to_thread.run_sync, store.materialise))
-        self.unpacked = Unpacked(cast(Any, disk), scenes, lambda *task: self._tasks.append(task))
+        self.unpacked = SceneFolders(cast(Any, disk), scenes, lambda *task: self._tasks.append(task))
 
     def unpack(self, folder: str, shot: bytes) -> Digest:
         """A scene of this shot, and always the same texture."""

@@ -6,7 +6,7 @@ import pytest
 
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import GoOnWithout, PeerDown, Restore, Start, Woke
 from mesh.wire.codec import job_id
 from mesh.wire.effects import BlobReady, Render
@@ -46,7 +46,7 @@ def reborn(submitter: NodeId, *keepers: NodeId, others: bool = True) -> Bench:
 def reason(bench: Bench, job: JobId = JOB) -> str:
     view = bench.machine.views.job(job)
     assert view is not None
-    return Reasons(lambda node: node.hex()[:2], lambda _: None).why(view)
+    return WaitReasons(lambda node: node.hex()[:2], lambda _: None).why(view)
 
 
 def test_its_own_jobs_go_on_at_once() -> None:

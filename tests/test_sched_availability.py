@@ -11,7 +11,7 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerDown, PeerVanished, RetryJob, Woke
 from mesh.sched.ledger.facts import Facts
@@ -251,7 +251,7 @@ def wait_and_retry(bench: Bench, job: JobId) -> None:
     """Nothing is rendered again by itself, and the way out is named and works."""
     bench.wait(3 * GRACE)
     assert state(bench, job) is JobState.RUNNING
-    sentence = Reasons(lambda node: node.hex()[:2], lambda _: None).why(view(bench, job))
+    sentence = WaitReasons(lambda node: node.hex()[:2], lambda _: None).why(view(bench, job))
     assert sentence.startswith("a frame of it is only on 61 and 62, away for ")
     assert "mesh retry" in sentence
     before = len(renders(bench.effects))

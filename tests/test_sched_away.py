@@ -9,7 +9,7 @@ import pytest
 from mesh.gossip import events as gossip
 from mesh.gossip.events import SiteLost
 from mesh.model.ids import Boot, JobId, NodeId
-from mesh.node.core import NodeCore
+from mesh.node.machines.core import NodeCore
 from mesh.sched.events import PeerAway, PeerDown, PeerInfo, PeerUp
 from mesh.sched.notifications import WorkReassigned
 from mesh.wire.effects import Notify

@@ -10,7 +10,7 @@ import pytest
 from mesh.model.ids import Boot, Digest, JobId, NodeId, short
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import ActOnJob, PeerChanged, PeerInfo, PeerUp, RetryJob, SetCapacity
 from mesh.sched.view_types import Obstacle
 from mesh.wire.copies import CopyPixels, CopyScene, PixelsCopied
@@ -177,7 +177,7 @@ def sentence(bench: Bench, job: object) -> str:
     view = bench.machine.views.job(job)  # type: ignore[arg-type]
     assert view is not None
     names: dict[NodeId, str] = {ME: "me", A: "ada", B: "grace"}
-    return Reasons(names.__getitem__, bench.machine.views.job).why(view)
+    return WaitReasons(names.__getitem__, bench.machine.views.job).why(view)
 
 
 def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
@@ -185,7 +185,7 @@ def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
     job = bench.submit(manifest(), JobPolicy(on=(A,)))
     view = bench.machine.views.job(job)
     assert view is not None
-    words = Reasons(lambda _: "desk", bench.machine.views.job, lambda node: node != A).why(view)
+    words = WaitReasons(lambda _: "desk", bench.machine.views.job, lambda node: node != A).why(view)
     assert words.startswith(
         "it may run only on desk, which renders nothing (mesh join --no-render); allow other nodes"
     )
@@ -218,7 +218,7 @@ def test_a_job_for_a_mistyped_site_names_those_that_there_are() -> None:
     job = bench.submit(manifest(), JobPolicy(site="berlni"))
     view = bench.machine.views.job(job)
     assert view is not None
-    reasons = Reasons(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
+    reasons = WaitReasons(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
     cancel = f"and cancel this job with: mesh cancel {short(job)}"
     assert reasons.why(view).endswith(f"for an existing site (berlin, paris) {cancel}")
     assert sentence(bench, job).endswith(f"submit it again without --site {cancel}")
@@ -229,7 +229,7 @@ def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> 
     bench.tell(PeerUp(FIT))
     view = bench.machine.views.job(bench.submit(manifest(), JobPolicy(site="berlin")))
     assert view is not None
-    reasons = Reasons(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
+    reasons = WaitReasons(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
     assert reasons.why(view) == "berlin/lab is unreachable; the job continues when that site is back"
 
 

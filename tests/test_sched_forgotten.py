@@ -7,7 +7,7 @@ import pytest
 from mesh.model.ids import Boot
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import Restore, RetryJob, Start
 from mesh.sched.notifications import JobDropped
@@ -115,7 +115,7 @@ def test_a_job_that_others_have_forgotten_is_not_rendered_anew(back: Life) -> No
     assert not renders(back)
     # but waits for people, who are told
     assert view(back).state is JobState.WAITING
-    reason = Reasons(lambda node: node.hex(), lambda _: None).why(view(back))
+    reason = WaitReasons(lambda node: node.hex(), lambda _: None).why(view(back))
     assert "the other nodes have forgotten it" in reason and "mesh retry" in reason
     # also after another start, until it has been kept for as long as any that is over
     again = Life(12, back)

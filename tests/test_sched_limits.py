@@ -8,7 +8,7 @@ import pytest
 
 from mesh.config.settings import JobsConfig
 from mesh.model.manifest import Manifest
-from mesh.node.scheduling import sched_config
+from mesh.node.machines.sched_config import sched_config
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import Restore, RetryJob, Start
 from mesh.sched.fairness.quotas import user_of

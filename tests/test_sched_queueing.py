@@ -5,7 +5,7 @@ from __future__ import annotations
 from mesh.model.ids import Boot, Digest, JobId, NodeId, short
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerInfo, PeerUp
 from mesh.wire.effects import BlobReady, RenderProgress
@@ -21,7 +21,7 @@ TURNS = "jobs take turns, and a running frame is finished first"
 def reason(bench: Bench, job: JobId) -> str:
     view = bench.machine.views.job(job)
     assert view is not None
-    return Reasons(NAMES.__getitem__, bench.machine.views.job).why(view)
+    return WaitReasons(NAMES.__getitem__, bench.machine.views.job).why(view)
 
 
 def behind_another(

@@ -10,7 +10,7 @@ from mesh.model.extensible import features_of
 from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, NodeId
 from mesh.model.policy import JobPolicy
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import PeerInfo, PeerUp, Restore, Start
 from mesh.sched.ledger.edits import Edits
 from mesh.wire.cbor import dumps
@@ -82,7 +82,7 @@ def test_a_job_says_which_feature_no_node_has_and_no_such_node_keeps_its_ledger(
     bench.peer(NodeId(bytes(32)))
     bench.wait(30)
     views = bench.machine.views
-    why = Reasons(lambda _node: "desk", views.job).why(views.job(job))
+    why = WaitReasons(lambda _node: "desk", views.job).why(views.job(job))
     assert "needs the feature feature-40, which no render node has" in why
     assert "desk" in why
     assert not views.keeps(job)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.node.slumber import Slumber
+from mesh.node.presence.suspend import SuspendDetector
 from mesh.sched.config import SchedConfig
 from mesh.wire.effects import StopRender
 from tests.sched_bench import Bench
@@ -15,12 +15,12 @@ from tools.sim.scenarios import play
 
 def test_sleep_is_what_the_steady_clock_did_not_count() -> None:
     steady, through = 100.0, 5000.0
-    slumber = Slumber(lambda: steady, lambda: through)
+    suspend = SuspendDetector(lambda: steady, lambda: through)
     steady, through = 101.0, 5001.0
-    assert slumber.asleep() == 0.0
+    assert suspend.asleep() == 0.0
     steady, through = 102.0, 8602.0
-    assert slumber.asleep() == pytest.approx(3600.0)
-    assert slumber.asleep() == 0.0
+    assert suspend.asleep() == pytest.approx(3600.0)
+    assert suspend.asleep() == 0.0
 
 
 def test_a_unit_during_which_the_clock_leapt_has_not_failed() -> None:

@@ -9,7 +9,7 @@ import pytest
 from mesh.model.ids import Boot, JobId, NodeId, short
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.node.waiting import Reasons
+from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import PeerInfo, PeerUp, RetryJob, SetCapacity
 from mesh.sched.notifications import UnitFailed
 from mesh.sched.view_types import JobView
@@ -60,7 +60,7 @@ def view_of(bench: Bench, job: JobId) -> JobView:
 
 
 def sentence(bench: Bench, job: JobId) -> str:
-    return Reasons(lambda _node: "me", bench.machine.views.job).why(view_of(bench, job))
+    return WaitReasons(lambda _node: "me", bench.machine.views.job).why(view_of(bench, job))
 
 
 def test_a_node_alone_opens_a_scene_once_and_says_what_it_takes_and_what_there_is() -> None:

@@ -10,7 +10,7 @@ from mesh.config.settings import SiteConfig
 from mesh.config.values import Proxy
 from mesh.gossip.events import UpdateMeta
 from mesh.model.ids import NodeId
-from mesh.node.routing import Routing
+from mesh.node.network.routing import Routing
 from mesh.sites.reachability import Reachability, ReachConfig
 from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
 from mesh.wire.gossip import Handle, Meta, handle_of

@@ -12,10 +12,10 @@ from mesh.identity.invites import InviteCode, new_code
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId, short
 from mesh.net.transport.websocket import WebSocket
-from mesh.node.admitting import Admitting
-from mesh.node.belonging import kept_statements, root_of
-from mesh.node.deeds import invitation
-from mesh.node.trust import Trust
+from mesh.node.membership.admission import Admission
+from mesh.node.membership.local_member import kept_statements, root_of
+from mesh.node.membership.statements import invitation
+from mesh.node.membership.trust import Trust
 from mesh.roster.roster import Roster, RosterConfig, Say
 from mesh.wire.admission import Peer
 from mesh.wire.roster import Statement
@@ -33,7 +33,7 @@ class Office:
             RosterConfig(), root, kept_statements(identity), lambda: (), is_signed, random.Random(0)
         )
         self.trust = Trust(root, lambda: self.roster.standing)
-        self.admitting = Admitting(lambda: identity, self.roster, self.say, tuple, _nobody, lambda: peers)
+        self.admitting = Admission(lambda: identity, self.roster, self.say, tuple, _nobody, lambda: peers)
 
     def say(self, statement: Statement, *rest: Statement) -> None:
         self.roster.handle(Say(statement, rest), 0.0)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from unittest.mock import patch
 
 from mesh.cli import main
-from mesh.node import machines
-from mesh.node.core import NodeCore
+from mesh.node.machines import factory
+from mesh.node.machines.core import NodeCore
 
 
 def run_with(core: type[NodeCore]) -> None:
-    with patch.object(machines, "NodeCore", core):  # fails where nodes are not made there any more
+    with patch.object(factory, "NodeCore", core):  # fails where nodes are not made there any more
         main()

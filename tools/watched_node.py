@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from mesh.node.core import NodeCore
+from mesh.node.machines.core import NodeCore
 from mesh.wire.effects import MessageReceived, Send, Together
 from mesh.wire.stealing import StealGrant, StealRequest
 from tools.own_core import run_with

@@ -19,7 +19,7 @@ from typing import Any
 from mesh.gossip.events import MemberDown
 from mesh.model.ids import Digest, NodeId
 from mesh.model.policy import FrameOrder
-from mesh.node.core import NodeCore
+from mesh.node.machines.core import NodeCore
 from mesh.sched import notifications as sched
 from mesh.sched.ledger.intervals import Interval, IntervalSet, from_numbers
 from mesh.sched.ledger.layout import Layout

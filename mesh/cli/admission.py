@@ -29,8 +29,8 @@ from mesh.migration.upgrade import upgrade_identity
 from mesh.net.discovery.beacons import ReceivedBeacon, listen_for_meshes
 from mesh.net.discovery.interfaces import describe_search
 from mesh.net.services.join_client import join_mesh
-from mesh.node.belonging import RemovedFromMesh, check_member, has_let_in
-from mesh.node.home import writing_in
+from mesh.node.membership.local_member import RemovedFromMesh, check_member, has_let_in
+from mesh.node.storage.data_folder import writing_in
 from mesh.wire.effects import Address
 
 logger = logging.getLogger(__name__)

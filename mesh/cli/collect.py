@@ -18,7 +18,7 @@ from mesh.engines.protocol import Existing
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
-from mesh.node.occupancy import using
+from mesh.node.storage.folder_lock import using
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 

@@ -20,7 +20,7 @@ from mesh.control.client import Client
 from mesh.control.convert import to_json
 from mesh.control.errors import NoNode
 from mesh.errors import ExitCode, MeshError
-from mesh.node.occupancy import Doing, occupant
+from mesh.node.storage.folder_lock import HolderKind, occupant
 
 _MOMENT = 2.0
 """How many seconds an operation may take before a progress message is printed."""
@@ -53,7 +53,7 @@ def connect() -> Client:
     except NoNode as error:
         holder = occupant(paths.home)
         if holder is not None:
-            raise (NodeAsks if holder.doing is Doing.ASKING else NodeStarts)(pid=holder.pid) from error
+            raise (NodeAsks if holder.doing is HolderKind.ASKING else NodeStarts)(pid=holder.pid) from error
         if os.environ.get("MESH_HOME"):
             raise NoNodeThere(home=paths.home) from error
         raise

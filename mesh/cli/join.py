@@ -27,7 +27,7 @@ from mesh.errors import BadOption, MeshError
 from mesh.identity.errors import BadInviteCode
 from mesh.identity.invites import parse_code
 from mesh.node.errors import HomeUnwritable
-from mesh.node.occupancy import Doing, occupant, occupied
+from mesh.node.storage.folder_lock import HolderKind, occupant, occupied
 from mesh.system import files
 from mesh.wire.effects import Address
 
@@ -229,12 +229,14 @@ def _run(
     started: Callable[[], None],
 ) -> None:
     """Becomes a member of a mesh, then runs the node until it is stopped."""
-    with occupied(paths.home, Doing.ONE_COMMAND if life.ephemeral and life.solo else Doing.NODE) as tell:
+    with occupied(
+        paths.home, HolderKind.ONE_COMMAND if life.ephemeral and life.solo else HolderKind.NODE
+    ) as tell:
 
         def ask(question: str) -> str:
-            tell(Doing.ASKING)
+            tell(HolderKind.ASKING)
             answer = typed_code(question)
-            tell(Doing.NODE)
+            tell(HolderKind.NODE)
             return answer
 
         if not (code or has_code or found or life.solo or paths.identity.exists()):
@@ -291,7 +293,7 @@ def _refuse_second(paths: Paths) -> None:
     try:
         with Client.connect(paths) as client:
             holder = occupant(paths.home)
-            if holder is not None and holder.doing is Doing.ONE_COMMAND:
+            if holder is not None and holder.doing is HolderKind.ONE_COMMAND:
                 raise CommandRendersHere(pid=holder.pid)
             raise NodeRunsAlready(pid=client.program().pid)
     except NoNode:

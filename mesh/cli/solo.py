@@ -16,7 +16,7 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.errors import NodeGone, NoNode
 from mesh.errors import ExitCode, MeshError
-from mesh.node.occupancy import Doing, Use, occupant, using
+from mesh.node.storage.folder_lock import HolderKind, NodeUse, occupant, using
 from mesh.system import processes
 
 _START = 60.0
@@ -62,10 +62,10 @@ def any_node(paths: Paths) -> Iterator[tuple[Client, bool]]:
 def for_commands() -> bool:
     """Whether the node of this machine ends with the last command that uses it."""
     holder = occupant(Paths.locate().home)
-    return holder is not None and holder.doing is Doing.ONE_COMMAND
+    return holder is not None and holder.doing is HolderKind.ONE_COMMAND
 
 
-def _reach(paths: Paths, use: Use, stack: ExitStack) -> tuple[Client, bool]:
+def _reach(paths: Paths, use: NodeUse, stack: ExitStack) -> tuple[Client, bool]:
     began, told = time.monotonic(), False
     while True:
         try:
@@ -74,13 +74,13 @@ def _reach(paths: Paths, use: Use, stack: ExitStack) -> tuple[Client, bool]:
             holder = occupant(paths.home)
         else:
             holder = occupant(paths.home)
-            return client, holder is not None and holder.doing is Doing.ONE_COMMAND
+            return client, holder is not None and holder.doing is HolderKind.ONE_COMMAND
         if holder is None:
             try:
                 return stack.enter_context(_own_node(paths, use)), True
             except _Overtaken:
                 continue
-        if holder.doing is Doing.ASKING:
+        if holder.doing is HolderKind.ASKING:
             raise NodeAsks(pid=holder.pid)
         waited = time.monotonic() - began
         if waited > _START:
@@ -92,7 +92,7 @@ def _reach(paths: Paths, use: Use, stack: ExitStack) -> tuple[Client, bool]:
 
 
 @contextmanager
-def _own_node(paths: Paths, use: Use) -> Iterator[Client]:
+def _own_node(paths: Paths, use: NodeUse) -> Iterator[Client]:
     with tempfile.TemporaryFile() as log:
         process = processes.start(
             [sys.executable, "-P", "-m", "mesh.cli", "join", "--headless", "--solo", "--ephemeral"],
@@ -115,7 +115,7 @@ def _own_node(paths: Paths, use: Use) -> Iterator[Client]:
             _end(process, use)
 
 
-def _end(process: subprocess.Popen[bytes], use: Use) -> None:
+def _end(process: subprocess.Popen[bytes], use: NodeUse) -> None:
     """Stop our node. If other commands are using it, it stops with the last of them."""
     assert process.stdin is not None
     others = process.poll() is None and not use.is_the_last()

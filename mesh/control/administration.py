@@ -15,9 +15,9 @@ from mesh.identity.invites import new_code
 from mesh.identity.keys import has_root_key, load_root_key
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId, short
-from mesh.node import deeds
 from mesh.node.errors import AmbiguousNode, UnknownNode
-from mesh.node.machines import KEYRING
+from mesh.node.machines.factory import KEYRING
+from mesh.node.membership import statements as deeds
 from mesh.node.runtime import Node
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import name_of
@@ -172,14 +172,14 @@ class Administration:
         """What admins did to the mesh, and everybody to jobs, oldest first."""
         node, views = self._node, self._node.core.scheduler.views
         entries = [
-            LogEntry(one.at_ms, node.directory.author(one), node.narrator.done(one))
+            LogEntry(one.at_ms, node.directory.author(one), node.event_formatter.done(one))
             for one in self._node.roster.statements
         ]
         entries += [
             LogEntry(
                 edit.counter,
                 node.directory.node_name(edit.author),
-                f"{node.narrator.edited(job, edit)} (job {short(job)})",
+                f"{node.event_formatter.edited(job, edit)} (job {short(job)})",
             )
             for job in views.jobs()
             for edit in views.edits(job)

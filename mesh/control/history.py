@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from mesh.control.bodies import AttemptEntry, AttemptList, ResultEntry, ResultPage, RunningEntry
 from mesh.model.ids import JobId
-from mesh.node.report import job_status, node_statuses
 from mesh.node.runtime import Node
+from mesh.node.status.report import job_status, node_statuses
 from mesh.sched.view_types import JobView
 
 

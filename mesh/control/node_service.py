@@ -44,12 +44,12 @@ from mesh.model.manifest import Manifest
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import ENDED, EventStatus, JobState, MeshStatus
 from mesh.model.words import listed
-from mesh.node.disk import at_most
 from mesh.node.errors import JobHasEnded, JobTooNew, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
-from mesh.node.report import failures, frame_statuses, job_status, mesh_status
 from mesh.node.runtime import Node
-from mesh.node.site_check import check_sites
-from mesh.node.site_report import sites_status
+from mesh.node.status.report import failures, frame_statuses, job_status, mesh_status
+from mesh.node.status.site_check import check_sites
+from mesh.node.status.site_report import sites_status
+from mesh.node.storage.disk import at_most
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
 from mesh.wire.jobs import EditName
@@ -83,9 +83,9 @@ class NodeService:
                 node.disk.put_file,
                 self._opening.check,
                 self._opening.open,
-                lambda kind, sentence, job: node.journal.say(kind, sentence, job=job),
+                lambda kind, sentence, job: node.event_log.say(kind, sentence, job=job),
                 node.revision.bump,
-                partial(node.journal.warn, "disk-damaged"),
+                partial(node.event_log.warn, "disk-damaged"),
                 node.config,
             ),
         )
@@ -164,11 +164,11 @@ class NodeService:
             raise UnknownFrame(frame=frame, name=manifest.name, frames=format_frames(manifest.frames))
 
     def events(self, after: int) -> tuple[EventStatus, ...]:
-        return self._node.journal.after(after)
+        return self._node.event_log.after(after)
 
     async def wait_events(self, after: int) -> tuple[EventStatus, ...]:
         """At least one event newer than number `after`."""
-        return await self._node.journal.wait_after(after)
+        return await self._node.event_log.wait_after(after)
 
     # --- blobs ----------------------------------------------------------------------------------------
 

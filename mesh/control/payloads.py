@@ -14,8 +14,8 @@ from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.words import listed
 from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
-from mesh.node.report import reasons
 from mesh.node.runtime import Node
+from mesh.node.status.report import reasons
 from mesh.sched.view_types import JobView
 
 
@@ -28,7 +28,7 @@ class Payloads:
         manifest = view.manifest
         holders = dict.fromkeys((view.submitter, *view.durable_on))
         others = tuple(holder for holder in holders if holder != self._node.me)
-        reason = await self._node.awaited.fetch(manifest.scene_root, others)
+        reason = await self._node.blob_waiters.fetch(manifest.scene_root, others)
         if reason is not None:
             raise BlobUnavailable(f"The scene of {manifest.name}", self._where(others) or reason)
         return JobPlan(
@@ -56,7 +56,7 @@ class Payloads:
         )
         reason: str | None = None
         with trio.move_on_after(seconds) as patience:
-            reason = await self._node.awaited.fetch(root, others)
+            reason = await self._node.blob_waiters.fetch(root, others)
         if patience.cancelled_caught or (off_hours and reason is not None):
             raise on_its_way
         if reason is not None and result is None:

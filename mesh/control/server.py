@@ -29,7 +29,7 @@ from mesh.control.service import MeshService
 from mesh.control.sockets import listening
 from mesh.identity.files import write_private
 from mesh.migration.formats import migrated_from_format1
-from mesh.node.home import writing_in
+from mesh.node.storage.data_folder import writing_in
 from mesh.system import sockets
 
 STALLED_SECONDS = 15.0

@@ -7,7 +7,7 @@
       issuer.crt       only on admins' nodes: the same key, as one that signs for the mesh
       node.crt         this node's certificate, then its issuer's
       gossip.json      keys that seal datagrams, newest first
-      peers            where other members were last seen (`mesh/node/home.py`)
+      peers            where other members were last seen (`mesh/node/storage/data_folder.py`)
       roster           what admins have signed (`mesh/roster`), as the node keeps it
 
 The folder is made by founding or joining a mesh, and loaded at every start. Whoever joins another mesh, or the same

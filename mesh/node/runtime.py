@@ -39,37 +39,37 @@ from mesh.net.services.join_endpoint import JoinEndpoint
 from mesh.net.services.reachability import ReachabilityEndpoint
 from mesh.net.transport.endpoint import Endpoint
 from mesh.net.transport.websocket import WebSocket
-from mesh.node.admitting import Admitting
-from mesh.node.announcing import Announcing
-from mesh.node.awaited import Awaited
-from mesh.node.belonging import Belonging, is_void, kept_statements, root_of
-from mesh.node.deeds import rotation
-from mesh.node.directory import Directory
-from mesh.node.exploring import Exploring
-from mesh.node.hands import Hands
-from mesh.node.home import remembered_peers
-from mesh.node.installed import Installed, why_withheld, withheld
-from mesh.node.journal import Journal
-from mesh.node.machines import make_core
-from mesh.node.mistakes import Mistakes
-from mesh.node.narrator import Narrator
-from mesh.node.outlook import Outlook
-from mesh.node.presence import Presence
-from mesh.node.progress import Progress
-from mesh.node.rendering import Rendering
-from mesh.node.renewing import Renewing
-from mesh.node.revision import Revision
-from mesh.node.rights import NodeRights
-from mesh.node.routing import Routing
-from mesh.node.seals import Seals, news_of
-from mesh.node.searching import Searching
-from mesh.node.signature import Keys
-from mesh.node.slumber import Slumber
-from mesh.node.stores import Stores
-from mesh.node.surroundings import LOOK_SECONDS, Surroundings
-from mesh.node.timers import Timers
-from mesh.node.traffic import Traffic
-from mesh.node.trust import Trust
+from mesh.node.dispatcher import EffectDispatcher
+from mesh.node.machines.factory import make_core
+from mesh.node.machines.timers import TimerQueue
+from mesh.node.membership.admission import Admission
+from mesh.node.membership.credentials import Credentials, news_of
+from mesh.node.membership.directory import Directory
+from mesh.node.membership.gossip_signer import GossipSigner
+from mesh.node.membership.local_member import LocalMember, is_void, kept_statements, root_of
+from mesh.node.membership.renewal import CertificateRenewer
+from mesh.node.membership.rights import NodeRights
+from mesh.node.membership.statements import rotation
+from mesh.node.membership.trust import Trust
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.event_messages import EventFormatter
+from mesh.node.monitoring.internal_errors import InternalErrors
+from mesh.node.monitoring.progress import ProgressSmoother
+from mesh.node.monitoring.revision import Revision
+from mesh.node.network.isolation import IsolationDetector
+from mesh.node.network.monitor import POLL_SECONDS, NetworkMonitor
+from mesh.node.network.reachability import ReachabilityProber
+from mesh.node.network.routing import Routing
+from mesh.node.network.transport import Transport
+from mesh.node.presence.announcer import Announcer
+from mesh.node.presence.metadata import NodeMetadata
+from mesh.node.presence.suspend import SuspendDetector
+from mesh.node.rendering.engine_discovery import EngineDiscovery
+from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.rendering.installed import Installed, why_withheld, withheld
+from mesh.node.storage.blob_waiters import BlobWaiters
+from mesh.node.storage.data_folder import remembered_peers
+from mesh.node.storage.stores import Stores
 from mesh.roster import roster
 from mesh.sched import events as sched
 from mesh.sched.notifications import JobDropped, JobUnreadable
@@ -120,14 +120,14 @@ class Node:
         self.me = identity.node_id
         self.stopping = trio.Event()
         self.revision = Revision()
-        self.awaited = Awaited(self.feed)
-        whereabouts = AdvertisedAddress(config.listen, endpoint.hosts, endpoint.port, known)
-        self._known = known = tuple(each for each in known if each != whereabouts.address)
+        self.blob_waiters = BlobWaiters(self.feed)
+        advertised_address = AdvertisedAddress(config.listen, endpoint.hosts, endpoint.port, known)
+        self._known = known = tuple(each for each in known if each != advertised_address.address)
 
         self._withheld = withheld(unconfined=config.unconfined)
-        self._exploring = Exploring(config.engines, self._withheld, self._offer)
-        self.presence = Presence(config, self._exploring.installed)
-        self.seals = Seals(identity)
+        self._engine_discovery = EngineDiscovery(config.engines, self._withheld, self._offer)
+        self.presence = NodeMetadata(config, self._engine_discovery.installed)
+        self.credentials = Credentials(identity)
         self.roster = roster.Roster(
             roster.RosterConfig(),
             root_of(identity),
@@ -139,12 +139,12 @@ class Node:
         )
         self.trust = Trust(root_of(identity), lambda: self.roster.standing, identity.format1_issuer)
         self.rights = NodeRights(lambda: self.identity, self.trust)
-        self._keys = Keys(identity, self.trust)
+        self._keys = GossipSigner(identity, self.trust)
         self.core = make_core(
             config,
             identity,
             boot,
-            whereabouts.address,
+            advertised_address.address,
             self.presence.meta(),
             self._keys,
             self.rights,
@@ -162,44 +162,44 @@ class Node:
             self.trust,
         )
         self.routing = routing = Routing(config.site, membership, self.core.reach)
-        self.journal = Journal()
-        self._mistakes = Mistakes(self.journal, self.directory.node_name)
-        self.progress = Progress()
-        self.narrator = Narrator(
-            self.journal,
+        self.event_log = EventLog()
+        self._internal_errors = InternalErrors(self.event_log, self.directory.node_name)
+        self.progress = ProgressSmoother()
+        self.event_formatter = EventFormatter(
+            self.event_log,
             self.directory.node_name,
             self.directory.author,
             self.directory.job_name,
             self.directory.buckets,
         )
         self._stores = Stores(
-            paths, config.cache, resources, self.journal, self.feed, self._on_room, identity.fingerprint
+            paths, config.cache, resources, self.event_log, self.feed, self._on_room, identity.fingerprint
         )
         self.disk = self._stores.disk
-        self.rendering = Rendering(
+        self.rendering = RenderExecutor(
             self.disk,
             paths.spool,
             config.render_threads,
             {CACHE: str(paths.kernels)},
-            self._exploring.installed,
+            self._engine_discovery.installed,
             self.feed,
-            self.narrator.warn,
+            self.event_formatter.warn,
             self.presence.rendered,
             self.core.scheduler.views.cancelled,
             self._stores.room,
         )
-        self._announcing = Announcing(
+        self._announcer = Announcer(
             self.presence,
             self.core,
-            self._exploring,
+            self._engine_discovery,
             self.rendering,
             self._stores,
-            self.seals,
+            self.credentials,
             self.revision,
             self.feed,
             routing.has_closed_link,
         )
-        admitting = Admitting(
+        admitting = Admission(
             lambda: self.identity,
             self.roster,
             self.say,
@@ -207,7 +207,7 @@ class Node:
             self._talk,
             self.directory.peers_for_joiner,
         )
-        self.outlook = Outlook(
+        self.prober = ReachabilityProber(
             lambda: self.identity,
             endpoint.port,
             config.listen.advertise,
@@ -215,46 +215,50 @@ class Node:
             self._talk,
             config.site.proxies_to,
             self.feed,
-            self.journal,
+            self.event_log,
             self.directory.node_name,
         )
-        self._traffic = Traffic(
+        self._transport = Transport(
             identity,
             endpoint,
-            self.seals,
+            self.credentials,
             JoinEndpoint(lambda: self.identity, admitting.ask),
             AdminEndpoint(lambda: self.identity, admitting.admit, admitting.may_renew),
-            ReachabilityEndpoint(lambda: self.identity, self.outlook.reached, routing.to),
+            ReachabilityEndpoint(lambda: self.identity, self.prober.reached, routing.to),
             MemberCheck(self.trust.belongs, self.trust.dismissal, self._dismissed),
             self.disk,
             routing,
             self.core.scheduler.views.withheld,
             self.feed,
         )
-        self._timers = Timers(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
-        self._hands = Hands(
-            self._traffic, self._timers, self.disk, self.rendering, self.outlook, self._notice
+        self._timers = TimerQueue(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
+        self._dispatcher = EffectDispatcher(
+            self._transport, self._timers, self.disk, self.rendering, self.prober, self._notice
         )
-        self._renewing = Renewing(
+        self._renewer = CertificateRenewer(
             lambda: self.identity,
             lambda: is_void(self.identity, self.roster.standing),
             self.directory.admins,
             self._talk,
             self._adopt,
-            self.journal,
+            self.event_log,
             rng,
         )
-        self.belonging = Belonging(
-            self.seals, self.journal, self._traffic.drop_all, self._renewing.look_now, self.stopping.set
+        self.local_member = LocalMember(
+            self.credentials,
+            self.event_log,
+            self._transport.drop_all,
+            self._renewer.look_now,
+            self.stopping.set,
         )
         self._beacons = Beacons(config.discovery, self._beacon(endpoint.port), self._hear)
-        self.surroundings = Surroundings(
+        self.network_monitor = NetworkMonitor(
             paths.identity,
             known,
             membership,
-            whereabouts,
-            Searching(config, endpoint.port, known),
-            self.journal,
+            advertised_address,
+            IsolationDetector(config, endpoint.port, known),
+            self.event_log,
             self.revision,
             self.core.scheduler.views.leaves_to_others,
             self._move,
@@ -264,11 +268,11 @@ class Node:
     @property
     def identity(self) -> Identity:
         """The current identity. It changes when keys or certificates are renewed."""
-        return self.seals.identity
+        return self.credentials.identity
 
     @property
-    def traffic(self) -> Traffic:
-        return self._traffic
+    def transport(self) -> Transport:
+        return self._transport
 
     # --- lifecycle ------------------------------------------------------------------------------------
 
@@ -277,31 +281,31 @@ class Node:
         async with trio.open_nursery() as nursery:
             await nursery.start(self.disk.run)
             await nursery.start(self.rendering.run)
-            await nursery.start(self._traffic.run)
+            await nursery.start(self._transport.run)
             nursery.start_soon(self._timers.run)
             nursery.start_soon(self._stores.run)
             self._begin()
             nursery.start_soon(self._beacons.serve)
             nursery.start_soon(self._every_second)
             nursery.start_soon(self._look_around)
-            nursery.start_soon(self._renewing.run)
-            nursery.start_soon(self._exploring.run)
-            nursery.start_soon(self.outlook.run)
+            nursery.start_soon(self._renewer.run)
+            nursery.start_soon(self._engine_discovery.run)
+            nursery.start_soon(self.prober.run)
             task_status.started()
             await self.stopping.wait()
             nursery.cancel_scope.cancel()
 
     def _begin(self) -> None:
         if self._withheld:
-            self.journal.warn("unconfined", why_withheld(self._withheld, self.paths.config_file))
-        with self.narrator.silent():
+            self.event_log.warn("unconfined", why_withheld(self._withheld, self.paths.config_file))
+        with self.event_formatter.silent():
             self.feed(sched.Restore(tuple(self._stores.restored())))
             self.feed(self.presence.capacity())
             self.feed(roster.Today(time.time_ns() // 1_000_000))
-            self.belonging.settle(self.roster.standing, self.roster.statements)
+            self.local_member.settle(self.roster.standing, self.roster.statements)
             self.feed(roster.Start())
             self.feed(sched.Removed(frozenset(self.roster.standing.removed)))
-            self.feed(sites.Start(self.surroundings.address, self.config.site.path))
+            self.feed(sites.Start(self.network_monitor.address, self.config.site.path))
             self.feed(gossip.Start())
             self.feed(OlderKeys(tuple(key.number for key in self.identity.gossip_keys[1:])))
             self.feed(sched.Start(time.time_ns() // 1_000_000, bool(remembered_peers(self.paths.identity))))
@@ -324,13 +328,13 @@ class Node:
 
     def _move(self, address: Address) -> None:
         """Handle a change of network. Peers now reach this node at `address`."""
-        self._traffic.redial()
+        self._transport.redial()
         self.feed(gossip.Moved(address))
         self.feed(sites.Moved(address))
         self._beacons.again()
 
     def _talk(self, node: NodeId, path: str) -> AbstractAsyncContextManager[WebSocket]:
-        return self._traffic.talk(node, path)
+        return self._transport.talk(node, path)
 
     def _features(self, node: NodeId) -> int:
         return self.core.membership.features(node)
@@ -361,9 +365,9 @@ class Node:
 
     def _adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
         """Save and use a renewed certificate. Raises OSError if it cannot be saved."""
-        self.seals.renew(certificate, issuer)
+        self.credentials.renew(certificate, issuer)
         self._keys.use(self.identity)
-        self._traffic.use(self.identity)
+        self._transport.use(self.identity)
         self.feed(gossip.Vouched())
 
     async def leave(self) -> None:
@@ -380,74 +384,74 @@ class Node:
         Never blocks and never raises. An internal error drops only the event or effect that caused it.
         """
         effects = []
-        with self._mistakes.survived(event):  # reached only if a machine's recovery fails too
+        with self._internal_errors.survived(event):  # reached only if a machine's recovery fails too
             effects = self.core.handle(event, trio.current_time())
         for effect in effects:
-            with self._mistakes.survived(effect):
-                self._hands.carry_out(effect)
+            with self._internal_errors.survived(effect):
+                self._dispatcher.carry_out(effect)
 
     def _survive(self, error: Exception, of: object) -> None:
-        self._mistakes.survive(error, of)
+        self._internal_errors.survive(error, of)
 
     def _on_room(self) -> None:
-        self._announcing.room_changed()
+        self._announcer.room_changed()
 
     def _offer(self, engines: Sequence[Installed]) -> None:
-        self._announcing.offer(engines)
+        self._announcer.offer(engines)
 
     def _notice(self, news: object) -> None:
         match news:
             case BlobReady() | BlobFailed():
-                self.awaited.settle(news)
+                self.blob_waiters.settle(news)
                 return
             case JobUnreadable():
                 self._stores.unreadable(news)
             case gossip.Greet(address=address):
-                self.outlook.greet(address)
+                self.prober.greet(address)
                 return
             case gossip.LeftMesh():
                 self.stopping.set()
             case roster.RosterChanged():
-                self.belonging.notice(news)
+                self.local_member.notice(news)
             case KeyLearned() | KeyInUse() | KeyForgotten():
-                self.seals.notice(news)
+                self.credentials.notice(news)
             case gossip.MemberDown(node=node):
-                self._traffic.drop(node)
+                self._transport.drop(node)
             case gossip.MemberMoved(node=node):
-                self._traffic.follow(node)
+                self._transport.follow(node)
             case sites.ReachChanged():
-                self.outlook.tell(news)
-                self._traffic.keep(news.via)
-                self._announcing.reached(news)
+                self.prober.tell(news)
+                self._transport.keep(news.via)
+                self._announcer.reached(news)
             case JobDropped(job=job):
                 self.progress.forget(job)
-        self.surroundings.notice(news)
-        self.narrator.tell(news)
+        self.network_monitor.notice(news)
+        self.event_formatter.tell(news)
         self.revision.bump()
 
     # --- housekeeping ---------------------------------------------------------------------------------
 
     async def _every_second(self) -> None:
-        slumber = Slumber(trio.current_time)
+        suspend = SuspendDetector(trio.current_time)
         for second in count(1):
             await trio.sleep(1)
-            if second % KEYS_SECONDS == 1 and self.belonging.look_at_keys():
+            if second % KEYS_SECONDS == 1 and self.local_member.look_at_keys():
                 self.revision.bump()
             if second % SCENES_SECONDS == 0:
                 self.rendering.keep_scenes(self.core.scheduler.views.open_scenes())
                 resources.give_memory_back()
             if second % 3600 == 0:
                 self.feed(roster.Today(time.time_ns() // 1_000_000))
-            asleep = slumber.asleep()
+            asleep = suspend.asleep()
             if asleep > WAKE_SECONDS:
-                self.journal.say("woke", f"this machine slept for {asleep:.0f} s")
+                self.event_log.say("woke", f"this machine slept for {asleep:.0f} s")
                 self.feed(gossip.Woke())
                 self.feed(sched.Woke(asleep))
-            with self._mistakes.survived(self._announcing):
-                self._announcing.look()
+            with self._internal_errors.survived(self._announcer):
+                self._announcer.look()
 
     async def _look_around(self) -> None:
         while True:
-            await trio.sleep(LOOK_SECONDS)
-            with self._mistakes.survived(self.surroundings):
-                await self.surroundings.look()
+            await trio.sleep(POLL_SECONDS)
+            with self._internal_errors.survived(self.network_monitor):
+                await self.network_monitor.look()

@@ -60,7 +60,7 @@ class Edit(Extensible):
     words: Annotated[tuple[str, ...], AtMost(64)] = ()
     nodes: Nodes = ()
     proof: Annotated[bytes, AtMost(96)] = b""
-    """That `author` wrote it: `mesh/node/rights.py`."""
+    """That `author` wrote it: `mesh/node/membership/rights.py`."""
 
 
 Edits = Annotated[tuple[Edit, ...], AtMost(MAX_EDITS + 11)]

@@ -121,7 +121,7 @@ class AuditFact(Extensible):
     after: Counter = 0
     """What people had last said of the renderer's part in the job, by the counter of that edit."""
     proof: Annotated[bytes, AtMost(169)] = b""
-    """That the author, a member, found it: `mesh/node/rights.py`."""
+    """That the author, a member, found it: `mesh/node/membership/rights.py`."""
 
 
 @dataclass(frozen=True, slots=True)

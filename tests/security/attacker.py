@@ -27,7 +27,7 @@ from mesh.model.policy import JobPolicy
 from mesh.net.services.join_client import join_mesh
 from mesh.net.transport.frames import FrameKind
 from mesh.net.transport.websocket import HungUp, NodeRemoved
-from mesh.node.belonging import kept_statements
+from mesh.node.membership.local_member import kept_statements
 from mesh.roster.standing import unsigned
 from mesh.sched.ledger.logs import digests_of, last_of
 from mesh.wire.base import Message

@@ -16,7 +16,7 @@ import trio
 from mesh.cli import main
 from mesh.model.ids import NodeId
 from mesh.net.relaying import relay
-from mesh.node.routing import Routing
+from mesh.node.network.routing import Routing
 from mesh.sites.ways import Directions
 
 _MUCH = 100_000

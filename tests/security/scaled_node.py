@@ -12,14 +12,14 @@ from unittest.mock import patch
 
 from mesh.cli import main
 from mesh.gossip.keyring import KeyringConfig
-from mesh.node import machines, scheduling
+from mesh.node.machines import factory, sched_config
 from mesh.roster.roster import Roster
 from mesh.sched.config import SchedConfig
 
 if __name__ == "__main__":
     with (
-        patch.object(machines, "KEYRING", KeyringConfig(use_after=0.3, forget_after=0.3, repeat_after=1.1)),
-        patch.object(scheduling, "SchedConfig", partial(SchedConfig, submitter_bytes=1 << 20)),
+        patch.object(factory, "KEYRING", KeyringConfig(use_after=0.3, forget_after=0.3, repeat_after=1.1)),
+        patch.object(sched_config, "SchedConfig", partial(SchedConfig, submitter_bytes=1 << 20)),
         patch.object(Roster, "_tell", return_value=[]),
     ):
         main()

@@ -11,7 +11,7 @@ import pytest
 from mesh.gossip.claims import open_record, sign_claim
 from mesh.model.ids import Boot
 from mesh.net.discovery.advertised import source_address
-from mesh.node.home import remember_peers, remembered_peers
+from mesh.node.storage.data_folder import remember_peers, remembered_peers
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import MAX_CLAIM, Bulletin, Claim, Meta
 from tests.gossip_lab import ME, keys_of

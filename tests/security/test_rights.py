@@ -19,10 +19,10 @@ from mesh.net.links.acceptor import ADMIN_PATH
 from mesh.net.services.join_endpoint import receive_message, send_message
 from mesh.net.transport.tls import connected
 from mesh.net.transport.websocket import Broken, HungUp, NodeRemoved, dialled
-from mesh.node import deeds
-from mesh.node.belonging import root_of
-from mesh.node.machines import KEYRING
-from mesh.node.seals import news_of
+from mesh.node.machines.factory import KEYRING
+from mesh.node.membership import statements
+from mesh.node.membership.credentials import news_of
+from mesh.node.membership.local_member import root_of
 from mesh.wire.admission import Renewed, RenewRequest
 from mesh.wire.gossip import MeshKeyNews
 from mesh.wire.roster import Deed, Statement
@@ -70,7 +70,7 @@ def states(node: NodeProcess) -> dict[str, JobState]:
 def invites(who: Identity, node: NodeProcess, role: Role = Role.ARTIST) -> str:
     """`who` tells `node` of an invite; its code."""
     code = new_code(who.fingerprint)
-    invite = deeds.invitation(who, raw_public(code.key().public_key()), role, 9, now_ms() + 3_600_000)
+    invite = statements.invitation(who, raw_public(code.key().public_key()), role, 9, now_ms() + 3_600_000)
     says(who, node, stated(who, invite))
     return str(code)
 
@@ -199,10 +199,10 @@ def test_of_two_admins_the_senior_stays_until_the_root_key_ends_it(ada: NodeProc
     helper = invited(ada, "helper")
     removes(junior, ada, senior)
     assert (is_in(senior, ada), is_in(junior, ada)) == (False, True)
-    says(helper, ada, stated(senior, *deeds.removal(senior, junior.node_id, "junior", ())))
+    says(helper, ada, stated(senior, *statements.removal(senior, junior.node_id, "junior", ())))
     assert (is_in(senior, ada), is_in(junior, ada)) == (True, False)
     remove(ada, senior)
-    says(helper, ada, stated(senior, *deeds.removal(senior, keys_of(ada).node_id, "ada", ())))
+    says(helper, ada, stated(senior, *statements.removal(senior, keys_of(ada).node_id, "ada", ())))
     assert (is_in(senior, ada), is_in(helper, ada)) == (False, True)
 
 

@@ -119,7 +119,7 @@ MUTANTS = (
     ),
     Mutant(
         "false-blocks-handed-on",
-        "node/exchange",
+        "node/storage/block_exchange",
         "compress(batch, good)",
         "batch",
         "tests/test_node_exchange.py",

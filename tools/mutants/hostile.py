@@ -86,14 +86,14 @@ MUTANTS = (
     ),
     Mutant(
         "joiners-words-from-a-member",
-        "node/core",
-        "_ROOM_OF_MESSAGE.get(type(event.message))",
-        "_ROOM_OF_MESSAGE[type(event.message)]",
+        "node/machines/core",
+        "_MACHINE_OF_MESSAGE.get(type(event.message))",
+        "_MACHINE_OF_MESSAGE[type(event.message)]",
         "tests/test_sim_hostile.py",
     ),
     Mutant(
         "half-changed-after-a-mistake",
-        "node/core",
+        "node/machines/core",
         "effects = machine.begin_anew(now)",
         "effects: list[Any] = []",
         "tests/test_node_mistakes.py -k wherever",

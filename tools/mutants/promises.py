@@ -14,7 +14,7 @@ MUTANTS = (
     ),
     Mutant(
         "peers-never-written-down",
-        "node/home",
+        "node/storage/data_folder",
         "if not kept or set(kept) == set(remembered_peers(identity)):",
         "if True:",
         "tests/test_node_home.py",
@@ -28,7 +28,7 @@ MUTANTS = (
     ),
     Mutant(
         "waits-behind-nobody",
-        "node/waiting",
+        "node/status/wait_reasons",
         "if waits.behind != QueueView():",
         "if False:",
         "tests/test_sched_queueing.py",

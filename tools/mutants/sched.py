@@ -370,7 +370,9 @@ MUTANTS = (
         "core.config.retain_seconds - since",
         _FORGOTTEN,
     ),
-    Mutant("jobs-for-any-mesh", "node/rights", "self._identity().fingerprint + job", "job", _RIGHTS),
+    Mutant(
+        "jobs-for-any-mesh", "node/membership/rights", "self._identity().fingerprint + job", "job", _RIGHTS
+    ),
     Mutant(
         "torn-log-not-given-back",
         "sched/sync/replication",

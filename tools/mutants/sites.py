@@ -280,8 +280,8 @@ MUTANTS = (
     ),
     Mutant("relays-out-of-reach", "sites/reachability", " or node in self._away or ", " or ", _REACH),
     Mutant("any-neighbour-is-a-gateway", "sites/reachability", "(peer.gets_out or ", "(True or ", _REACH),
-    Mutant("relays-of-others-unused", "node/routing", "self._nodes(member.meta.via)", "()", _ROUTERS),
-    Mutant("own-relays-unused", "node/routing", " if relay not in relays)", " if False)", _ROUTERS),
+    Mutant("relays-of-others-unused", "node/network/routing", "self._nodes(member.meta.via)", "()", _ROUTERS),
+    Mutant("own-relays-unused", "node/network/routing", " if relay not in relays)", " if False)", _ROUTERS),
     Mutant("as-fit-behind-a-router", "sites/fitness", "OPEN * is_open + ", "", _FITNESS),
     Mutant("fitness-wavers", "sites/fitness", ">= STEP", ">= 1", _FITNESS),
     Mutant("the-whole-rate-for-each", "net/links/rate_limit", "max(1, self._sharers())", "1", _PACE),
@@ -295,7 +295,9 @@ MUTANTS = (
     Mutant(
         "downloads-at-all-hours", "net/links/manager", "pace is not None and not pace.is_open", "False", _PACE
     ),
-    Mutant("one-pace-for-all-links", "node/routing", "return self._paces.get(link.url)", "break", _PACE),
+    Mutant(
+        "one-pace-for-all-links", "node/network/routing", "return self._paces.get(link.url)", "break", _PACE
+    ),
     Mutant(
         "relayed-for-ever",
         "net/links/manager",
@@ -314,6 +316,10 @@ MUTANTS = (
     Mutant("copies-leave-their-site", "sched/state/core", " if may_have(job, info)]", "]", _BOUND),
     Mutant("scenes-leave-their-site", "sched/views", "else may_have(job, peer)", "else True", _BOUND),
     Mutant(
-        "withheld-and-pulled-through", "node/traffic", "BlockRequest | PullThrough", "BlockRequest", _TRAFFIC
+        "withheld-and-pulled-through",
+        "node/network/transport",
+        "BlockRequest | PullThrough",
+        "BlockRequest",
+        _TRAFFIC,
     ),
 )

@@ -189,14 +189,14 @@ MUTANTS = (
     ),
     Mutant(
         "witnesses-made-up",
-        "node/rights",
+        "node/membership/rights",
         "and self.is_member(proof)",
         "",
         _CONVICTIONS,
     ),
     Mutant(
         "liar-pardons-itself",
-        "node/rights",
+        "node/membership/rights",
         "if node in (edit.author, submitter) and not self._is_admins(edit.proof[:_KEY]):",
         "if False:",
         _CONVICTIONS,

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.units import Unit
-from mesh.node.core import NodeCore
+from mesh.node.machines.core import NodeCore
 from mesh.sched.ledger.logs import digests_of, last_of, read
 from mesh.sched.rights import Rights
 from mesh.wire.codec import encode_record

@@ -15,8 +15,8 @@ from typing import Any
 from mesh.gossip.claims import accusation_bytes, sign_claim
 from mesh.model.ids import Boot, JobId
 from mesh.net.links.connection import ConnectionKind
-from mesh.node.core import NodeCore
-from mesh.node.traffic import MAX_DATAGRAM
+from mesh.node.machines.core import NodeCore
+from mesh.node.network.transport import MAX_DATAGRAM
 from mesh.sched.ledger.edits import makes_sense
 from mesh.sched.ledger.logs import digests_of, last_of, read
 from mesh.wire.base import Message

@@ -8,7 +8,7 @@ from functools import partial
 
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
-from mesh.node.core import NodeCore
+from mesh.node.machines.core import NodeCore
 from mesh.sched.events import ActOnJob, RetryJob, SubmitJob
 from mesh.sched.notifications import EntryRefused, FrameFailed, LogContradicted, PixelsLost, UnitFailed
 from mesh.sched.rights import AllowAll

@@ -12,8 +12,8 @@ from mesh.identity.certificates import raw_public
 from mesh.identity.roles import RIGHTS, Right, Role
 from mesh.identity.warrants import make_warrant
 from mesh.model.ids import NodeId
-from mesh.node.rights import NodeRights
-from mesh.node.trust import Trust
+from mesh.node.membership.rights import NodeRights
+from mesh.node.membership.trust import Trust
 from mesh.roster.standing import Standing
 from tools.sim.host import Place, place
 

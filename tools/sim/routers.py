@@ -1,6 +1,6 @@
 """Routers between the sites of whole nodes: nodes tell how they are reached, and connections take the ways that they know of.
 
-Whom a node would dial, and through whom, is decided by the code of real nodes (`mesh/node/routing.py`, `mesh/sites/ways.py`).
+Whom a node would dial, and through whom, is decided by the code of real nodes (`mesh/node/network/routing.py`, `mesh/sites/ways.py`).
 What `mesh/net` does with sockets to try those ways is played here.
 """
 
@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from mesh.config.settings import SiteConfig
 from mesh.gossip.events import Greet, UpdateMeta
-from mesh.node.routing import Routing
+from mesh.node.network.routing import Routing
 from mesh.sites.events import NOWHERE, Met, ReachChanged
 from mesh.sites.fitness import OPEN
 from mesh.sites.ways import CallBack, Dial, Through, ways_to

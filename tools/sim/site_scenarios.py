@@ -166,7 +166,7 @@ def _cut_off(
     mesh = gossip_mesh(
         seed, nodes, config, sites=spread(3), log=log, check_every=check_every, fitness=fitness_of
     )
-    watch, outlook = Watch(mesh), _Outlook(mesh)
+    watch, prober = Watch(mesh), _Outlook(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
     inside = range(1, nodes, 3)
@@ -174,17 +174,17 @@ def _cut_off(
     mesh.simulation.run(35.0)
     cut, others = SITES[1], {SITES[0], SITES[2]}
     expected = {(index, site) for index in range(nodes) for site in (others if index in inside else {cut})}
-    assert outlook.lost == expected, "not everybody knows what is out of reach"
+    assert prober.lost == expected, "not everybody knows what is out of reach"
     mesh.simulation.kill(inside[-1])
     mesh.simulation.run(10.0 + seconds)
-    return mesh, watch, outlook
+    return mesh, watch, prober
 
 
-def _returns(mesh: GossipMesh, watch: Watch, outlook: _Outlook) -> Figures:
+def _returns(mesh: GossipMesh, watch: Watch, prober: _Outlook) -> Figures:
     """The link works again: all find each other, and nobody was ever taken for dead but the one who was."""
     mesh.simulation.network.heal()
     healed = mesh.simulation.now
-    while any(mesh.hosts[index].running for index, _ in outlook.lost) or not mesh.agreed():
+    while any(mesh.hosts[index].running for index, _ in prober.lost) or not mesh.agreed():
         assert mesh.simulation.now < healed + 90.0, "they do not find each other again"
         mesh.simulation.run(mesh.simulation.now + 0.25)
     crashed = {host.place.node for host in mesh.hosts if not host.running}
@@ -235,12 +235,12 @@ def home_alone(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         log=log,
         check_every=check_every,
     )
-    watch, outlook = Watch(mesh), _Outlook(mesh)
+    watch, prober = Watch(mesh), _Outlook(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
     mesh.simulation.kill(last)
     mesh.simulation.run(40.0)
-    assert outlook.lost == {(index, "behind-192.0.2.7") for index in range(last)}
+    assert prober.lost == {(index, "behind-192.0.2.7") for index in range(last)}
     assert not watch.downs, "nobody knows that it is dead"
     mesh.simulation.run(400.0)
     assert all(machine.live == last for machine in mesh.running()), "it is remembered for ever"
@@ -252,7 +252,7 @@ def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
     """Every node is a site, and both hubs that the last one talks to are switched off: it turns to the others."""
     sites = tuple(f"home{index:04}" for index in range(nodes))
     mesh = gossip_mesh(seed, nodes, sites=sites.__getitem__, log=log, check_every=check_every)
-    outlook = _Outlook(mesh)
+    prober = _Outlook(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
     off = Siblings(sites).wardens(sites[-1])
@@ -260,11 +260,11 @@ def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
         mesh.simulation.kill(sites.index(site))
     mesh.simulation.run(70.0)
     expected = {(index, site) for index in range(nodes) if sites[index] not in off for site in off}
-    assert outlook.lost == expected, "others are out of reach than those that are off"
+    assert prober.lost == expected, "others are out of reach than those that are off"
     for site in off:
         mesh.simulation.boot(sites.index(site))
     mesh.simulation.run(160.0)
-    assert not outlook.lost, "they do not find each other again"
+    assert not prober.lost, "they do not find each other again"
     return {}
 
 
@@ -273,7 +273,7 @@ def relieved_while_cut(seed: int, nodes: int, log: Log | None, check_every: int)
     mesh = gossip_mesh(
         seed, nodes, sites=lambda index: "office" if index else "home", log=log, check_every=check_every
     )
-    simulation, outlook = mesh.simulation, _Outlook(mesh)
+    simulation, prober = mesh.simulation, _Outlook(mesh)
     mesh.start_warm()
     simulation.run(10.0)
     simulation.network.partition([[0], range(1, nodes)])
@@ -281,7 +281,7 @@ def relieved_while_cut(seed: int, nodes: int, log: Log | None, check_every: int)
     simulation.kill(simulation.host_of(mesh.machine(1).relays("office").active[0]).place.index)
     while simulation.now < 70.0:
         simulation.run(simulation.now + 0.1)
-        assert len(outlook.lost) == nodes, "a site is back that nobody has heard of"
+        assert len(prober.lost) == nodes, "a site is back that nobody has heard of"
     return {}
 
 

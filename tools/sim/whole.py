@@ -22,7 +22,7 @@ from mesh.gossip.membership import Membership
 from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.manifest import Manifest
-from mesh.node.core import NodeCore
+from mesh.node.machines.core import NodeCore
 from mesh.roster.roster import Roster, RosterConfig
 from mesh.sched import events as sched
 from mesh.sched.config import SchedConfig

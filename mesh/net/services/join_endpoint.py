@@ -1,7 +1,7 @@
 """The join endpoint: serves machines that have an invite code but no certificate yet.
 
 `mesh/wire/admission.py` defines the exchange. Every member accepts join requests, and an admin node
-decides on them (`mesh/node/admitting.py`). Duration, message size, concurrency and the rate of failed
+decides on them (`mesh/node/membership/admission.py`). Duration, message size, concurrency and the rate of failed
 proofs are limited. The last two are counted per address, so that a client that guesses codes or stalls
 cannot lock others out.
 """

@@ -1,0 +1,62 @@
+"""Creates a node's state machines with their settings and callbacks."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable
+
+from mesh.blocks.config import FetchConfig
+from mesh.blocks.fetcher import Fetcher
+from mesh.config.settings import NodeConfig
+from mesh.gossip.config import GossipConfig
+from mesh.gossip.keyring import Keyring, KeyringConfig
+from mesh.gossip.membership import Membership
+from mesh.identity.identity import Identity
+from mesh.model.ids import Boot
+from mesh.node.machines.core import NodeCore
+from mesh.node.machines.sched_config import sched_config
+from mesh.node.membership.credentials import key_in, news_of
+from mesh.node.membership.gossip_signer import GossipSigner
+from mesh.node.membership.rights import NodeRights
+from mesh.node.membership.trust import Trust
+from mesh.roster.roster import Roster
+from mesh.sched.scheduler import Scheduler
+from mesh.sites.reachability import Reachability, ReachConfig
+from mesh.wire.effects import Address
+from mesh.wire.gossip import Meta
+
+KEYRING = KeyringConfig()
+
+
+def make_core(
+    config: NodeConfig,
+    identity: Identity,
+    boot: Boot,
+    address: Address,
+    meta: Meta,
+    keys: GossipSigner,
+    rights: NodeRights,
+    trust: Trust,
+    roster: Roster,
+    survive: Callable[[Exception, object], None],
+    rng: random.Random,
+) -> NodeCore:
+    """Create the core. `address` and `meta` are announced first. `survive` is called for internal errors."""
+    me = identity.node_id
+    membership = Membership(me, config.name, address, boot, meta, GossipConfig(), rng, keys)
+    return NodeCore(
+        membership,
+        Scheduler(me, boot, sched_config(config.jobs), rng, rights=rights),
+        Fetcher(me, FetchConfig(), rng),
+        Keyring(
+            KEYRING,
+            news_of(identity.gossip_keys[0]),
+            me,
+            membership.alive,
+            lambda news: trust.is_mesh_key(key_in(news)),
+            rng,
+        ),
+        roster,
+        Reachability(me, ReachConfig(), rng),
+        survive,
+    )

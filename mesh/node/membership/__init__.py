@@ -1,0 +1,12 @@
+"""This node's identity, and what the roster allows each node to do.
+
+trust            which certificates and warrants are valid
+rights           signatures and rights for jobs, edits and audits
+gossip_signer    signatures for gossip records
+credentials      the current certificate and mesh keys
+statements       builds the signed statements of admins
+local_member     applies the roster to this node, and saves it
+admission        decides on join requests
+renewal          renews this node's certificate
+directory        looks up names, sites and addresses
+"""

@@ -1,0 +1,163 @@
+"""Applies the roster to this node, which may be a member, an admin or removed. Saves the roster to disk."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from datetime import UTC, datetime
+from pathlib import Path
+
+from mesh.errors import ExitCode, MeshError
+from mesh.identity.certificates import key_in, parse_der, signed_by
+from mesh.identity.errors import IdentityBroken
+from mesh.identity.files import read_private, write_private
+from mesh.identity.folder import ROSTER_FILE, damage
+from mesh.identity.identity import Identity
+from mesh.identity.keys import has_root_key
+from mesh.model.ids import NodeId
+from mesh.node.membership.credentials import Credentials
+from mesh.node.membership.statements import founding
+from mesh.node.monitoring.event_log import EventLog
+from mesh.roster.roster import RosterChanged
+from mesh.roster.standing import Standing, judge, name_of
+from mesh.wire.codec import BadMessage, decode_record, encode_record
+from mesh.wire.roster import Deed, RosterRecord, Statement
+
+logger = logging.getLogger(__name__)
+
+_MAX_BYTES = 64 << 20
+
+
+class RemovedFromMesh(MeshError):
+    """{who} removed this machine from the mesh {mesh} on {when}, so other nodes no longer share work with it. The
+    other nodes keep what it has rendered. To join again as a new node, run `mesh invite` on an admin's machine,
+    then run `mesh join --code` here and enter the code."""
+
+    kind = "RemovedFromMesh"
+    exit_code = ExitCode.NO_MESH
+
+
+def kept_statements(identity: Identity) -> tuple[Statement, ...]:
+    """Return the saved roster. For the creator of a new mesh, adds the founding statements."""
+    kept = _read(identity.folder) or ()
+    granted = {one.key for one in kept if one.deed is Deed.GRANTED}
+    if identity.can_issue and has_root_key(identity.folder) and identity.public_key not in granted:
+        return (*kept, *founding(identity))
+    return kept
+
+
+def _read(folder: Path) -> tuple[Statement, ...] | None:
+    """Read the saved statements, or return None if the file is damaged. Other nodes have copies."""
+    path = folder / ROSTER_FILE
+    if not path.exists():
+        return ()
+    try:
+        return decode_record(RosterRecord, read_private(path), _MAX_BYTES).statements
+    except (BadMessage, IdentityBroken) as error:
+        logger.warning("%s is damaged and will be fetched again from other nodes: %s.", path, error)
+        return None
+
+
+def keep_statements(identity: Identity, statements: tuple[Statement, ...]) -> None:
+    """Save the roster. Raises OSError."""
+    write_private(identity.folder / ROSTER_FILE, encode_record(RosterRecord(statements)))
+
+
+class LocalMember:
+    def __init__(
+        self,
+        credentials: Credentials,
+        event_log: EventLog,
+        cut: Callable[[Callable[[NodeId], bool]], None],
+        renew: Callable[[], None],
+        out: Callable[[], None],
+    ) -> None:
+        """`cut(predicate)` closes the connections to matching nodes. `renew` triggers a certificate check.
+        `out` stops this node after it has been removed."""
+        self._credentials = credentials
+        self._event_log = event_log
+        self._cut = cut
+        self._renew = renew
+        self._out = out
+        self._ended: frozenset[bytes] = frozenset()
+        self.removal: Statement | None = None
+        """The statement that removed this node, if any."""
+        self.damage = ""
+        """A description of any damage to this node's key files."""
+
+    def look_at_keys(self) -> bool:
+        """Check the key files, and return whether their condition has changed."""
+        before, self.damage = self.damage, damage(self._credentials.identity).rstrip(".")
+        if self.damage not in ("", before):
+            self._event_log.warn("keys-damaged", self.damage)
+        return self.damage != before
+
+    def notice(self, changed: RosterChanged) -> None:
+        """Apply a roster change. This runs before other components are notified."""
+        identity = self._credentials.identity
+        try:
+            keep_statements(identity, changed.statements)
+        except OSError as error:
+            logger.warning("The roster cannot be saved in %s: %s.", identity.folder, error.strerror)
+        self._cut(lambda node: node in changed.out)
+        if changed.standing.ended - self._ended:
+            # The revoked admin may have certified nodes in secret. Valid nodes simply reconnect.
+            self._cut(lambda node: node not in changed.standing.admitted)
+        self.settle(changed.standing, changed.statements)
+
+    def settle(self, standing: Standing, statements: tuple[Statement, ...]) -> None:
+        """Apply this node's status in the roster: stop, change admin rights, or renew the certificate."""
+        identity = self._credentials.identity
+        self._ended = standing.ended
+        self.removal = standing.removed.get(identity.node_id)
+        if self.removal is not None:
+            self._out()
+            return
+        is_admin = identity.public_key in standing.issuers
+        if is_admin != identity.can_issue:
+            self._appoint(statements if is_admin else ())
+        if is_void(self._credentials.identity, standing):
+            self._renew()
+
+    def _appoint(self, statements: tuple[Statement, ...]) -> None:
+        me = self._credentials.identity.public_key
+        grants = [one for one in statements if one.deed is Deed.GRANTED and one.key == me]
+        try:
+            self._credentials.appoint(parse_der(grants[-1].certificate) if grants else None)
+        except OSError as error:
+            logger.warning("This node's new role cannot be saved: %s.", error.strerror)
+            return
+        text = "this machine is now an admin" if grants else "this machine is no longer an admin"
+        self._event_log.say("admin", text)
+
+
+def check_member(identity: Identity) -> None:
+    """Raise RemovedFromMesh if the saved roster shows that this node was removed."""
+    statements = kept_statements(identity)
+    standing = judge(root_of(identity), {name_of(one): one for one in statements})
+    removal = standing.removed.get(identity.node_id)
+    if removal is not None:
+        admins = {one.key: one.name for one in statements if one.deed is Deed.GRANTED}
+        by = admins.get(removal.author) or admins.get(removal.behind)
+        when = datetime.fromtimestamp(removal.at_ms / 1000, UTC)
+        raise RemovedFromMesh(
+            who="An admin" if by is None else f"An admin on {by}",
+            mesh=identity.mesh_name,
+            when=f"{when:%Y-%m-%d at %H:%M} UTC",
+        )
+
+
+def has_let_in(folder: Path) -> bool:
+    """Return whether any node ever joined this mesh by invite. Assumes so if the roster is damaged."""
+    kept = _read(folder)
+    return kept is None or any(one.deed is Deed.ADMITTED and one.invite for one in kept)
+
+
+def is_void(identity: Identity, standing: Standing) -> bool:
+    """Return whether the issuer of this node's certificate has been revoked."""
+    return signed_by(identity.certificate, standing.ended) is not None
+
+
+def root_of(identity: Identity) -> bytes:
+    """Return the root public key, which grants admin rights."""
+    return key_in(identity.root)

@@ -1,0 +1,8 @@
+"""What users and clients can observe of a running node.
+
+event_log          the latest events
+event_messages     formats the state machines' notifications as events
+revision           lets clients wait for a change of status
+progress           keeps displayed progress from moving backwards
+internal_errors    reports bugs without stopping the node
+"""

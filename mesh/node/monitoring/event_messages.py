@@ -1,0 +1,261 @@
+"""Formats the notifications of the state machines as messages for the event log."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
+from mesh.config.values import write_endpoint
+from mesh.gossip import events as gossip
+from mesh.gossip.keyring import KeyInUse
+from mesh.identity.certificates import node_id_of
+from mesh.model.ids import JobId, NodeId, short
+from mesh.model.site_status import site_words
+from mesh.model.units import Unit
+from mesh.model.words import listed
+from mesh.node.monitoring.event_log import EventLog
+from mesh.roster.roster import RosterChanged
+from mesh.sched import notifications as sched
+from mesh.wire.jobs import Edit, EditName, Participation
+from mesh.wire.roster import Deed, Statement
+
+_HOW_DOWN = {
+    gossip.DownReason.DEAD: "died: it stopped answering",
+    gossip.DownReason.LEFT: "left the mesh",
+    gossip.DownReason.REPLACED: "restarted",
+    gossip.DownReason.REMOVED: "is gone: an admin removed it",
+    gossip.DownReason.LOST: "was forgotten: it has been unreachable for too long",
+}
+
+_UNTOLD = (sched.UnitStarted, sched.ResultKnown)
+"""Per-unit notifications are not logged, because short units produce thousands per second."""
+
+
+def count(number: int, thing: str) -> str:
+    """Format a count, as in `1 frame` or `2 frames`."""
+    return f"{number} {thing}" + ("" if number == 1 else "s")
+
+
+class EventFormatter:
+    """`node_name`, `author` and `job_name` return display names. `buckets` returns a job's buckets per
+    frame."""
+
+    def __init__(
+        self,
+        event_log: EventLog,
+        node_name: Callable[[NodeId], str],
+        author: Callable[[Statement], str],
+        job_name: Callable[[JobId], str],
+        buckets: Callable[[JobId], int],
+    ) -> None:
+        self._event_log = event_log
+        self._node = node_name
+        self._author = author
+        self._job = job_name
+        self._buckets = buckets
+        self._silent = False
+
+    @contextmanager
+    def silent(self) -> Iterator[None]:
+        """Suppress messages while saved state is restored, because those events are in the past."""
+        self._silent = True
+        try:
+            yield
+        finally:
+            self._silent = False
+
+    def tell(self, news: object) -> None:
+        """Add a message for `news` if it is relevant to users."""
+        if self._silent or isinstance(news, _UNTOLD):
+            return
+        match news:
+            case gossip.MemberUp(node=node):
+                self._event_log.say("node-up", f"{self._node(node)} is here", node=node)
+            case gossip.MemberDown(node=node, reason=reason):
+                self._event_log.say("node-down", f"{self._node(node)} {_HOW_DOWN[reason]}", node=node)
+            case gossip.MemberQuarantined(node=node):
+                text = f"{self._node(node)} keeps disconnecting; it gets no new work for now"
+                self._event_log.say("node-quarantined", text, node=node)
+            case gossip.MemberReleased(node=node):
+                self._event_log.say("node-released", f"{self._node(node)} is stable again", node=node)
+            case gossip.SiteLost(site=site):
+                text = f"the site {site_words(site)} is unreachable; its nodes continue on their own"
+                self._event_log.say("site-lost", text)
+            case gossip.SiteBack(site=site):
+                self._event_log.say("site-back", f"the site {site_words(site)} is reachable again")
+            case RosterChanged(news=statements):
+                for statement in statements:
+                    deed = f"mesh-{statement.deed.value}"
+                    self._event_log.say(deed, self.done(statement), at_ms=statement.at_ms)
+            case KeyInUse(number=number):
+                self._event_log.say("key-rotated", f"gossip is now encrypted with mesh key {number}")
+            case gossip.IdentityClash(address=address):
+                where = write_endpoint(address)
+                text = f"another process at {where} uses this node's key, so the data folder was copied. Stop one of the two nodes, remove identity and identity.key from its data folder, and join it with a new invite"
+                self._event_log.warn("identity-clash", text)
+            case sched.JobKnown(job=job, manifest=manifest):
+                text = (
+                    f"{manifest.submitter} submitted {manifest.name}: {count(len(manifest.frames), 'frame')}"
+                )
+                self._event_log.say("job-submitted", text, job=job, at_ms=manifest.submitted_ms)
+            case sched.JobDurable(job=job, nodes=nodes):
+                names = listed(self._node(node) for node in nodes)
+                text = f"{self._job(job)} is safe on {names}" if names else f"{self._job(job)} is stored here"
+                self._event_log.say("job-durable", text, job=job)
+            case sched.JobFinished(job=job, failed=failed):
+                text = f"{self._job(job)} is done"
+                if failed:
+                    text = f"{self._job(job)} has ended; {count(failed, 'frame')} failed"
+                self._event_log.say("job-finished", text, job=job)
+            case sched.FrameFailed(job=job, frame=frame):
+                text = f"frame {frame} of {self._job(job)} failed permanently; see: mesh logs {short(job)} {frame}"
+                self._event_log.say("frame-failed", text, job=job)
+            case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):
+                text = f"{self._node(node)} could not render {self._what(job, unit)}: {reason}"
+                self._event_log.say("unit-failed", text, node=node, job=job)
+            case sched.WorkReassigned(job=job, node=lost, buckets=buckets, frames=frames):
+                whose = "unclaimed work" if lost is None else f"{self._node(lost)}'s unfinished work"
+                size = f"{count(frames, 'frame')}, {count(buckets, 'bucket')}"
+                text = f"{whose} on {self._job(job)} was reassigned ({size})"
+                self._event_log.say("work-reassigned", text, node=lost, job=job)
+            case sched.SpeculativeStart(job=job, unit=unit, node=node, helper=helper):
+                text = f"{self._node(node)} is slow on {self._what(job, unit)} of {self._job(job)}; {self._node(helper)} has started it as well"
+                self._event_log.say("speculative-start", text, node=node, job=job)
+            case sched.JobEdited(job=job, edit=edit):
+                text = self.edited(job, edit)
+                self._event_log.say("job-edited", text, node=edit.author, job=job, at_ms=edit.counter)
+            case sched.EditRefused(job=job, edit=edit, sender=node):
+                text = f"{self._node(node)} forwarded a change to {self._job(job)} ({edit.name.value}) that neither its submitter nor an admin signed; it is ignored"
+                self._event_log.say("edit-refused", text, node=node, job=job)
+            case sched.JobRefused(job=job, name=name, sender=node):
+                text = f"{self._node(node)} forwarded the job {name}, which its submitter has not signed; it is ignored"
+                self._event_log.say("job-refused", text, node=node, job=job)
+            case sched.TooManyJobs(submitter=node):
+                text = f"{self._node(node)} has exceeded the limit on jobs from one machine; the newest are ignored"
+                self._event_log.say("too-many-jobs", text, node=node)
+            case sched.AuditDiffers(job=job, renderer=node, auditor=other, unit=unit):
+                text = f"{self._node(other)} and {self._node(node)} render {self._what(job, unit)} of {self._job(job)} differently; a third node will decide which is wrong"
+                self._event_log.say("audit-differs", text, node=node, job=job)
+            case sched.NodeConvicted(job=job, node=node, unit=unit, witnesses=witnesses):
+                names = listed(map(self._node, witnesses))
+                text = f"{self._node(node)} is banned from all jobs: {names} found its {self._what(job, unit)} of {self._job(job)} incorrect. Its results for that job are rendered again; `mesh include` lifts the ban"
+                self._event_log.say("node-convicted", text, node=node, job=job)
+            case sched.SelfConvicted(job=job, unit=unit, witnesses=witnesses):
+                names = listed(map(self._node, witnesses))
+                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {self._job(job)}`"
+                self._event_log.say("self-convicted", text, job=job)
+            case sched.NodePardoned(job=job, node=node, by=by):
+                why = (
+                    "later audits confirmed its results" if by is None else f"{self._node(by)} lifted the ban"
+                )
+                text = (
+                    f"{self._node(node)} may work again after its incorrect result in {self._job(job)}: {why}"
+                )
+                self._event_log.say("node-pardoned", text, node=node, job=job)
+            case sched.ConvictionRefused(job=job, node=node, sender=sender):
+                text = f"{self._node(sender)} reported that {self._node(node)} rendered {self._job(job)} incorrectly, without its witnesses' signatures; it is ignored"
+                self._event_log.say("conviction-refused", text, node=sender, job=job)
+            case sched.EntryRefused(job=job, author=node, sender=sender):
+                text = f"{self._node(sender)} forged an entry of {self._node(node)} for {self._job(job)}; it is ignored. Its software was modified: remove it with `mesh remove {self._node(sender)}`"
+                self._event_log.say("entry-refused", text, node=sender, job=job)
+            case sched.LogContradicted(job=job, author=node):
+                text = f"{self._node(node)} sent conflicting records of {self._job(job)} to different nodes; its further records of that job are ignored"
+                self._event_log.say("log-contradicted", text, node=node, job=job)
+            case sched.PixelsLost(job=job, results=results):
+                text = f"{count(results, 'result')} of {self._job(job)} can no longer be read from this disk; others hold copies, or render them again"
+                self._event_log.say("pixels-lost", text, job=job)
+            case sched.ResultsAway(job=job, frames=frames, nodes=nodes, seconds=seconds):
+                names = listed(map(self._node, nodes))
+                text = f"{count(frames, 'frame')} of {self._job(job)} stored only on {names}; rendering again in {seconds:.0f} s if still offline"
+                self._event_log.say("results-away", text, job=job)
+            case sched.ResultsGivenUp(job=job, frames=frames, nodes=nodes):
+                names = listed(map(self._node, nodes))
+                text = f"{names} did not come back: {count(frames, 'frame')} of {self._job(job)} with no other copy will be rendered again"
+                self._event_log.say("results-given-up", text, job=job)
+            case sched.NodeBlocked(job=job, node=node):
+                text = f"{self._node(node)} is blocked from {self._job(job)}: too many failures"
+                self._event_log.say("node-blocked", text, node=node, job=job)
+
+    def edited(self, job: JobId, edit: Edit) -> str:
+        """Describe an edit to a job."""
+        who, what = self._node(edit.author), self._job(job)
+        match edit.name:
+            case EditName.CANCELLED:
+                return f"{who} cancelled {what}"
+            case EditName.PAUSED:
+                return f"{who} paused {what}" if edit.number else f"{who} resumed {what}"
+            case EditName.RETRY:
+                return f"{who} retried the failed frames of {what}"
+            case EditName.PRIORITY:
+                return f"{who} gave {what} priority {edit.number}"
+            case EditName.CATEGORY:
+                return f"{who} put {what} into category {''.join(edit.words) or 'none'}"
+            case EditName.TAGS:
+                tags = f"nodes tagged {' and '.join(edit.words)}" if edit.words else "any tags"
+                return f"{who} set {what} to run on {tags}"
+            case EditName.ON:
+                return f"{who} set {what} to run on {' or '.join(map(self._node, edit.nodes)) or 'any node'}"
+            case EditName.EXCLUDED:
+                name = self._node(NodeId(edit.subject))
+                excluded = edit.number == Participation.EXCLUDED.value
+                return (
+                    f"{who} excluded {name} from {what}" if excluded else f"{who} included {name} in {what}"
+                )
+            case EditName.LIMIT:
+                return (
+                    f"{who} limited {what} to frames {edit.words[0]}"
+                    if edit.words
+                    else f"{who} removed the frame limit of {what}"
+                )
+            case EditName.AFTER:
+                names = listed(self._job(JobId(bytes.fromhex(word))) for word in edit.words)
+                return f"{who} set {what} to start {f'when {names} is done' if names else 'at once'}"
+            case EditName.KEEPERS:
+                return f"the ledger of {what} moved to other nodes"
+            case _:
+                return f"{who} changed {what} in a way that needs a newer release ({edit.name})"
+
+    def done(self, one: Statement) -> str:
+        """Describe an admin action."""
+        who = self._author(one)
+        match one.deed:
+            case Deed.GRANTED:
+                return f"{who} made {one.name} an admin"
+            case Deed.REVOKED:
+                return f"{who} revoked the admin rights of {one.name}"
+            case Deed.REMOVED:
+                return f"{who} removed {one.name} from the mesh"
+            case Deed.INVITED:
+                return (
+                    f"{who} created an invite ({short(NodeId(one.subject))}) for {count(one.uses, one.role)}"
+                )
+            case Deed.WITHDRAWN:
+                return f"{who} withdrew the invite {short(NodeId(one.subject))}"
+            case Deed.ADMITTED if not one.invite:
+                return f"{one.name} created the mesh"
+            case Deed.ADMITTED:
+                inviter = self._node(node_id_of(one.behind))
+                return f"{who} admitted {one.name} with {inviter}'s invite {short(NodeId(one.invite))}"
+            case Deed.ROTATED:
+                return f"{who} replaced the mesh key; this is number {one.uses}"
+            case _:
+                return f"{who} changed the mesh in a way that needs a newer release ({one.deed})"
+
+    def warn(self, job: JobId, sentence: str) -> None:
+        """Log a warning about a job's scene for its submitter."""
+        self._event_log.say("scene-warning", f"{self._job(job)}: {sentence}", job=job)
+
+    def _what(self, job: JobId, unit: Unit) -> str:
+        return describe(unit, self._buckets(job))
+
+
+def describe(unit: Unit, buckets: int) -> str:
+    """Describe a unit, as in `frame 12` or `frame 12, buckets 8-15 of 40`. The position after the last
+    bucket is the frame's post-processing."""
+    if (unit.start, unit.size) == (buckets, 1):
+        return f"frame {unit.frame}, post-processing"
+    if unit.size >= buckets:
+        return f"frame {unit.frame}"
+    if unit.size == 1:
+        return f"frame {unit.frame}, bucket {unit.start} of {buckets}"
+    return f"frame {unit.frame}, buckets {unit.start}-{unit.stop - 1} of {buckets}"

@@ -1,0 +1,8 @@
+"""Connects the state machines to `mesh/net`, and monitors the network.
+
+transport       sends and receives messages, datagrams and blocks
+routing         the routes and rate limits to other nodes
+reachability    checks whether other sites can dial this node
+monitor         detects network changes, and saves the addresses of peers
+isolation       warns when no peer answers
+"""

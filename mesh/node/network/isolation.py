@@ -1,0 +1,83 @@
+"""Detects that a node has lost all its peers, and explains what was tried and what to check."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from ipaddress import ip_address
+
+from mesh.config.settings import NodeConfig
+from mesh.config.values import write_endpoint
+from mesh.model.status import NodeState
+from mesh.net.discovery.interfaces import all_interfaces, describe_search
+from mesh.net.transport.endpoint import is_name
+from mesh.wire.effects import Address
+
+GRACE_SECONDS = 10.0
+"""Seconds to wait before warning. Running nodes answer within one or two."""
+_NAMED = 4
+_LEFT = " Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone."
+
+
+def misses_others(missed: bool, states: Collection[NodeState]) -> bool:
+    """Return whether peers are expected but none is online.
+
+    `missed` is the previous result, and `states` holds the states of all known peers. A peer that left
+    cleanly is not expected. A dead peer is still expected after it has been forgotten.
+    """
+    if not states:
+        return missed
+    return NodeState.DEAD in states and not {NodeState.ALIVE, NodeState.SUSPECT} & set(states)
+
+
+class IsolationDetector:
+    def __init__(self, config: NodeConfig, port: int, known: Sequence[Address]) -> None:
+        """`known` lists the peer addresses known at start-up, and `port` is this node's port."""
+        self._config = config
+        self._port = port
+        self._known = known
+        self._missed = bool(known)
+        self._since: float | None = None
+        self.sentence = ""
+        """The warning for users. Empty while a peer is online or none is expected."""
+
+    def look(self, others: Sequence[tuple[NodeState, Address]], waiting: bool, now: float) -> bool:
+        """Update the warning, and return whether a new one was raised. `others` lists all known peers, and
+        `waiting` is whether jobs are waiting for them."""
+        self._missed = misses_others(self._missed, {state for state, _ in others})
+        if not self._missed:
+            self._since, self.sentence = None, ""
+            return False
+        self._since = now if self._since is None else self._since
+        if self.sentence or now - self._since < GRACE_SECONDS:
+            return False
+        asked = dict.fromkeys((*(address for _, address in others), *self._known))
+        left = _LEFT if waiting else ""
+        self.sentence = (
+            f"no other node answers.{left} {what_was_tried(self._config, self._port, tuple(asked))}"
+        )
+        return True
+
+
+def what_was_tried(config: NodeConfig, port: int, asked: Sequence[Address]) -> str:
+    """Describe the search and its likely problems. `asked` lists peer addresses, and `port` is our port."""
+    named = [write_endpoint(address) for address in asked[:_NAMED]]
+    if len(asked) > _NAMED:
+        named.append(f"{len(asked) - _NAMED} more")
+    beacons = f" and UDP {config.discovery.port}" if config.discovery.enabled else ""
+    host = config.listen.host
+    lost = (
+        f" This node listens only on {host}, which is not currently an address of this machine."
+        if _is_gone(host)
+        else ""
+    )
+    return (
+        f"Tried {', '.join(named)}, and {describe_search(config.discovery)}.{lost} This node keeps searching. If other nodes "
+        f"are running, check that no firewall blocks TCP and UDP {port}{beacons}."
+    )
+
+
+def _is_gone(host: str) -> bool:
+    """Return whether `host` is a specific address that this machine does not currently have."""
+    if is_name(host) or ip_address(host).is_unspecified or ip_address(host).is_loopback:
+        return False
+    return host not in {interface.address for interface in all_interfaces()}

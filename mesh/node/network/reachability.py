@@ -1,0 +1,126 @@
+"""Runs the reachability checks that `mesh/sites` requests, and logs their results."""
+
+from __future__ import annotations
+
+import logging
+import math
+from collections.abc import Callable
+from functools import partial
+from itertools import product
+
+import trio
+
+from mesh.config.values import Proxies, Proxy, write_endpoint
+from mesh.gossip import events as gossip
+from mesh.identity.identity import Identity
+from mesh.model.ids import NodeId, short
+from mesh.net.relaying.dialer import first_of
+from mesh.net.services import reachability
+from mesh.net.services.admin_requests import Talk
+from mesh.net.transport.tls import check_peer, connected
+from mesh.net.transport.websocket import Broken
+from mesh.node.monitoring.event_log import EventLog
+from mesh.sites.events import NOWHERE, AskToDial, Met, ReachChanged, ReachedAt, Seen, Unseen
+from mesh.sites.ways import Directions
+from mesh.wire.effects import Address
+
+logger = logging.getLogger(__name__)
+
+_MAX_WAITING = 8
+
+
+class ReachabilityProber:
+    def __init__(
+        self,
+        identity: Callable[[], Identity],
+        port: int,
+        advertised: Address | None,
+        directions: Callable[[NodeId], Directions | None],
+        talk: Talk,
+        proxies: Callable[[Address], Proxies],
+        feed: Callable[[object], None],
+        event_log: EventLog,
+        name: Callable[[NodeId], str],
+    ) -> None:
+        """`port` is this node's port, and `advertised` is the configured public address, if any.
+
+        `directions` returns the routes to a node, `talk` connects by any route, and `proxies` returns the
+        proxies for an address. Results are passed to the state machines through `feed`.
+        """
+        self._identity = identity
+        self._port = port
+        self._advertised = advertised
+        self._directions = directions
+        self._talk = talk
+        self._proxies = proxies
+        self._feed = feed
+        self._event_log = event_log
+        self._name = name
+        self._wanted, self._asked = trio.open_memory_channel[AskToDial](_MAX_WAITING)
+        self._greetings, self._greeted = trio.open_memory_channel[Address](_MAX_WAITING)
+
+    def ask(self, effect: AskToDial) -> None:
+        self._wanted.send_nowait(effect)
+
+    def greet(self, address: Address) -> None:
+        """Dial an address that does not answer datagrams, to find out which node is there."""
+        if self._greetings.statistics().current_buffer_used < _MAX_WAITING:
+            self._greetings.send_nowait(address)
+
+    def reached(self, by: NodeId, address: Address) -> None:
+        """Record that the node `by` dialled this node at `address`."""
+        self._feed(ReachedAt(by, address))
+
+    def tell(self, reach: ReachChanged) -> None:
+        """Log how other sites reach this node."""
+        if reach.outside != NOWHERE:
+            text = f"other sites reach this node at {write_endpoint(reach.outside)}"
+        elif reach.via:
+            text = f"others reach this node through {' and '.join(map(self._name, reach.via))}"
+        else:
+            return
+        self._event_log.say("reach", text)
+
+    async def run(self) -> None:
+        """Process the queued checks and dials until cancelled."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._greet)
+            async for wanted in self._asked:
+                self._feed(await self.look(wanted))
+
+    async def _greet(self) -> None:
+        async for address in self._greeted:
+            for proxy in self._proxies(address):
+                try:
+                    async with connected(address, self._identity().client_context(), proxy) as (_, shown):
+                        node = check_peer(shown)
+                except Broken as error:
+                    logger.debug("No node answers at %s: %s.", write_endpoint(address), error)
+                    continue
+                self._feed(Met(node, address))
+                self._feed(gossip.Met(node, address))
+                break
+
+    async def look(self, wanted: AskToDial) -> Seen | Unseen:
+        node, directions = wanted.node, self._directions(wanted.node)
+        if directions is None:
+            return Unseen(node)
+        places = (*([] if self._advertised is None else [self._advertised]), *wanted.places)
+
+        async def straight(address: Address, proxy: Proxy | None) -> Seen:
+            context = self._identity().client_context()
+            sight, round_trip = await reachability.look(node, address, context, self._port, places, proxy)
+            self._feed(Met(node, address))
+            return Seen(node, sight.host, sight.dialled, round_trip)
+
+        if ways := [partial(straight, *way) for way in product(directions.addresses, directions.proxies)]:
+            try:
+                return await first_of(ways, lambda _seen: None)
+            except Broken as error:
+                logger.debug("Node %s did not answer a direct reachability check: %s.", short(node), error)
+        try:
+            sight = await reachability.look_from_afar(node, self._talk, places)
+        except Broken as error:
+            logger.debug("Node %s did not answer a relayed reachability check: %s.", short(node), error)
+            return Unseen(node)
+        return Seen(node, "", sight.dialled, math.inf)

@@ -1,0 +1,94 @@
+"""Keeps the scheduler and the other nodes informed of this node's capacity and current activity."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from mesh.gossip.events import UpdateMeta
+from mesh.identity.keys import has_root_key
+from mesh.model.status import Stage
+from mesh.node.machines.core import NodeCore
+from mesh.node.membership.credentials import Credentials
+from mesh.node.monitoring.revision import Revision
+from mesh.node.presence.metadata import NodeMetadata
+from mesh.node.rendering.engine_discovery import EngineDiscovery
+from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.rendering.installed import Installed
+from mesh.node.storage.stores import Stores
+from mesh.sites.events import ReachChanged
+
+
+class Announcer:
+    def __init__(
+        self,
+        presence: NodeMetadata,
+        core: NodeCore,
+        engine_discovery: EngineDiscovery,
+        rendering: RenderExecutor,
+        stores: Stores,
+        credentials: Credentials,
+        revision: Revision,
+        feed: Callable[[object], None],
+        has_closed_link: Callable[[], bool],
+    ) -> None:
+        self._presence = presence
+        self._core = core
+        self._engine_discovery = engine_discovery
+        self._rendering = rendering
+        self._stores = stores
+        self._credentials = credentials
+        self._revision = revision
+        self._feed = feed
+        self._has_closed_link = has_closed_link
+
+    def offer(self, engines: Sequence[Installed]) -> None:
+        """Announce a new set of installed engines."""
+        self._presence.offer(engines)
+        self._rendering.offer(engines)
+        self._tell_capacity()
+        self.look()
+        self._tell_others()
+        self._revision.bump()
+
+    def room_changed(self) -> None:
+        """Announce that the disk has become full or writable again."""
+        self._tell_capacity()
+        self.look()
+
+    def reached(self, reach: ReachChanged) -> None:
+        """Announce a change of this node's site, or of how other sites reach it."""
+        self._presence.reached(reach)
+        self._tell_others()
+        self._tell_capacity()
+
+    def look(self) -> None:
+        """Announce this node's activity if it has changed."""
+        membership, views = self._core.membership, self._core.scheduler.views
+        mine = [view for view in views.activities() if view.node == membership.me]
+        in_office = bool(membership.offices())
+        root_key = has_root_key(self._credentials.identity.folder)
+        round_trip = self._core.reach.round_trip
+        if self._presence.refresh(
+            mine, self._stage(busy=bool(mine)), round_trip, in_office=in_office, root_key=root_key
+        ):
+            self._tell_others()
+            self._revision.bump()
+
+    def _stage(self, *, busy: bool) -> Stage:
+        if self._stores.room.fault is not None:
+            return Stage.FULL
+        stage = self._rendering.stage
+        if stage is not Stage.READY:
+            return stage
+        if not busy and self._has_closed_link() and self._core.scheduler.views.lacks_far_scene():
+            return Stage.OFF_HOURS
+        if not busy and self._core.scheduler.views.fetches():
+            return Stage.FETCHING
+        return Stage.READY if self._engine_discovery.done else Stage.EXPLORING
+
+    def _tell_capacity(self) -> None:
+        """Report this node's capacity to the scheduler."""
+        self._feed(self._presence.capacity(full=self._stores.room.fault is not None))
+
+    def _tell_others(self) -> None:
+        self._feed(UpdateMeta(self._presence.meta()))

@@ -1,0 +1,48 @@
+"""Detects this machine's renderers in the background, because probing them takes seconds.
+
+Detection repeats, so a renderer that is installed later is offered without a restart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping, Sequence
+
+import trio
+
+from mesh.engines.registry import engines
+from mesh.node.rendering.installed import Installed, installed_engines
+
+_AGAIN_SECONDS = 5.0
+
+
+class EngineDiscovery:
+    """Calls `offer(installed)` after the first scan and after every change. `settings` has a table for
+    each engine, and engines in `without` are left out."""
+
+    def __init__(
+        self,
+        settings: Mapping[str, Mapping[str, object]],
+        without: Collection[str],
+        offer: Callable[[Sequence[Installed]], None],
+    ) -> None:
+        """Raises BadConfig if an engine's settings are invalid."""
+        self._settings = settings
+        self._without = without
+        self._offer = offer
+        self.installed = installed_engines(settings, without)
+        """The engine builds found so far."""
+        self.done = False
+        """Whether the first scan has finished."""
+
+    async def run(self) -> None:
+        while True:
+            found = await trio.to_thread.run_sync(self._explore, abandon_on_cancel=True)
+            if not self.done or found != self.installed:
+                self.done, self.installed = True, found
+                self._offer(found)
+            await trio.sleep(_AGAIN_SECONDS)
+
+    def _explore(self) -> tuple[Installed, ...]:
+        for engine in engines():
+            engine.explore(self._settings.get(engine.name, {}))
+        return installed_engines(self._settings, self._without)

@@ -1,0 +1,328 @@
+"""Performs Render effects: unpacks the scene, runs the engine, stores the pixels and reports the result."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from dataclasses import dataclass
+from errno import EFBIG
+from functools import partial
+from pathlib import Path
+
+import trio
+
+from mesh.blocks.disk import fault
+from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt, DiskFault, NoRoomToUnpack
+from mesh.config.aside import make_folder
+from mesh.engines.contract import Build
+from mesh.engines.host import STOP_SECONDS
+from mesh.engines.hosts import EngineHosts
+from mesh.engines.news import (
+    EngineDone,
+    EngineFailed,
+    EngineNews,
+    EnginePreparing,
+    EngineProgress,
+    EngineWarned,
+)
+from mesh.engines.series import scene_folder
+from mesh.errors import MeshError
+from mesh.model.ids import Digest, JobId
+from mesh.model.status import Stage
+from mesh.model.units import Unit
+from mesh.node.rendering.installed import Installed
+from mesh.node.rendering.scene_folders import SceneFolders
+from mesh.node.storage.blob_writer import BlobNotStored, Outcome
+from mesh.node.storage.disk import NodeDisk
+from mesh.node.storage.free_space import FreeSpaceMonitor
+from mesh.sched.events import DiskDamaged
+from mesh.system import files as system_files
+from mesh.wire.effects import (
+    Attempt,
+    Render,
+    RenderDone,
+    RenderEnded,
+    RenderFailed,
+    RenderPreparing,
+    RenderProgress,
+    Shorten,
+    StopRender,
+    Together,
+)
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class _Running:
+    job: JobId
+    unit: Unit
+    scene: Digest
+    limit: int
+    """The end of the unit, which a Shorten effect can lower."""
+    of_frame: int
+    """The number of buckets in a whole frame."""
+    started: bool = False
+    """Whether the engine has the unit. Until then, its scene is being unpacked."""
+
+
+class RenderExecutor:
+    """Renders units on this node.
+
+    `answer(event)` passes an event to the state machines, `warn(job, message)` logs a warning for users,
+    and `rendered(buckets, of_frame)` counts finished work. `cancelled(job)` returns whether a job was
+    cancelled.
+    """
+
+    def __init__(
+        self,
+        disk: NodeDisk,
+        spool: Path,
+        threads: int,
+        environment: Mapping[str, str],
+        engines: Sequence[Installed],
+        answer: Callable[[object], None],
+        warn: Callable[[JobId, str], None],
+        rendered: Callable[[int, int], None],
+        cancelled: Callable[[JobId], bool],
+        room: FreeSpaceMonitor,
+    ) -> None:
+        self._disk = disk
+        self._scenes, self._pixels = spool / "scenes", spool / "pixels"
+        self._answer = answer
+        self._warn = warn
+        self._rendered = rendered
+        self._cancelled = cancelled
+        self._room = room
+        self._running: dict[Attempt, _Running] = {}
+        self._unpacked = SceneFolders(disk, self._scenes, self._start)
+        self._nursery: trio.Nursery | None = None
+        self._builds: dict[tuple[str, str], Build] = {}
+        self.offer(engines)
+        self.host = EngineHosts(self._pixels, threads, self._hear_all, environment, self._builds)
+
+    def offer(self, engines: Sequence[Installed]) -> None:
+        """Replace the set of available engine builds."""
+        self._builds.clear()
+        self._builds.update({(one.told.name, one.told.build): one.here for one in engines})
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled. First removes any files that a previous run left in the spool."""
+        for folder in (self._scenes, self._pixels):
+            await trio.to_thread.run_sync(system_files.remove_tree, folder)
+            make_folder(folder)
+        async with trio.open_nursery() as nursery:
+            self._nursery = nursery
+            nursery.start_soon(self.host.run)
+            task_status.started()
+
+    def render(self, effect: Render) -> None:
+        manifest, unit = effect.manifest, effect.unit
+        running = _Running(effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions)
+        self._running[effect.attempt] = running
+        folder = scene_folder(self._scenes, manifest, effect.submitter)
+        if effect.pieces or not self._unpacked.has(folder):
+            self._start(self._render_when_unpacked, effect, running, folder)
+        else:
+            self._render(effect, running, folder)
+
+    @property
+    def stage(self) -> Stage:
+        """The preparation stage that this node is in before it produces pixels."""
+        if any(not running.started for running in self._running.values()):
+            return Stage.OPENING
+        return self.host.stage
+
+    def stop(self, effect: StopRender) -> None:
+        running = self._running.pop(effect.attempt, None)
+        if running is not None and running.started:
+            # Unless the job was cancelled, its next unit may follow, so try to keep the scene open.
+            self.host.stop(effect.attempt, 0.0 if self._cancelled(effect.job) else STOP_SECONDS)
+
+    def shorten(self, effect: Shorten) -> None:
+        running = self._running.get(effect.attempt)
+        if running is not None:
+            running.limit = min(running.limit, effect.stop)
+            if running.started:
+                self.host.shorten(effect.attempt, effect.stop)
+
+    def keep_scenes(self, needed: set[Digest]) -> None:
+        """Remove unpacked scenes, except those in `needed` and those that renderers are using or about to
+        use."""
+        self._unpacked.keep(needed | {running.scene for running in self._running.values()}, self.host.folders)
+
+    def _start(self, task: Callable[..., object], *args: object) -> None:
+        assert self._nursery is not None
+        self._nursery.start_soon(task, *args)  # type: ignore[arg-type]
+
+    async def _render_when_unpacked(self, effect: Render, running: _Running, folder: Path) -> None:
+        try:
+            await self._unpacked.unpack(running.scene, folder)
+        except MeshError as error:
+            gone = isinstance(error, BlockAbsent | BlockCorrupt)
+            if isinstance(error, DiskFault):
+                self._room.refused(error)
+            if self._running.pop(effect.attempt, None) is not None:
+                failed = RenderFailed(
+                    running.job,
+                    running.unit,
+                    effect.attempt,
+                    str(error),
+                    scene_gone=gone,
+                    no_room=isinstance(error, NoRoomToUnpack),
+                    unstored=isinstance(error, DiskFault),
+                )
+                self._answer(failed)
+            if gone:
+                self._answer(DiskDamaged())
+            return
+        self._answer(RenderPreparing(running.job, running.unit, effect.attempt))
+        pieces = await self._pieces(effect, running) if effect.pieces else ()
+        self._render(effect, running, folder, pieces)
+
+    def _render(self, effect: Render, running: _Running, folder: Path, pieces: Sequence[Path] = ()) -> None:
+        if self._running.get(effect.attempt) is not running:
+            for piece in pieces:
+                _remove(piece)
+            return
+        running.started = True
+        self.host.render(effect.attempt, effect.manifest, effect.unit, folder, pieces)
+        if running.limit < effect.unit.stop:
+            self.host.shorten(effect.attempt, running.limit)
+
+    async def _pieces(self, effect: Render, running: _Running) -> Sequence[Path]:
+        """Write the inputs of a post-processing step to files.
+
+        An invalid input is left out, and the renderer renders that part again. If an input is lost or the
+        disk is full, the attempt fails so that the step is rescheduled.
+        """
+        most = effect.manifest.picture.payload_bytes
+        files: list[Path] = []
+        for number, pixels in enumerate(effect.pieces):
+            file = self._pixels / f"{effect.attempt}-{number}.piece"
+            files.append(file)
+            try:
+                await self._disk.get_file(pixels, file, most)
+            except BadRecipe:
+                _remove(files.pop())
+            except (BlockAbsent, BlockCorrupt, DiskFault, OSError) as error:
+                if isinstance(error, OSError) and error.errno == EFBIG:
+                    _remove(files.pop())
+                    continue
+                if self._running.pop(effect.attempt, None) is not None:
+                    self._answer(
+                        RenderFailed(running.job, running.unit, effect.attempt, str(error), unstored=True)
+                    )
+                if isinstance(error, BlockAbsent | BlockCorrupt):
+                    self._answer(DiskDamaged())
+                else:
+                    self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
+                break
+        return files
+
+    def _hear_all(self, news: Sequence[EngineNews]) -> None:
+        events = [event for each in news if (event := self._hear(each)) is not None]
+        if events:
+            self._answer(Together(tuple(events)))
+
+    def _hear(self, news: EngineNews) -> RenderProgress | RenderPreparing | RenderEnded | None:
+        """Handle an engine event, and return the event to pass to the state machines immediately, if any."""
+        running = self._running.get(news.attempt)
+        if running is None:
+            if isinstance(news, EngineDone) and isinstance(news.payload, Path):
+                _remove(news.payload)
+            return None
+        match news:
+            case EngineProgress(attempt=attempt, fraction=fraction):
+                return RenderProgress(running.job, running.unit, attempt, fraction)
+            case EnginePreparing(attempt=attempt):
+                return RenderPreparing(running.job, running.unit, attempt)
+            case EngineWarned(sentence=sentence):
+                self._warn(running.job, sentence)
+            case EngineDone(payload=bytes(payload)):
+                self._disk.blob_writer.put(running.job, payload, partial(self._stored, news, running))
+                return RenderEnded(running.job, news.unit, news.attempt, len(payload), news.seconds)
+            case EngineDone(payload=Path() as payload):
+                self._start(self._store, news, payload, running)
+                return RenderEnded(running.job, news.unit, news.attempt, _size_of(payload), news.seconds)
+            case EngineFailed():
+                self._start(self._report, news, running)
+        return None
+
+    def _stored(self, news: EngineDone, running: _Running, outcome: Outcome) -> RenderDone | RenderFailed:
+        """Return the event for a small payload's outcome. The scheduler ignores it if the unit was
+        stopped."""
+        self._running.pop(news.attempt, None)
+        if isinstance(outcome, BlobNotStored):
+            return RenderFailed(running.job, running.unit, news.attempt, outcome.reason, unstored=True)
+        assert isinstance(news.payload, bytes)
+        self._count(news, running)
+        size = len(news.payload)
+        return RenderDone(
+            running.job, news.unit, news.attempt, outcome.root, size, news.seconds, outcome.block
+        )
+
+    def _count(self, news: EngineDone, running: _Running) -> None:
+        if running.of_frame:
+            self._rendered(news.unit.size, running.of_frame)
+
+    async def _store(self, news: EngineDone, payload: Path, running: _Running) -> None:
+        try:
+            pixels, size = await self._disk.put_file(payload)
+        except (DiskFault, OSError) as error:
+            self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
+            answer: RenderDone | RenderFailed = RenderFailed(
+                running.job, running.unit, news.attempt, str(error), unstored=True
+            )
+        else:
+            answer = RenderDone(running.job, news.unit, news.attempt, pixels, size, news.seconds)
+            self._count(news, running)
+        finally:
+            _remove(payload)
+        if self._running.pop(news.attempt, None) is not None:
+            self._answer(answer)
+
+    async def _report(self, news: EngineFailed, running: _Running) -> None:
+        if not news.scene_needs and not news.unit_needs and await self._room.look() is not None:
+            # A full disk is the real cause, whatever error the engine reports.
+            if self._running.pop(news.attempt, None) is not None:
+                self._answer(
+                    RenderFailed(running.job, running.unit, news.attempt, news.reason, unstored=True)
+                )
+            return
+        log: Digest | None = None
+        if news.log:
+            with_log = _once(news.log.encode())
+            try:
+                log, _ = await self._disk.put_stream(with_log)
+            except DiskFault:
+                # Report the failure even if its log cannot be stored.
+                log = None
+        if self._running.pop(news.attempt, None) is not None:
+            self._answer(
+                RenderFailed(
+                    running.job,
+                    running.unit,
+                    news.attempt,
+                    news.reason,
+                    log,
+                    news.retryable,
+                    scene_needs=news.scene_needs,
+                    unit_needs=news.unit_needs,
+                )
+            )
+
+
+def _size_of(payload: Path) -> int:
+    try:
+        return payload.stat().st_size
+    except OSError:
+        return 0  # storing the payload will report the error
+
+
+def _remove(payload: Path) -> None:
+    payload.unlink(missing_ok=True)
+
+
+async def _once(data: bytes) -> AsyncIterator[bytes]:
+    yield data

@@ -1,0 +1,49 @@
+"""Unpacks scenes into folders for renderers, and removes the folders when they are no longer needed."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+
+import trio
+
+from mesh.model.ids import Digest
+from mesh.node.storage.disk import NodeDisk
+
+
+class SceneFolders:
+    def __init__(self, disk: NodeDisk, scenes: Path, start: Callable[..., None]) -> None:
+        """Each scene gets a folder under `scenes`. The scenes of a series share a parent folder
+        (`mesh/engines/series.py`). `start(task, *arguments)` runs a task in the background."""
+        self._disk = disk
+        self._scenes = scenes
+        self._start = start
+        self._locks: dict[Path, trio.Lock] = {}
+        self._roots: dict[Path, Digest] = {}
+        """The root digest of each completely unpacked folder, oldest first."""
+        self._numbers = count()
+
+    def has(self, folder: Path) -> bool:
+        return folder in self._roots and folder.exists()  # a user or a cleanup job may delete it
+
+    async def unpack(self, root: Digest, folder: Path) -> None:
+        """Unpack the scene `root` into `folder`. Raises the errors of `BlockStore.materialise`."""
+        async with self._locks.setdefault(folder, trio.Lock()):
+            series = [each for each in self._roots.items() if each[0].parent == folder.parent != self._scenes]
+            await self._disk.materialise(root, folder, series[-1] if series else None)
+            self._roots[folder] = root
+
+    def keep(self, roots: Collection[Digest], folders: Collection[Path]) -> None:
+        """Remove all unpacked scenes except those in `roots` or `folders`."""
+        for folder, lock in list(self._locks.items()):
+            if lock.locked() or folder in folders or self._roots.get(folder) in roots:
+                continue
+            del self._locks[folder]
+            self._roots.pop(folder, None)
+            # Rename first, because the scene may be needed again while its files are being deleted.
+            with suppress(OSError):
+                gone = folder.rename(self._scenes / f".gone-{next(self._numbers)}")
+                self._start(trio.to_thread.run_sync, shutil.rmtree, gone, True)

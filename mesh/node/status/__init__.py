@@ -1,0 +1,7 @@
+"""Status for the control API, built on request from a running node.
+
+report          the status of the mesh, its nodes and its jobs
+wait_reasons    why a job is not progressing, and what to do about it
+site_report     sites, relays and links (`mesh sites`)
+site_check      connection tests within and between sites (`mesh sites check`)
+"""

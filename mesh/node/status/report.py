@@ -1,0 +1,304 @@
+"""Builds the status snapshots for users and programs from the state machines' views."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import partial
+
+from mesh.config.values import write_endpoint
+from mesh.gossip.events import Member
+from mesh.identity.certificates import utc_now
+from mesh.identity.renewal import warning
+from mesh.identity.warrants import expiry_of
+from mesh.model.features import UNANNOUNCED_RELEASE, feature_names
+from mesh.model.frames import format_frames, frames_in_words
+from mesh.model.ids import JobId, NodeId, short
+from mesh.model.site_status import site_words
+from mesh.model.status import (
+    ActivityStatus,
+    FrameStatus,
+    JobState,
+    JobStatus,
+    MeshStatus,
+    NodeState,
+    NodeStatus,
+    ShareStatus,
+    Stage,
+)
+from mesh.model.words import duration, listed
+from mesh.node.monitoring.event_messages import describe
+from mesh.node.runtime import Node
+from mesh.node.status.wait_reasons import WaitReasons
+from mesh.sched.trust.convictions import case
+from mesh.sched.view_types import ActivityView, JobView
+from mesh.sites.events import NOWHERE
+from mesh.system.confined import Confined
+from mesh.wire.effects import Address
+from mesh.wire.trust import Conviction
+
+SHOWN_EVENTS = 50
+_PREPARING: dict[int, str] = {
+    Stage.READY: "",
+    Stage.FETCHING: "fetching the scene",
+    Stage.OFF_HOURS: "waiting for the hours of its link",
+    Stage.OPENING: "opening the scene",
+    Stage.COMPILING: "compiling the renderer",
+    Stage.FULL: "no room on its disk",
+    Stage.EXPLORING: "looking for renderers",
+}
+SHOWN_FAILURES = 5
+
+
+def mesh_status(node: Node) -> MeshStatus:
+    """Return the complete status, for the live view."""
+    known = node.core.scheduler.views
+    views = {job: view for job in known.jobs() if (view := known.job(job)) is not None}
+    told = reasons(node, views.get)
+    usage = node.disk.store.usage()
+    jobs = tuple(job_status(node, view, told) for view in views.values())
+    return MeshStatus(
+        mesh=short(node.identity.fingerprint),
+        name=node.identity.mesh_name,
+        me=node.me.hex(),
+        revision=node.revision.number,
+        nodes=node_statuses(node),
+        jobs=jobs,
+        events=node.event_log.newest(SHOWN_EVENTS),
+        cache_bytes=usage.bytes,
+        cache_limit_bytes=usage.capacity,
+        frames_a_minute=pace(jobs),
+        alone=node.network_monitor.alone,
+    )
+
+
+def pace(jobs: Iterable[JobStatus]) -> float:
+    """Return the total rate of the running jobs in frames per minute."""
+    return sum(
+        (1.0 - job.fraction) * job.frames_total / job.eta_seconds * 60
+        for job in jobs
+        if job.eta_seconds and job.state is JobState.RUNNING
+    )
+
+
+def node_statuses(node: Node) -> tuple[NodeStatus, ...]:
+    """Return the status of this node, followed by the others sorted by name."""
+    doing: dict[NodeId, list[ActivityView]] = {}
+    for view in node.core.scheduler.views.activities():
+        doing.setdefault(view.node, []).append(view)
+    members = sorted(
+        node.core.membership.members(), key=lambda one: (one.node != node.me, one.name, one.node)
+    )
+    return tuple(_node_status(node, member, doing.get(member.node, [])) for member in members)
+
+
+def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeStatus:
+    meta = member.meta
+    here = member.state in (NodeState.ALIVE, NodeState.SUSPECT)
+    return NodeStatus(
+        node=member.node.hex(),
+        short=short(member.node),
+        name=member.name,
+        state=member.state,
+        is_me=member.node == node.me,
+        address=write_endpoint(_address(node, member)),
+        site=meta.site,
+        tags=meta.tags,
+        engines=tuple(f"{engine.name} {engine.build}" for engine in meta.engines),
+        slots=meta.slots,
+        load=meta.load / 255,
+        rtt_ms=None if member.rtt is None or member.out_of_reach else member.rtt * 1000,
+        seen_seconds=member.seen or 0.0,
+        activities=tuple(_activity(node, view) for view in doing) if here else (),
+        frames_done=meta.frames_done,
+        buckets_done=meta.buckets_done,
+        distrusted=verdicts(node, member.node),
+        exclusive=meta.exclusive,
+        preparing=_PREPARING.get(meta.stage, "getting ready") if here else "",
+        exploring=here and meta.stage == Stage.EXPLORING,
+        offers=tuple(" ".join(engine.offers) for engine in meta.engines),
+        key_trouble=(node.local_member.damage if member.node == node.me else "")
+        or _expiry(member, here=here),
+        confined=str(Confined.from_byte(meta.confined)),
+        role=node.trust.role_of(member.node, member.warrant),
+        through=_through(node, member) if here else "",
+        out_of_reach=here and member.out_of_reach,
+        release=meta.release if meta.features else UNANNOUNCED_RELEASE,
+        features=feature_names(meta.features),
+    )
+
+
+def _address(node: Node, member: Member) -> Address:
+    """Return the address at which this node would dial the member."""
+    outside = member.meta.outside
+    return outside if outside != NOWHERE and _is_outside(node, member) else member.address
+
+
+def _through(node: Node, member: Member) -> str:
+    """Return the name of the relay that connections to the member use or would use."""
+    relay = node.transport.relay_to(member.node)
+    if relay is None and member.meta.via and _is_outside(node, member):
+        me = node.core.membership.view(node.me)
+        dialled_us = node.transport.connected(member.node) and me is not None and me.meta.outside != NOWHERE
+        relay = None if dialled_us else node.core.membership.node_of(member.meta.via[0])
+    return "" if relay is None else node.directory.node_name(relay)
+
+
+def _is_outside(node: Node, member: Member) -> bool:
+    me = node.core.membership.view(node.me)
+    return me is not None and me.meta.site != member.meta.site
+
+
+def _expiry(member: Member, *, here: bool) -> str:
+    return warning(member.name, expiry_of(member.warrant), utc_now()) if here and member.warrant else ""
+
+
+def verdicts(node: Node, convicted: NodeId) -> tuple[str, ...]:
+    """Describe a node's bans, with one message for each job in which it produced an incorrect result."""
+    return tuple(
+        _verdict(node, convicted, one) for one in node.core.scheduler.convictions.standing(convicted)
+    )
+
+
+def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
+    unit, witnesses = case(conviction)
+    job, name = node.directory.job_name(conviction.job), node.directory.node_name(convicted)
+    manifest = node.core.scheduler.views.manifest(conviction.job)
+    what = describe(unit, 1 if manifest is None else manifest.grid.count)
+    names = listed(map(node.directory.node_name, witnesses))
+    return f"{name} is banned: {names} found its {what} of {job} incorrect; `mesh include {job} {name}` lifts the ban"
+
+
+def _activity(node: Node, view: ActivityView) -> ActivityStatus:
+    return ActivityStatus(
+        job=view.job.hex(),
+        job_name=node.directory.job_name(view.job),
+        frame=view.unit.frame,
+        buckets=(view.unit.start, view.unit.stop),
+        of_buckets=view.buckets,
+        fraction=view.fraction,
+        what=describe(view.unit, view.buckets),
+    )
+
+
+def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) -> WaitReasons:
+    """Create the explainer for waiting jobs. Pass `job` to reuse job views that were already built."""
+    look_up = job or node.core.scheduler.views.job
+    return WaitReasons(
+        node.directory.node_name,
+        look_up,
+        node.directory.renders,
+        node.rights.steers,
+        node.directory.sites,
+        node.directory.off_hours,
+        node.directory.out_of_reach,
+        partial(_stays_here, node),
+    )
+
+
+def _stays_here(node: Node, view: JobView) -> bool:
+    if view.submitter != node.me or not node.routing.has_closed_link():
+        return False
+    able = view.on or node.directory.living_in(view.policy.site)
+    return bool(able) and all(map(node.routing.is_closed, able))
+
+
+def job_status(node: Node, view: JobView, told: WaitReasons | None = None) -> JobStatus:
+    manifest, picture = view.manifest, view.manifest.picture
+    under_way = sum(activity.fraction * activity.unit.size for activity in view.activities)
+    told = told or reasons(node)
+    waiting = told.why(view)
+    return JobStatus(
+        job=view.job.hex(),
+        short=short(view.job),
+        name=manifest.name,
+        submitter=manifest.submitter,
+        submitted_ms=manifest.submitted_ms,
+        state=view.state,
+        engine=manifest.engine,
+        build=manifest.build,
+        frames=format_frames(manifest.frames),
+        frames_total=len(manifest.frames),
+        frames_done=view.frames_done,
+        frames_failed=view.frames_failed,
+        buckets_total=view.buckets_total,
+        buckets_done=view.buckets_done,
+        fraction=node.progress.shown(
+            view.job, view.buckets_done, min(1.0, (view.buckets_done + under_way) / view.buckets_total)
+        ),
+        elapsed_seconds=view.elapsed,
+        eta_seconds=view.eta if (view.buckets_done or under_way) and not waiting else None,
+        durable=view.durable,
+        shares=tuple(
+            ShareStatus(
+                share.node.hex(),
+                node.directory.node_name(share.node),
+                share.frames,
+                share.buckets,
+                share.seconds,
+                share.redone,
+            )
+            for share in view.shares
+        ),
+        width=picture.width,
+        height=picture.height,
+        samples=manifest.traits.samples,
+        failures=failures(node, view)[:SHOWN_FAILURES],
+        priority=view.priority,
+        category=view.category,
+        tags=view.tags,
+        on=tuple(map(node.directory.node_name, view.on)),
+        excluded=tuple(map(node.directory.node_name, view.excluded)),
+        blocked=tuple(map(node.directory.node_name, view.blocked)),
+        distrusted=tuple(map(node.directory.node_name, view.distrusted)),
+        verdicts=tuple(verdict for one in view.distrusted for verdict in verdicts(node, one)),
+        left_out=tuple(
+            f"{site_words(site)}: the scene would take {duration(seconds)} more to get there, longer than the job"
+            for site, seconds in view.too_far
+        ),
+        checked=view.checked,
+        speculated=view.speculated,
+        usage=view.usage,
+        limit=view.limit,
+        order=view.policy.order.value,
+        chunk=view.policy.chunk,
+        site=view.policy.site,
+        memory_bytes=view.policy.memory_bytes,
+        after=tuple(_job(node, job) for job in view.after),
+        waiting=waiting,
+        steered_on=told.steered_on(view.submitter),
+        files=picture.files,
+    )
+
+
+def _job(node: Node, job: JobId) -> str:
+    name = node.directory.job_name(job)
+    return name if name == short(job) else f"{name} ({short(job)})"
+
+
+def frame_statuses(node: Node, job: JobId, after: int, most: int) -> tuple[tuple[FrameStatus, ...], int]:
+    """Return the frame statuses after the first `after`, and the position to continue from."""
+    found, seen = node.core.scheduler.views.frames(job, after, most)
+    statuses = (
+        FrameStatus(
+            format_frames(each.frames),
+            each.done,
+            each.failed,
+            tuple(map(node.directory.node_name, each.nodes)),
+            each.fraction,
+        )
+        for each in found
+    )
+    return tuple(statuses), seen
+
+
+def failures(node: Node, view: JobView) -> tuple[str, ...]:
+    """Describe the remembered failures, newest first. Frames that failed in the same way share a message."""
+    count = view.manifest.grid.count
+    alike: dict[tuple[NodeId, str, str], list[int]] = {}
+    for failure in reversed(view.failures):
+        part = "" if failure.unit.size >= count else describe(failure.unit, count)
+        alike.setdefault((failure.node, failure.reason, part), []).append(failure.unit.frame)
+    return tuple(
+        f"{part or frames_in_words(frames)} on {node.directory.node_name(where)}: {reason}"
+        for (where, reason, part), frames in alike.items()
+    )

@@ -1,0 +1,286 @@
+"""Explains why a job is not progressing: what it waits for, for how long, and what the user can do."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+from mesh.model.features import Feature, feature_names
+from mesh.model.ids import JobId, NodeId, short
+from mesh.model.sites import is_in
+from mesh.model.status import JobState
+from mesh.model.words import duration, listed, percent
+from mesh.sched.view_types import JobView, Obstacle, QueueView
+
+_NAMED = 2
+"""Maximum number of jobs or nodes that a message lists by name."""
+
+
+@dataclass(frozen=True, slots=True)
+class WaitReasons:
+    """The information beyond the job itself that an explanation needs."""
+
+    node_name: Callable[[NodeId], str]
+    job: Callable[[JobId], JobView | None]
+    """Looks up other jobs."""
+    renders: Callable[[NodeId], bool] = lambda _node: True
+    """Returns whether a node has any engine."""
+    steers: Callable[[NodeId], bool] = lambda _submitter: True
+    """Returns whether this node may manage the jobs of a submitter."""
+    sites: Callable[[], Iterable[str]] = tuple
+    """Returns the paths of all sites."""
+    off_hours: Callable[[tuple[NodeId, ...]], Iterable[str]] = lambda _among: ()
+    """Returns the sites where one of these nodes (or any, if none is given) waits for transfer hours."""
+    out_of_reach: Callable[[], Iterable[str]] = tuple
+    """Returns the unreachable sites."""
+    stays_here: Callable[[JobView], bool] = lambda _view: False
+    """Returns whether a local job can run only at sites whose links are outside their transfer hours."""
+
+    def why(self, view: JobView) -> str:
+        """Return the explanation, or an empty string if nothing blocks the job."""
+        waits = view.waits
+        if view.state is JobState.PAUSED:
+            return f"it is paused; resume it with: {self.command(view, 'resume')}"
+        if view.state in (JobState.DONE, JobState.FAILED, JobState.CANCELLED):
+            return ""
+        if waits.forgotten:
+            return f"it ended while this node was offline, and the other nodes have forgotten it; render it again with: {self.command(view, 'retry')}"
+        if waits.away:
+            return self._away(view)
+        if waits.elsewhere:
+            return f"no other node answers, and others may be rendering it; continue it here with: mesh retry {short(view.job)}"
+        if waits.after:
+            return self._after(view, waits.after[0])
+        if waits.limited:
+            edit = self.command(view, "edit", "--frames all")
+            return f"only frames {view.limit} may be rendered for now; render the rest with: {edit}"
+        if waits.obstacles and view.policy.site and (lost := self._within(view, self.out_of_reach())):
+            return f"{lost} is unreachable; the job continues when that site is back"
+        if waits.obstacles and view.on and not any(map(self.renders, view.on)):
+            return self._nothing_renders(view)
+        if {one for one, _ in waits.obstacles} == {Obstacle.BUILD}:
+            return (
+                f"the renderer has changed since it was submitted, and no online node has "
+                f"{view.manifest.build} any more; render it again with: mesh resubmit {short(view.job)}"
+            )
+        if {one for one, _ in waits.obstacles} == {Obstacle.FEATURES}:
+            return (
+                f"it needs {_features(view)}, which no render node has; upgrade one to the release "
+                f"that {self.node_name(view.submitter)} runs (`mesh nodes` shows the releases)"
+            )
+        if {one for one, _ in waits.obstacles} == {Obstacle.FULL}:
+            return "no eligible node has free disk space; the job continues when one does"
+        if waits.obstacles:
+            return f"no online node can render it: {self._obstacles(view)}; start one that can{self._let_in(view)}"
+        if waits.scene_lost:
+            return (
+                f"its scene is damaged on the disk of {self.node_name(view.submitter)}, and no other online node has "
+                f"it; submit the same scene again to let both jobs continue, or cancel this one with: {self.command(view, 'cancel')}"
+            )
+        if waits.scene:
+            return f"no online node has its scene; bring back {self.node_name(view.submitter)}, which submitted it"
+        if waits.behind != QueueView():
+            return self._behind(view, waits.behind)
+        return self._off_hours(view) if view.state is JobState.WAITING else ""
+
+    def _off_hours(self, view: JobView) -> str:
+        if self.stays_here(view):
+            return "this site's link is outside its transfer hours; `mesh sites` shows when they begin"
+        sites = self._within(view, self.off_hours(view.on))
+        return (
+            sites
+            and f"the link to {sites} is outside its transfer hours; `mesh sites` there shows when they begin"
+        )
+
+    def _within(self, view: JobView, sites: Iterable[str]) -> str:
+        """List those of `sites` at which the job may be rendered."""
+        return ", ".join(site for site in sites if is_in(view.policy.site, site))
+
+    def command(self, view: JobView, name: str, options: str = "") -> str:
+        """Format `mesh NAME JOB OPTIONS`, and add where to run it if this node lacks the right."""
+        words = " ".join(filter(None, ("mesh", name, short(view.job), options)))
+        elsewhere = self.steered_on(view.submitter)
+        return f"{words} (on {elsewhere})" if elsewhere else words
+
+    def steered_on(self, submitter: NodeId) -> str:
+        """Name the nodes that can manage the jobs of `submitter`. Returns an empty string if this node
+        can."""
+        return (
+            "" if self.steers(submitter) else f"{self.node_name(submitter)}, or a node that can invite others"
+        )
+
+    def _behind(self, view: JobView, behind: QueueView) -> str:
+        """Explain which jobs occupy the nodes, how far they are, and which rule puts them first."""
+        others = [other for other in map(self.job, behind.jobs) if other is not None]
+        names = [
+            f"{_name(other)} of {other.manifest.submitter}, {_progress(other)}" for other in others[:_NAMED]
+        ]
+        if len(others) > _NAMED:
+            names[_NAMED - 1 :] = ["other jobs"]
+        few = 0 < len(behind.nodes) <= _NAMED
+        who = listed(map(self.node_name, behind.nodes)) if few else "the nodes"
+        parts = (
+            [f"{who} {'is' if len(behind.nodes) == 1 else 'are'} working on {', and '.join(names)}"]
+            if names
+            else []
+        )
+        if behind.over_quota:
+            parts.append("its user has reached the limit on nodes per user (user_nodes in mesh.toml)")
+        greatest = max((other.priority for other in others), default=0)
+        if greatest > view.priority:
+            edit = self.command(view, "edit", f"--priority {greatest}")
+            parts.append(
+                f"jobs of priority {greatest} get more turns than this one of priority {view.priority}: {edit}"
+            )
+        elif others:
+            parts.append("jobs take turns, and a running frame is finished first")
+        if behind.idle:
+            parts.append(f"of the idle nodes, {self._reasons(view, behind.idle)}")
+        return "; ".join(parts)
+
+    def _away(self, view: JobView) -> str:
+        """Explain that all frames are rendered, but some are only on offline nodes."""
+        waits = view.waits
+        frames = "a frame of it is" if waits.away_frames == 1 else f"{waits.away_frames} frames of it are"
+        names = listed(map(self.node_name, waits.away))
+        held = f"{frames} only on {names}, away for {duration(waits.away_for)}"
+        retry = f"mesh retry {short(view.job)}"  # any node may retry frames that are offline
+        if waits.obstacles:
+            reasons = f"{self._obstacles(view)}{self._let_in(view)}"
+            return f"{held}; bring one back, because no online node can render that again: {reasons}"
+        if waits.away_seconds is None:
+            return f"{held}; bring one back, or render that again with: {retry}"
+        if waits.away_seconds < 1:
+            return f"{held}; that will be rendered again"
+        return (
+            f"{held}; that will be rendered again in {duration(waits.away_seconds)}, or at once with: {retry}"
+        )
+
+    def _after(self, view: JobView, other: JobId) -> str:
+        """Explain a dependency on another job. If that job cannot finish, offer the user a choice."""
+        before = self.job(other)
+        anyway = self.command(view, "edit", "--after none")
+        if before is None:
+            return f"it starts after job {short(other)}, which no node here knows; start it anyway with: {anyway}"
+        name = _name(before)
+        if before.state is JobState.CANCELLED:
+            return f"it starts after {name}, which is cancelled; start it anyway with: {anyway}"
+        if before.state is JobState.FAILED:
+            frames = "a frame" if before.frames_failed == 1 else f"{before.frames_failed} frames"
+            retry = self.command(before, "retry")
+            return f"it starts after {name}, of which {frames} failed; try again with: {retry}, or start this job anyway with: {anyway}"
+        if before.waits.after:
+            return f"it starts when {name} is done, which itself waits for another job"
+        reason = self.why(before)
+        return f"it starts when {name} is done" + (
+            f", which is also waiting: {reason}" if reason else f": {_progress(before)}"
+        )
+
+    def _nothing_renders(self, view: JobView) -> str:
+        """Explain that the job is restricted to nodes that do not render, as with `--on local` on such a
+        node."""
+        names = listed(map(self.node_name, view.on))
+        verb = "renders" if len(view.on) == 1 else "render"
+        return f"it may run only on {names}, which {verb} nothing (mesh join --no-render); allow other nodes with: {self.command(view, 'edit', '--on any')}"
+
+    def _let_in(self, view: JobView) -> str:
+        """Return `, or: ` and a command that makes more nodes eligible, or an empty string if there is
+        none."""
+        kept_out = dict(view.waits.obstacles)
+        if Obstacle.DISK in kept_out:
+            return f", or: free some disk space, then {self.command(view, 'retry')}"
+        for one, name, options in (
+            (Obstacle.EXCLUDED, "include", "NODE"),
+            (Obstacle.TAGS, "edit", "--tags ''"),
+            (Obstacle.NODES, "edit", "--on any"),
+            (Obstacle.RESERVED, "edit", "--on NODE"),
+        ):
+            if one in kept_out:
+                return f", or: {self.command(view, name, options)}"
+        if Obstacle.SITE in kept_out:
+            others = ", ".join(site for site in self.sites() if site != view.policy.site)
+            how = f"for an existing site ({others})" if others else "without --site"
+            return f", or submit it again {how} and cancel this job with: {self.command(view, 'cancel')}"
+        return f", or: mesh resubmit {short(view.job)}" if Obstacle.BUILD in kept_out else ""
+
+    def _obstacles(self, view: JobView) -> str:
+        return self._reasons(view, view.waits.obstacles)
+
+    def _reasons(self, view: JobView, kept_out: Iterable[tuple[Obstacle, int]]) -> str:
+        return ", ".join(self._reason(view, one, count) for one, count in kept_out)
+
+    def _reason(self, view: JobView, one: Obstacle, count: int) -> str:
+        singular = count == 1
+        manifest = view.manifest
+        match one:
+            case Obstacle.FEATURES:
+                return f"{count} {'runs' if singular else 'run'} a release without {_features(view)}"
+            case Obstacle.ENGINE:
+                verb = "does" if singular else "do"
+                return f"{count} {verb} not render with the engine {manifest.engine}"
+            case Obstacle.BUILD:
+                return f"{count} {'lacks' if singular else 'lack'} {manifest.engine} {manifest.build}"
+            case Obstacle.NEEDS:
+                return f"{count} {'has' if singular else 'have'} no {' and '.join(manifest.needs)} for it"
+            case Obstacle.QUARANTINED:
+                return f"{count} {'is' if singular else 'are'} in quarantine for disconnecting repeatedly"
+            case Obstacle.NODES:
+                names = listed(map(self.node_name, view.on))
+                return (
+                    f"{count} {'is' if singular else 'are'} left out because the job is restricted to {names}"
+                )
+            case Obstacle.TAGS:
+                tags = listed(view.tags)
+                return f"{count} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"
+            case Obstacle.SITE:
+                return f"{count} {'is' if singular else 'are'} outside the site {view.policy.site}"
+            case Obstacle.MEMORY:
+                return _memory(view, count)
+            case Obstacle.FULL:
+                return f"{count} {'has a full disk' if singular else 'have full disks'}"
+            case Obstacle.DISK:
+                return f"{count} {'has' if singular else 'have'} too little disk space for its scene's files"
+            case Obstacle.RESERVED:
+                return f"{count} {'works only for jobs that ask for it' if singular else 'work only for jobs that ask for them'}"
+            case Obstacle.EXCLUDED:
+                return f"{count} {'is' if singular else 'are'} excluded from it"
+            case Obstacle.DISTRUSTED:
+                return f"{count} {'was' if singular else 'were'} banned for incorrect results"
+            case Obstacle.BLOCKED:
+                return f"{count} {'is' if singular else 'are'} blocked after failures"
+
+
+def _name(view: JobView) -> str:
+    return f"{view.manifest.name} ({short(view.job)})"
+
+
+def _features(view: JobView) -> str:
+    """The features that the job needs. The basic one is named only if there is no other."""
+    names = feature_names(view.manifest.features & ~Feature.EXTENSIBLE_RECORDS or Feature.EXTENSIBLE_RECORDS)
+    return f"the feature{'s' * (len(names) > 1)} {listed(names)}"
+
+
+def _progress(view: JobView) -> str:
+    """Format progress, as in `43 % done, 2:10 left`."""
+    done = view.buckets_done + sum(one.fraction * one.unit.size for one in view.activities)
+    left = f", {duration(view.eta)} left" if done and view.eta is not None else ""
+    return f"{percent(done / view.buckets_total).strip()} done{left}"
+
+
+def _memory(view: JobView, count: int) -> str:
+    """Compare the memory that the job needs with what the nodes have."""
+    has = "has" if count == 1 else "have"
+    if view.memory > view.policy.memory_bytes:
+        there = f"{_gigabytes(view.waits.memory)} GB of memory{' at most' * (count > 1)}"
+        takes = (
+            "more"
+            if _gigabytes(view.memory) == _gigabytes(view.waits.memory)
+            else f"{_gigabytes(view.memory)} GB"
+        )
+        return f"{count} {has} {there}, and its scene takes {takes}"
+    return f"{count} {has} less than {_gigabytes(view.memory)} GB of memory"
+
+
+def _gigabytes(amount: int) -> str:
+    size = amount / 1e9
+    return f"{size:.0f}" if size >= 100 else f"{size:.3g}"

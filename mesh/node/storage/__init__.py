@@ -1,0 +1,11 @@
+"""The node's data on disk.
+
+data_folder       state that survives restarts
+folder_lock       allows one node per data folder, and tracks the commands that use it
+stores            opens the block store and the record store, and reports damage
+disk              performs disk effects in worker threads
+blob_writer       writes small blobs in batches
+block_exchange    saves and serves blocks in batches
+blob_waiters      lets tasks wait for a blob
+free_space        stops new work before a disk is full
+"""

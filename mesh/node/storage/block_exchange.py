@@ -1,0 +1,141 @@
+"""Saves received blocks and serves requested blocks, in batches.
+
+Handing work to a thread costs more than verifying and writing one block. Blocks that arrive during a save
+therefore form the next batch, and the blocks of one request are read together. The busier the node, the
+lower the cost per block.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
+from itertools import compress
+
+import trio
+
+from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
+from mesh.blocks.events import BlockRejected, BlockStored, BlockUnusable, NotHere, SaveBlock, Serve
+from mesh.blocks.recent import Recent
+from mesh.blocks.store import BlockStore, Saved
+from mesh.model.ids import Digest, NodeId
+from mesh.wire.blocks import BlockData, BlockMissing, BlockRequest
+from mesh.wire.effects import Together
+
+SERVING = 32
+"""Maximum concurrent requests per peer. Further ones are answered as missing, so the peer asks elsewhere."""
+
+_READ_BYTES = 1 << 20
+"""Bytes to read for a request before sending them."""
+_RECENT_BYTES, _RECENT_SECONDS = 8 << 20, 5.0
+"""Size of the in-memory cache of recent blocks, and the idle time after which it is cleared."""
+
+Answer = Callable[[BlockData | BlockMissing], Awaitable[None]]
+
+
+class BlockExchange:
+    """`answer(event)` passes an event to the node's state machines. A failed write is first reported to
+    `refused(fault)`."""
+
+    def __init__(
+        self,
+        store: BlockStore,
+        limiter: trio.CapacityLimiter,
+        answer: Callable[[object], None],
+        refused: Callable[[DiskFault], None],
+    ) -> None:
+        self._store = store
+        self._limiter = limiter
+        self._answer = answer
+        self._refused = refused
+        self._unsaved: list[SaveBlock] = []
+        """Bounded, because the fetcher requests only one window beyond the saved blocks."""
+        self._news = trio.Event()
+        self._serving: Counter[NodeId] = Counter()
+        self._recent = Recent(_RECENT_BYTES)
+
+    def save(self, effect: SaveBlock) -> None:
+        self._unsaved.append(effect)
+        self._news.set()
+
+    async def run(self) -> None:
+        """Save received blocks until cancelled."""
+        outcomes: Sequence[Saved | DiskFault]
+        while True:
+            with trio.move_on_after(_RECENT_SECONDS):
+                await self._news.wait()
+            if not self._news.is_set():
+                self._recent.clear()
+                continue
+            self._news = trio.Event()
+            batch, self._unsaved = self._unsaved, []
+            blocks = [(each.part, each.block) for each in batch]
+            try:
+                outcomes = await trio.to_thread.run_sync(self._store.save, blocks, limiter=self._limiter)
+            except DiskFault as error:
+                self._refused(error)
+                outcomes = [error] * len(batch)
+            good = (isinstance(outcome, tuple) for outcome in outcomes)
+            self._recent.add(each.block for each in compress(batch, good))
+            self._answer(Together(tuple(map(_event, batch, outcomes))))
+
+    async def serve(self, peer: NodeId, request: BlockRequest, send: Answer) -> None:
+        """Answer a peer's request, as fast as the peer accepts the blocks."""
+        missing = await self._send(peer, request.digests, send)
+        if missing:
+            await send(BlockMissing(missing))
+
+    async def pull(self, effect: Serve, send: Answer) -> None:
+        """Serve a pull-through request: send the blocks stored here, and report the rest to the fetcher."""
+        if self._serving[effect.asker] >= SERVING:
+            await send(BlockMissing(effect.wanted.digests))  # reporting them would fetch stored blocks again
+            return
+        missing = await self._send(effect.asker, effect.wanted.digests, send)
+        if missing:
+            self._answer(NotHere(effect.asker, replace(effect.wanted, digests=missing)))
+
+    async def _send(self, peer: NodeId, digests: tuple[Digest, ...], send: Answer) -> tuple[Digest, ...]:
+        """Send the requested blocks, and return the digests of those that could not be sent."""
+        if self._serving[peer] >= SERVING:
+            return digests
+        unread: deque[Digest] = deque()
+        sent = set()
+        self._serving[peer] += 1
+        try:
+            for digest in digests:
+                if (block := self._recent.get(digest)) is None:
+                    unread.append(digest)
+                else:
+                    await send(block)
+                    sent.add(digest)
+            while unread:
+                blocks = await trio.to_thread.run_sync(self._read, unread, limiter=self._limiter)
+                self._recent.add(blocks)
+                for block in blocks:
+                    await send(block)
+                    sent.add(block.digest)
+        finally:
+            self._serving[peer] -= 1
+            self._serving += Counter()
+        return tuple(digest for digest in digests if digest not in sent)
+
+    def _read(self, unread: deque[Digest]) -> list[BlockData]:
+        """Read one batch from the front of `unread`, skipping blocks that are unavailable."""
+        blocks = []
+        room = _READ_BYTES
+        while unread and room > 0:
+            try:
+                blocks.append(self._store.get_data(unread.popleft()))
+            except (BlockAbsent, BlockCorrupt, DiskFault):
+                continue
+            room -= len(blocks[-1].data)
+        return blocks
+
+
+def _event(saved: SaveBlock, outcome: Saved | DiskFault) -> BlockStored | BlockRejected | BlockUnusable:
+    digest = saved.part.digest
+    if isinstance(outcome, tuple):
+        return BlockStored(digest, outcome)
+    if isinstance(outcome, WrongBytes):
+        return BlockRejected(digest, saved.sender)
+    return BlockUnusable(digest, str(outcome))

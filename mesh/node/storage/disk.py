@@ -1,0 +1,283 @@
+"""Runs the node's disk I/O on the block store and the record store, in worker threads.
+
+Performs the effects that touch the disk, and passes their results back as events. Records are written in
+order and in batches, and are retried until the write succeeds.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import shutil
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
+from contextlib import aclosing
+from errno import EFBIG
+from pathlib import Path
+
+import trio
+
+from mesh.blocks import events as blocks
+from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault
+from mesh.blocks.records import RecordStore
+from mesh.blocks.store import BlockStore
+from mesh.blocks.tree import TreeEntry
+from mesh.errors import MeshError
+from mesh.model.ids import Digest, JobId
+from mesh.model.traits import FRAME_IN_MEMORY
+from mesh.node.monitoring.internal_errors import STRICT
+from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWriter, Outcome
+from mesh.node.storage.block_exchange import BlockExchange
+from mesh.wire.codec import Unencodable, encode_record
+from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob
+
+logger = logging.getLogger(__name__)
+
+THREADS = 4
+"""Maximum number of concurrent disk operations."""
+
+GATHER_SECONDS = 0.02
+"""How long records are collected before a write. A commit costs the same for one record or many."""
+
+READ_CHUNK = 1 << 20
+
+
+class NodeDisk:
+    """`answer(event)` passes an event to the node's state machines. A failed write is first reported to
+    `refused(fault)`."""
+
+    def __init__(
+        self,
+        store: BlockStore,
+        records: RecordStore,
+        answer: Callable[[object], None],
+        refused: Callable[[DiskFault], None],
+    ) -> None:
+        self.store = store
+        self.records = records
+        self._answer = answer
+        self.refused = refused
+        self._limiter = trio.CapacityLimiter(THREADS)
+        self._unpackers = trio.CapacityLimiter(THREADS)
+        """Unpacking a scene can take very long, so it has its own threads and blocks no other I/O."""
+        self._nursery: trio.Nursery | None = None
+        self.blob_writer = BlobWriter(store, self._limiter, answer, refused)
+        self.exchange = BlockExchange(store, self._limiter, answer, refused)
+        self._to_write: dict[tuple[JobId, tuple[str, ...]], object | None] = {}
+        """Pending records by key, in arrival order. Only the latest record for a key is written."""
+        self._news = trio.Event()
+        self._batch_over = trio.Event()
+        """Set when the write of the records now in `_to_write` has succeeded or failed."""
+        self._under_way = trio.Event()
+        """The same event for the previous batch."""
+        self._under_way.set()
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled. Pending records are still written on cancellation."""
+        async with trio.open_nursery() as nursery:
+            self._nursery = nursery
+            nursery.start_soon(self.blob_writer.run)
+            nursery.start_soon(self.exchange.run)
+            task_status.started()
+            try:
+                await self._write_records()
+            finally:
+                self._write_now()
+
+    # --- records --------------------------------------------------------------------------------------
+
+    def persist(self, effect: Persist) -> None:
+        if not effect.key:
+            for name in [name for name in self._to_write if name[0] == effect.job]:
+                del self._to_write[name]
+        self._to_write[effect.job, effect.key] = effect.record
+        self._news.set()
+
+    async def records_written(self) -> None:
+        """Wait until all pending records are on disk, or their failure has been reported to `refused`."""
+        await (self._batch_over if self._to_write else self._under_way).wait()
+
+    async def _write_records(self) -> None:
+        pause = GATHER_SECONDS
+        while True:
+            await self._news.wait()
+            await trio.sleep(pause)
+            pause = GATHER_SECONDS
+            self._news = trio.Event()
+            batch, self._to_write = self._to_write, {}
+            self._under_way, self._batch_over = self._batch_over, trio.Event()
+            try:
+                await trio.to_thread.run_sync(self._write_batch, batch, limiter=self._limiter)
+            except DiskFault as error:
+                self.refused(error)
+                # Newer records replace the failed ones, and a job's deletion must stay after its records.
+                older = {name: record for name, record in batch.items() if name not in self._to_write}
+                self._to_write = older | self._to_write
+                pause = AGAIN_SECONDS
+                self._news.set()
+            self._under_way.set()
+
+    def _write_now(self) -> None:
+        batch, self._to_write = self._to_write, {}
+        try:
+            self._write_batch(batch)
+        except DiskFault as error:
+            logger.warning("The latest job records could not be saved: %s", error)
+
+    def _write_batch(self, batch: Mapping[tuple[JobId, tuple[str, ...]], object | None]) -> None:
+        self.records.write(_encoded(batch))
+
+    # --- blocks ---------------------------------------------------------------------------------------
+
+    def ask_local(self, effect: blocks.AskLocal) -> None:
+        self.start(self._ask_local, effect)
+
+    def store_blob(self, effect: StoreBlob) -> None:
+        def event(outcome: Outcome) -> object:
+            if isinstance(outcome, BlobNotStored):
+                return BlobFailed(effect.root, outcome.reason)
+            return BlobReady(effect.root)
+
+        self.blob_writer.keep(effect.job, effect.root, effect.block, event)
+
+    def _hear(self, error: MeshError) -> None:
+        if isinstance(error, DiskFault):
+            self.refused(error)
+
+    def start(self, task: Callable[..., object], *args: object) -> None:
+        """Run a background task for as long as the disk is in use."""
+        assert self._nursery is not None
+        self._nursery.start_soon(task, *args)  # type: ignore[arg-type]
+
+    async def _ask_local(self, effect: blocks.AskLocal) -> None:
+        try:
+            missing = await trio.to_thread.run_sync(self.store.missing, effect.root, limiter=self._limiter)
+        except (BadRecipe, BadTree, DiskFault) as error:
+            self._hear(error)
+            self._answer(blocks.LocalFailed(effect.root, str(error)))
+        else:
+            self._answer(blocks.LocalAnswer(effect.root, missing))
+
+    # --- audits ---------------------------------------------------------------------------------------
+
+    def compare(self, effect: Compare) -> None:
+        self.start(self._compare, effect)
+
+    async def _compare(self, effect: Compare) -> None:
+        try:
+            mine = await at_most(effect.most, self.read_blob(effect.again))
+            theirs = await at_most(effect.most, self.read_blob(effect.pixels))
+        except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault):
+            return  # skip this audit
+        if len(theirs) == FRAME_IN_MEMORY:
+            return  # too large to compare, and it may be correct
+        equal = await trio.to_thread.run_sync(_same_piece, theirs, effect, mine, limiter=self._limiter)
+        self._answer(Compared(effect.job, effect.renderer, effect.pixels, effect.piece, equal))
+
+    # --- whole blobs ----------------------------------------------------------------------------------
+
+    async def put_stream(self, chunks: AsyncIterator[bytes]) -> tuple[Digest, int]:
+        """Store a stream of bytes as a blob. Returns (root, size). Raises DiskFault."""
+
+        async def next_chunk() -> bytes | None:
+            return await anext(chunks, None)
+
+        def pull() -> Iterator[bytes]:
+            while (chunk := trio.from_thread.run(next_chunk)) is not None:
+                yield chunk
+
+        return await trio.to_thread.run_sync(lambda: self.store.put_blob(pull()), limiter=self._limiter)
+
+    async def put_file(self, path: Path) -> tuple[Digest, int]:
+        """Store a file as a blob. Returns (root, size). Raises DiskFault or OSError."""
+
+        def put() -> tuple[Digest, int]:
+            with path.open("rb") as file:
+                return self.store.put_blob(iter(lambda: file.read(READ_CHUNK), b""))
+
+        return await trio.to_thread.run_sync(put, limiter=self._limiter)
+
+    async def get_file(self, root: Digest, path: Path, most: int) -> None:
+        """Write a blob to a file. Raises BlockAbsent, BlockCorrupt, BadRecipe, or OSError if it exceeds
+        `most` bytes."""
+
+        def get() -> None:
+            size = 0
+            with path.open("wb") as file:
+                for chunk in self.store.read_blob(root):
+                    size += file.write(chunk)
+                    if size > most:
+                        raise OSError(EFBIG, os.strerror(EFBIG))
+
+        await trio.to_thread.run_sync(get, limiter=self._limiter)
+
+    async def put_tree(self, entries: tuple[TreeEntry, ...]) -> Digest:
+        """Store a scene's file table. Raises BadTree or DiskFault."""
+        return await trio.to_thread.run_sync(self.store.put_tree, entries, limiter=self._limiter)
+
+    async def whole(self, root: Digest) -> bool:
+        """Return whether a blob, or a scene with all its files, is complete here. Raises BadRecipe or
+        BadTree."""
+        return not await trio.to_thread.run_sync(self.store.missing, root, limiter=self._limiter)
+
+    async def take_up(self, root: Digest) -> bool:
+        """Return whether a blob is complete here, and if so mark it as just stored."""
+        try:
+            return await trio.to_thread.run_sync(self.store.take_up, root, limiter=self._limiter)
+        except BadRecipe:
+            return False
+
+    def room(self) -> int:
+        """Return how many bytes the store could hold with nothing pinned, given its limit and the disk's
+        size."""
+        usage = self.store.usage()
+        return min(usage.capacity, usage.bytes + shutil.disk_usage(self.store.folder).free)
+
+    async def tree(self, root: Digest) -> tuple[TreeEntry, ...]:
+        """Return the files of the scene `root`. Raises the errors of `BlockStore.tree`."""
+        return await trio.to_thread.run_sync(self.store.tree, root, limiter=self._limiter)
+
+    async def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None) -> None:
+        """Run `BlockStore.materialise` in a thread."""
+        await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._unpackers)
+
+    async def read_blob(self, root: Digest) -> AsyncGenerator[bytes, None]:
+        """Yield the bytes of a locally stored blob. Raises BlockAbsent, BlockCorrupt or BadRecipe."""
+        source = self.store.read_blob(root)
+        while True:
+            chunk = await trio.to_thread.run_sync(next, source, None, limiter=self._limiter)
+            if chunk is None:
+                return
+            yield chunk
+
+
+async def at_most(most: int, chunks: AsyncGenerator[bytes, None]) -> bytes:
+    """Read at most `most` bytes of a peer's payload, and never more than `FRAME_IN_MEMORY`. A few
+    malicious blocks that reference each other can expand to a terabyte."""
+    most, data = min(most, FRAME_IN_MEMORY), bytearray()
+    async with aclosing(chunks):
+        async for chunk in chunks:
+            data += chunk[: most - len(data)]
+            if len(data) == most:
+                break
+    return bytes(data)
+
+
+def _same_piece(whole: bytes, effect: Compare, piece: bytes) -> bool:
+    from mesh.render.pixels import same_piece  # numpy costs 10 MB, so load it only for audits
+
+    return same_piece(whole, effect.unit, piece, effect.piece, effect.tolerance)
+
+
+def _encoded(
+    batch: Mapping[tuple[JobId, tuple[str, ...]], object | None],
+) -> Iterator[tuple[JobId, tuple[str, ...], bytes | None]]:
+    """Encode a batch. A record that violates its declared limits is a bug, and is logged and skipped."""
+    for (job, key), record in batch.items():
+        try:
+            data = None if record is None else encode_record(record)
+        except Unencodable:
+            if os.environ.get(STRICT):
+                raise
+            logger.exception("A job record cannot be encoded. Please report this bug.")
+            continue
+        yield job, key, data
