@@ -114,19 +114,41 @@ class Node:
     ) -> None:
         """`known` lists addresses to contact until a member answers. `resources` closes the stores after
         the node has stopped."""
-        rng = random.Random(secrets.randbits(64))
+        self._rng = random.Random(secrets.randbits(64))
         self.config = config
         self.paths = paths
         self.me = identity.node_id
         self.stopping = trio.Event()
         self.revision = Revision()
         self.blob_waiters = BlobWaiters(self.feed)
-        advertised_address = AdvertisedAddress(config.listen, endpoint.hosts, endpoint.port, known)
-        self._known = known = tuple(each for each in known if each != advertised_address.address)
+        advertised_address = AdvertisedAddress(
+            listen=config.listen, bound=endpoint.hosts, port=endpoint.port, others=known
+        )
+        self._known = tuple(each for each in known if each != advertised_address.address)
 
-        self._withheld = withheld(unconfined=config.unconfined)
-        self._engine_discovery = EngineDiscovery(config.engines, self._withheld, self._offer)
-        self.presence = NodeMetadata(config, self._engine_discovery.installed)
+        # Each step uses the components that the earlier steps created.
+        self._create_presence()
+        self._create_trust(identity)
+        self._create_machines(boot, advertised_address.address)
+        self._create_monitoring()
+        self._create_rendering(resources)
+        self._create_network(endpoint)
+        self._create_membership()
+        self._create_discovery(endpoint.port, advertised_address)
+        self._dispatcher = EffectDispatcher(
+            self._transport, self._timers, self.disk, self.rendering, self.prober, self._notice
+        )
+
+    def _create_presence(self) -> None:
+        """Find the installed engines, and describe this node."""
+        self._withheld = withheld(unconfined=self.config.unconfined)
+        self._engine_discovery = EngineDiscovery(
+            settings=self.config.engines, without=self._withheld, offer=self._offer
+        )
+        self.presence = NodeMetadata(self.config, self._engine_discovery.installed)
+
+    def _create_trust(self, identity: Identity) -> None:
+        """Load the keys and the roster, which determine who is a member."""
         self.credentials = Credentials(identity)
         self.roster = roster.Roster(
             roster.RosterConfig(),
@@ -134,59 +156,78 @@ class Node:
             kept_statements(identity),
             self._others,
             is_signed,
-            rng,
+            self._rng,
             self._features,
         )
-        self.trust = Trust(root_of(identity), lambda: self.roster.standing, identity.format1_issuer)
+        self.trust = Trust(
+            root=root_of(identity),
+            standing=lambda: self.roster.standing,
+            format1_issuer=identity.format1_issuer,
+        )
         self.rights = NodeRights(lambda: self.identity, self.trust)
         self._keys = GossipSigner(identity, self.trust)
+
+    def _create_machines(self, boot: Boot, address: Address) -> None:
+        """Create the state machines, their timers, and the lookups that read their state."""
         self.core = make_core(
-            config,
-            identity,
+            self.config,
+            self.identity,
             boot,
-            advertised_address.address,
-            self.presence.meta(),
-            self._keys,
-            self.rights,
-            self.trust,
-            self.roster,
-            self._survive,
-            rng,
+            address=address,
+            meta=self.presence.meta(),
+            keys=self._keys,
+            rights=self.rights,
+            trust=self.trust,
+            roster=self.roster,
+            survive=self._survive,
+            rng=self._rng,
         )
-        membership = self.core.membership
         self.directory = Directory(
             self.me,
-            config.name,
-            membership,
-            self.core.scheduler.views,
-            self.trust,
+            name=self.config.name,
+            membership=self.core.membership,
+            jobs=self.core.scheduler.views,
+            trust=self.trust,
         )
-        self.routing = routing = Routing(config.site, membership, self.core.reach)
+        self.routing = Routing(site=self.config.site, membership=self.core.membership, reach=self.core.reach)
+        self._timers = TimerQueue(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
+
+    def _create_monitoring(self) -> None:
+        """Create the event log and the components that report to users."""
         self.event_log = EventLog()
         self._internal_errors = InternalErrors(self.event_log, self.directory.node_name)
         self.progress = ProgressSmoother()
         self.event_formatter = EventFormatter(
             self.event_log,
-            self.directory.node_name,
-            self.directory.author,
-            self.directory.job_name,
-            self.directory.buckets,
+            node_name=self.directory.node_name,
+            author=self.directory.author,
+            job_name=self.directory.job_name,
+            buckets=self.directory.buckets,
         )
+
+    def _create_rendering(self, resources: ExitStack) -> None:
+        """Open the stores, and create the executor and the announcer of its activity."""
         self._stores = Stores(
-            paths, config.cache, resources, self.event_log, self.feed, self._on_room, identity.fingerprint
+            self.paths,
+            cache=self.config.cache,
+            resources=resources,
+            event_log=self.event_log,
+            feed=self.feed,
+            room_changed=self._on_room,
+            fingerprint=self.identity.fingerprint,
         )
         self.disk = self._stores.disk
         self.rendering = RenderExecutor(
             self.disk,
-            paths.spool,
-            config.render_threads,
-            {CACHE: str(paths.kernels)},
-            self._engine_discovery.installed,
-            self.feed,
-            self.event_formatter.warn,
-            self.presence.rendered,
-            self.core.scheduler.views.cancelled,
-            self._stores.room,
+            spool=self.paths.spool,
+            threads=self.config.render_threads,
+            environment={CACHE: str(self.paths.kernels)},
+            engines=self._engine_discovery.installed,
+            answer=self.feed,
+            warn=self.event_formatter.warn,
+            rendered=self.presence.rendered,
+            cancelled=self.core.scheduler.views.cancelled,
+            room=self._stores.room,
         )
         self._announcer = Announcer(
             self.presence,
@@ -197,72 +238,83 @@ class Node:
             self.credentials,
             self.revision,
             self.feed,
-            routing.has_closed_link,
+            has_closed_link=self.routing.has_closed_link,
         )
-        admitting = Admission(
-            lambda: self.identity,
-            self.roster,
-            self.say,
-            self.directory.admins,
-            self._talk,
-            self.directory.peers_for_joiner,
+
+    def _create_network(self, endpoint: Endpoint) -> None:
+        """Create the connections to other nodes, and the endpoints that serve their requests."""
+        admission = Admission(
+            identity=lambda: self.identity,
+            roster=self.roster,
+            say=self.say,
+            admins=self.directory.admins,
+            talk=self._talk,
+            peers=self.directory.peers_for_joiner,
         )
         self.prober = ReachabilityProber(
-            lambda: self.identity,
-            endpoint.port,
-            config.listen.advertise,
-            routing.to,
-            self._talk,
-            config.site.proxies_to,
-            self.feed,
-            self.event_log,
-            self.directory.node_name,
+            identity=lambda: self.identity,
+            port=endpoint.port,
+            advertised=self.config.listen.advertise,
+            directions=self.routing.to,
+            talk=self._talk,
+            proxies=self.config.site.proxies_to,
+            feed=self.feed,
+            event_log=self.event_log,
+            name=self.directory.node_name,
         )
         self._transport = Transport(
-            identity,
+            self.identity,
             endpoint,
             self.credentials,
-            JoinEndpoint(lambda: self.identity, admitting.ask),
-            AdminEndpoint(lambda: self.identity, admitting.admit, admitting.may_renew),
-            ReachabilityEndpoint(lambda: self.identity, self.prober.reached, routing.to),
-            MemberCheck(self.trust.belongs, self.trust.dismissal, self._dismissed),
-            self.disk,
-            routing,
-            self.core.scheduler.views.withheld,
-            self.feed,
+            join_endpoint=JoinEndpoint(lambda: self.identity, admission.ask),
+            admin_endpoint=AdminEndpoint(
+                identity=lambda: self.identity, admit=admission.admit, is_admitted=admission.may_renew
+            ),
+            reachability_endpoint=ReachabilityEndpoint(
+                identity=lambda: self.identity, reached=self.prober.reached, directions=self.routing.to
+            ),
+            gate=MemberCheck(
+                belongs=self.trust.belongs, dismissal=self.trust.dismissal, dismissed=self._dismissed
+            ),
+            disk=self.disk,
+            routing=self.routing,
+            withheld=self.core.scheduler.views.withheld,
+            feed=self.feed,
         )
-        self._timers = TimerQueue(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
-        self._dispatcher = EffectDispatcher(
-            self._transport, self._timers, self.disk, self.rendering, self.prober, self._notice
-        )
+
+    def _create_membership(self) -> None:
+        """Create the components that keep this node's own membership current."""
         self._renewer = CertificateRenewer(
-            lambda: self.identity,
-            lambda: is_void(self.identity, self.roster.standing),
-            self.directory.admins,
-            self._talk,
-            self._adopt,
-            self.event_log,
-            rng,
+            identity=lambda: self.identity,
+            is_void=lambda: is_void(self.identity, self.roster.standing),
+            admins=self.directory.admins,
+            talk=self._talk,
+            adopt=self._adopt,
+            event_log=self.event_log,
+            rng=self._rng,
         )
         self.local_member = LocalMember(
             self.credentials,
             self.event_log,
-            self._transport.drop_all,
-            self._renewer.look_now,
-            self.stopping.set,
+            cut=self._transport.drop_all,
+            renew=self._renewer.look_now,
+            out=self.stopping.set,
         )
-        self._beacons = Beacons(config.discovery, self._beacon(endpoint.port), self._hear)
+
+    def _create_discovery(self, port: int, advertised_address: AdvertisedAddress) -> None:
+        """Create the components that find peers and follow network changes."""
+        self._beacons = Beacons(config=self.config.discovery, beacon=self._beacon(port), on_heard=self._hear)
         self.network_monitor = NetworkMonitor(
-            paths.identity,
-            known,
-            membership,
-            advertised_address,
-            IsolationDetector(config, endpoint.port, known),
-            self.event_log,
-            self.revision,
-            self.core.scheduler.views.leaves_to_others,
-            self._move,
-            self.core.reach.found_at,
+            identity=self.paths.identity,
+            known=self._known,
+            membership=self.core.membership,
+            advertised_address=advertised_address,
+            isolation=IsolationDetector(self.config, port=port, known=self._known),
+            event_log=self.event_log,
+            revision=self.revision,
+            waiting=self.core.scheduler.views.leaves_to_others,
+            moved=self._move,
+            found_at=self.core.reach.found_at,
         )
 
     @property
