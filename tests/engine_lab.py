@@ -7,9 +7,9 @@ from pathlib import Path
 
 import trio
 
+from mesh.engines.events import EngineEvent, EnginePreparing, EngineProgress
 from mesh.engines.host import EngineHost
 from mesh.engines.launch import CACHE
-from mesh.engines.news import EngineNews, EnginePreparing, EngineProgress
 from mesh.engines.registry import TEST_ENGINES
 from mesh.engines.sleep import Options, Sleep
 from mesh.model.ids import Digest
@@ -43,16 +43,16 @@ class Listener:
 
     def __init__(self) -> None:
         self.progress: list[EngineProgress] = []
-        self._answers, self._queue = trio.open_memory_channel[EngineNews](100)
+        self._answers, self._queue = trio.open_memory_channel[EngineEvent](100)
 
-    def __call__(self, news: Sequence[EngineNews]) -> None:
+    def __call__(self, news: Sequence[EngineEvent]) -> None:
         for each in news:
             if isinstance(each, EngineProgress):
                 self.progress.append(each)
             elif not isinstance(each, EnginePreparing):
                 self._answers.send_nowait(each)
 
-    async def next(self) -> EngineNews:
+    async def next(self) -> EngineEvent:
         with trio.fail_after(20):
             return await self._queue.receive()
 

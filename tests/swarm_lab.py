@@ -11,6 +11,7 @@ from itertools import count
 
 import pytest
 
+from mesh.blocks.compression import to_form
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, WrongBytes
 from mesh.blocks.events import (
@@ -24,7 +25,6 @@ from mesh.blocks.events import (
     SaveBlock,
 )
 from mesh.blocks.fetcher import Fetcher
-from mesh.blocks.form import to_form
 from mesh.blocks.recipe import BlobKind, Entry, build_recipes, digest_of, inline_recipe
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, missing_under, unpack_block

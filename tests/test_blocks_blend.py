@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from mesh.blocks.blend import SHORT, put_together, take_apart
-from mesh.blocks.cut import cut
+from mesh.blocks.chunking import cut
 from mesh.blocks.errors import BadRecipe
 from mesh.blocks.recipe import BlobKind, Part
 from mesh.blocks.store import BlockStore

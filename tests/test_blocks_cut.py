@@ -13,9 +13,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from mesh.blocks.cut import cut
+from mesh.blocks.chunking import cut
+from mesh.blocks.compression import from_form, to_form
 from mesh.blocks.errors import WrongBytes
-from mesh.blocks.form import from_form, to_form
 from mesh.blocks.formats import Grain, Segment, head_wanted, plan
 from mesh.blocks.gear import _GEAR, WINDOW, find_candidates
 from mesh.blocks.recipe import BLOCK_MAX

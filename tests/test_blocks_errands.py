@@ -6,8 +6,8 @@ import random
 
 from mesh.blocks import events as blocks
 from mesh.blocks.config import FetchConfig
-from mesh.blocks.errands import EACH, SECONDS, ComingTimer
 from mesh.blocks.fetcher import Fetcher
+from mesh.blocks.pull_through import EACH, SECONDS, ComingTimer
 from mesh.blocks.recipe import Part, digest_of
 from mesh.model.ids import Digest, NodeId
 from mesh.model.weights import mixed

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from mesh.blocks.compression import to_form
 from mesh.blocks.disk import Disk
 from mesh.blocks.errors import (
     BlockCorrupt,
     DiskFull,
 )
-from mesh.blocks.form import to_form
 from mesh.blocks.index import Row
 from mesh.blocks.recipe import Part, digest_of
 from mesh.blocks.store import BlockStore

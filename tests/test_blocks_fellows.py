@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.blocks.fellows import is_only_way, other_sites
+from mesh.blocks.co_fetchers import is_only_way, other_sites
 from mesh.blocks.neighbours import Neighbours
 from mesh.blocks.wants import Blob
 from mesh.model.ids import Digest

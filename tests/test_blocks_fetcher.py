@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from mesh.blocks.compression import to_form
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.events import (
     BlockRejected,
@@ -17,7 +18,6 @@ from mesh.blocks.events import (
     PeerAt,
     PeerDown,
 )
-from mesh.blocks.form import to_form
 from mesh.blocks.recipe import Entry, Part, build_recipes, digest_of
 from mesh.blocks.wants import Blob, BlobState, IllegalMove, Peer, Want, WantState
 from mesh.model.ids import Digest

@@ -7,8 +7,8 @@ from unittest.mock import Mock
 import pytest
 import zstandard
 
+from mesh.blocks.compression import from_form
 from mesh.blocks.errors import BadRecipe, BadTree, WrongBytes
-from mesh.blocks.form import from_form
 from mesh.blocks.recipe import BlobKind, Entry, Recipe, encode_recipe
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, present_blocks

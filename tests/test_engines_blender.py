@@ -16,8 +16,8 @@ from mesh.engines.blender import Blender, builds, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.builds import Place, version_name
-from mesh.engines.blender.headway import Headway
 from mesh.engines.blender.program import BlenderFailed
+from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import (
     BlenderSession,
     FrameFailed,
@@ -176,7 +176,7 @@ def test_a_job_names_no_colors_but_those_that_came_with_it(opened: Opens, colors
 
 
 def test_progress_comes_from_samples_of_every_layer_and_of_every_tile() -> None:
-    pace = Headway(layers=2)
+    pace = ProgressEstimator(layers=2)
     told = []
     for words in ("Sample 32/64", "Rendered 1/2 Tiles, Sample 64/64", "Sample 0/64", "Sample 32/64"):
         pace.hear(f"Fra:1 Mem:8M | Scene, ViewLayer | {words}")
@@ -186,7 +186,7 @@ def test_progress_comes_from_samples_of_every_layer_and_of_every_tile() -> None:
 
 
 def test_before_the_first_sample_the_frame_before_tells_how_far_it_is() -> None:
-    pace = Headway(layers=1)
+    pace = ProgressEstimator(layers=1)
     pace.begin(0.0)
     assert pace.fraction(5.0) == 0
     pace.end(10.0)

@@ -13,11 +13,11 @@ from PIL import Image
 
 from mesh.control.outside import FilesOutside
 from mesh.control.submission import JobWish, prepare
-from mesh.engines.asking import ask
 from mesh.engines.builtin import examine
 from mesh.engines.builtin.checker_client import CheckerDied, SceneRefused, look_through
 from mesh.engines.builtin.examine import UnreadableImages
 from mesh.engines.builtin.settings import Options
+from mesh.engines.one_shot import ask
 from mesh.engines.options import pack
 from mesh.engines.protocol import CheckScene
 from mesh.errors import MeshError

@@ -13,8 +13,8 @@ from mesh.engines.blender import Blender
 from mesh.engines.blender.builds import Place, find
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build
+from mesh.engines.events import EngineDone
 from mesh.engines.hosts import EngineHosts
-from mesh.engines.news import EngineDone
 from mesh.engines.options import pack
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest

@@ -10,9 +10,9 @@ import trio
 from trio.testing import MockClock
 
 from mesh.engines import open_jobs
-from mesh.engines.diligence import LOOK_SECONDS, Diligence
+from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing, EngineProgress
+from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.host import EngineHost
-from mesh.engines.news import EngineFailed, EngineNews, EnginePreparing, EngineProgress
 from mesh.engines.protocol import Compiling, Done, Open, Opened, Progress, Refused, RenderUnit
 from mesh.engines.starter_client import Starter
 from mesh.model.units import Unit
@@ -35,7 +35,7 @@ HOURS = 3 * 3600.0
     ],
 )
 def test_who_computes_or_says_something_is_at_work(worked: float, logged: int, at_work: bool) -> None:
-    diligence = Diligence(100.0)
+    diligence = HangDetector(100.0)
     assert diligence.look(105.0, 1.0, 40)
     assert diligence.look(110.0, 1.0 + worked, 40 + logged) is at_work
     assert not diligence.look(115.0, 1.0 + worked, 40 + logged), "what it did before counts once"
@@ -80,7 +80,7 @@ class FakeRenderer:
         self.ended.set()
 
 
-Body = Callable[[EngineHost, FakeRenderer, list[EngineNews]], Awaitable[None]]
+Body = Callable[[EngineHost, FakeRenderer, list[EngineEvent]], Awaitable[None]]
 
 
 def at_work(host: EngineHost) -> FakeRenderer:
@@ -94,7 +94,7 @@ def play(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, body: Body) -> None:
     monkeypatch.setattr(open_jobs, "Renderer", FakeRenderer)
 
     async def main() -> None:
-        news: list[EngineNews] = []
+        news: list[EngineEvent] = []
         host = EngineHost(tmp_path, 1, news.extend)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(host.run)
@@ -106,7 +106,7 @@ def play(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, body: Body) -> None:
     trio.run(main, clock=MockClock(autojump_threshold=0))
 
 
-def prepared(news: list[EngineNews]) -> list[Attempt]:
+def prepared(news: list[EngineEvent]) -> list[Attempt]:
     """Which units were said to be prepared since this was last asked."""
     said = [each.attempt for each in news if isinstance(each, EnginePreparing)]
     news.clear()
@@ -116,7 +116,7 @@ def prepared(news: list[EngineNews]) -> list[Attempt]:
 def test_as_long_as_a_renderer_computes_its_unit_is_being_prepared(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def body(host: EngineHost, _renderer: FakeRenderer, news: list[EngineNews]) -> None:
+    async def body(host: EngineHost, _renderer: FakeRenderer, news: list[EngineEvent]) -> None:
         await trio.sleep(HOURS)
         said = prepared(news)
         assert set(said) == {1}, "of those that wait behind it nobody says so"
@@ -135,7 +135,7 @@ def test_as_long_as_a_renderer_computes_its_unit_is_being_prepared(
 
 
 def test_of_a_renderer_that_hangs_nothing_is_said(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def body(_host: EngineHost, renderer: FakeRenderer, news: list[EngineNews]) -> None:
+    async def body(_host: EngineHost, renderer: FakeRenderer, news: list[EngineEvent]) -> None:
         await trio.sleep(60.0)
         assert prepared(news)
         renderer.busy = False
@@ -146,7 +146,7 @@ def test_of_a_renderer_that_hangs_nothing_is_said(tmp_path: Path, monkeypatch: p
 
 
 def test_a_unit_that_was_given_up_is_not_spoken_of(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def body(host: EngineHost, _renderer: FakeRenderer, news: list[EngineNews]) -> None:
+    async def body(host: EngineHost, _renderer: FakeRenderer, news: list[EngineEvent]) -> None:
         host.stop(Attempt(1), patience=HOURS)
         await trio.sleep(60.0)
         assert not prepared(news)
@@ -157,7 +157,7 @@ def test_a_unit_that_was_given_up_is_not_spoken_of(tmp_path: Path, monkeypatch: 
 def test_a_scene_that_fits_only_alone_is_opened_once_the_other_job_has_given_its_memory_back(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def body(host: EngineHost, first: FakeRenderer, news: list[EngineNews]) -> None:
+    async def body(host: EngineHost, first: FakeRenderer, news: list[EngineEvent]) -> None:
         # given a job that has its turn after another, which keeps its scene open
         hears(host, Opened(), *(Done(attempt, Unit(1, 0, 8), 1.0, b"") for attempt in (1, 2)))
         host.render(Attempt(3), sleeping_job(seed=1), Unit(1, 0, 8), tmp_path)

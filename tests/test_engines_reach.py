@@ -15,9 +15,9 @@ import trio
 
 from mesh.engines.command import Command, Options
 from mesh.engines.contract import Build
+from mesh.engines.events import EngineDone
 from mesh.engines.host import EngineHost
 from mesh.engines.launch import CACHE
-from mesh.engines.news import EngineDone
 from mesh.engines.options import pack
 from mesh.engines.renderer import Renderer
 from mesh.engines.starter_client import Starter

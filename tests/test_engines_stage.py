@@ -12,7 +12,7 @@ from mesh.cli.members import _doing
 from mesh.cli.reports import _progress_line
 from mesh.config.load import load_config
 from mesh.control.collection import Looked
-from mesh.engines.builtin import turns
+from mesh.engines.builtin import compile_lock
 from mesh.engines.contract import Build
 from mesh.engines.host import EngineHost
 from mesh.engines.protocol import Compiling, Done, Opened, Progress, Refused
@@ -68,9 +68,9 @@ def test_compiling_ends_with_whatever_the_renderer_answers(tmp_path: Path, end: 
 def test_only_kernels_that_nobody_has_rendered_with_are_to_be_compiled(
     tmp_path: Path,
 ) -> None:
-    assert not turns.is_compiled(tmp_path)
-    (tmp_path / turns.MARK).touch()
-    assert turns.is_compiled(tmp_path)
+    assert not compile_lock.is_compiled(tmp_path)
+    (tmp_path / compile_lock.MARK).touch()
+    assert compile_lock.is_compiled(tmp_path)
 
 
 def test_a_change_of_stage_is_news_for_everybody() -> None:

@@ -10,9 +10,9 @@ import psutil
 import pytest
 import trio.testing
 
-from mesh.engines.fate import fate
+from mesh.engines.events import EngineDone, EngineFailed
+from mesh.engines.exit_status import describe_exit
 from mesh.engines.host import EngineHost
-from mesh.engines.news import EngineDone, EngineFailed
 from mesh.model.units import Unit
 from mesh.wire.effects import Attempt
 from tests.engine_lab import Listener, sleeping_job, with_host
@@ -30,7 +30,7 @@ UNIT = Unit(1, 0, 8)
 )
 def test_it_is_told_how_a_renderer_ended_by_whatever_signal(status: int, told: str) -> None:
     """Its scene chooses one, and no answer would end the node."""
-    assert fate(status) == told
+    assert describe_exit(status) == told
 
 
 async def renderer_of(host: EngineHost, listener: Listener, number: int, folder: Path) -> psutil.Process:

@@ -9,7 +9,14 @@ from pathlib import Path
 
 import pytest
 
-from mesh.engines.builtin.turns import LOCK, MARK, compile_ahead, compile_in_turn, compile_notice, end_helper
+from mesh.engines.builtin.compile_lock import (
+    LOCK,
+    MARK,
+    compile_ahead,
+    compile_in_turn,
+    compile_notice,
+    end_helper,
+)
 from mesh.render.cachekey import kernel_environment
 
 # Compiles, so to say, once its standard input says so; says what it does on its standard output. Confined, as renderers are.

@@ -10,7 +10,7 @@ import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
 from mesh.blocks.events import SaveBlock, Serve
-from mesh.blocks.recent import Recent
+from mesh.blocks.memory_cache import MemoryCache
 from mesh.blocks.recipe import Part, digest_of
 from mesh.blocks.store import BlockStore
 from mesh.node.storage.block_exchange import SERVING, BlockExchange
@@ -55,7 +55,7 @@ def test_true_blocks_are_handed_on_from_memory_for_a_while(tmp_path: Path) -> No
 
 
 def test_the_oldest_make_room() -> None:
-    recent, blocks = Recent(SIZE * 5 // 2), [block(seed) for seed in range(3)]
+    recent, blocks = MemoryCache(SIZE * 5 // 2), [block(seed) for seed in range(3)]
 
     recent.add([*blocks, blocks[2]])
 

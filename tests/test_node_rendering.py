@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
-from mesh.engines.news import EngineFailed, EngineNews, EnginePreparing
+from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing
 from mesh.engines.protocol import Failed, Refused
 from mesh.errors import MeshError
 from mesh.model.ids import JobId, NodeId
@@ -63,7 +63,7 @@ def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = No
 
 
 def heard(
-    tmp_path: Path, *said: EngineNews | Refused | Failed, wrong: MeshError | None = None
+    tmp_path: Path, *said: EngineEvent | Refused | Failed, wrong: MeshError | None = None
 ) -> list[object]:
     """What the machines are told where the renderer was given a unit and has said that."""
     events: list[object] = []

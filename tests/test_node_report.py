@@ -7,7 +7,7 @@ from typing import cast
 
 import pytest
 
-from mesh.blocks.shelf import Usage
+from mesh.blocks.disk_cache import CacheUsage
 from mesh.gossip.events import Member
 from mesh.model.ids import Boot, JobId
 from mesh.model.status import JobState, NodeState
@@ -52,7 +52,7 @@ class DeskNode:
         self.local_member = SimpleNamespace(damage="")
         self.transport = SimpleNamespace(relay_to=lambda _node: None)
         self.rights = SimpleNamespace(steers=lambda _submitter: True)
-        self.disk = SimpleNamespace(store=SimpleNamespace(usage=lambda: Usage(0, 0, 1)))
+        self.disk = SimpleNamespace(store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)))
         self.core = SimpleNamespace(
             scheduler=bench.machine,
             membership=SimpleNamespace(members=lambda: (me,), view=lambda _node: me),

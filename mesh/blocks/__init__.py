@@ -1,1 +1,31 @@
-"""Content-addressed storage: how bytes are cut, kept on disk, and fetched from other nodes."""
+"""Content-addressed storage: splits data into blocks, stores them on disk, and fetches them from other nodes.
+
+A *block* is named by its BLAKE3 digest. A *blob* is a hash tree of *recipes* over blocks, and a scene is a blob that lists
+files. Equal content gives equal blocks, so an edited scene transfers only what has changed.
+
+**Data formats** (pure functions):
+
+    chunking, gear, stream, formats    split a byte stream into blocks by its content
+    blend, blend_file                  separate a .blend file's session-specific bytes from the scene
+    recipe, tree, walk                 hash trees, a scene's file table, and walking both
+    compression                        the stored and transferred form of a block
+
+**Storage** (synchronous; the node calls it from threads). Start at `store.py`:
+
+    store                              blobs and scenes
+    disk_cache, index, syncs, disk     blocks on disk, with pins and eviction
+    records                            the scheduler's durable records
+    database, salvage                  SQLite access, and recovery from a damaged file
+    memory_cache                       recently transferred blocks
+
+**Fetching** (a sans-I/O state machine). Start at `fetcher.py`:
+
+    fetcher, events, config            the machine, its events and effects, and its settings
+    wants, swarm                       which blocks are missing, and which peers have them
+    picking, requests, timeouts        which block to request from which peer, and when to give up
+    neighbours, co_fetchers            how far away peers are, and which of them fetch the same blob
+    announcements, pull_through        sharing received blocks, and fetching once for a whole site
+    forecast                           the estimated time until a blob is complete
+
+`errors.py` has the errors of all three parts.
+"""

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from operator import attrgetter
 from random import Random
 
-from mesh.blocks.asking import Asking
+from mesh.blocks.announcements import AnnounceTimer, BlockAnnouncer
+from mesh.blocks.co_fetchers import is_only_way, regroup
 from mesh.blocks.config import FetchConfig
-from mesh.blocks.errands import ComingTimer, Errands
 from mesh.blocks.events import (
     AskLocal,
     BlockRejected,
@@ -32,13 +32,13 @@ from mesh.blocks.events import (
     PeerDown,
     SaveBlock,
 )
-from mesh.blocks.fellows import is_only_way, regroup
 from mesh.blocks.forecast import Forecast
 from mesh.blocks.neighbours import Neighbours
-from mesh.blocks.patience import Patience, PeerTimer
+from mesh.blocks.pull_through import ComingTimer, PullThroughServer
 from mesh.blocks.recipe import Part
+from mesh.blocks.requests import BlockRequester
 from mesh.blocks.swarm import Swarm
-from mesh.blocks.trading import TellTimer, Trading
+from mesh.blocks.timeouts import PeerTimeouts, PeerTimer
 from mesh.blocks.wants import Blob, BlobState, WantState
 from mesh.model.ids import Digest, NodeId, short
 from mesh.wire.base import Message
@@ -84,10 +84,10 @@ class Fetcher:
         """Makes the parts of a fetcher that wants nothing."""
         config, rng = self._config, self._rng
         self._swarm = Swarm(self._neighbours, config)
-        self._errands = Errands()
-        self._trading = Trading(self._neighbours, config, rng)
-        self._patience = Patience(self._swarm, config)
-        self._asking = Asking(self._swarm, self._trading, self._patience, config, rng)
+        self._pull_through = PullThroughServer()
+        self._announcer = BlockAnnouncer(self._neighbours, config, rng)
+        self._timeouts = PeerTimeouts(self._swarm, config)
+        self._requester = BlockRequester(self._swarm, self._announcer, self._timeouts, config, rng)
         self._ticking = False
 
     def handle(self, event: FetcherEvent | Together, now: float) -> list[FetcherEffect]:
@@ -97,7 +97,7 @@ class Fetcher:
             effects += self._give_up()
         if not self._swarm.blobs:
             return effects
-        return [*effects, *self._asking.ask(now), *self._errands.tick(now), *self._tick(now)]
+        return [*effects, *self._requester.ask(now), *self._pull_through.tick(now), *self._tick(now)]
 
     def _take_in(self, event: FetcherEvent, now: float) -> list[FetcherEffect]:
         effects: list[FetcherEffect] = []
@@ -119,27 +119,27 @@ class Fetcher:
             case BlockUnusable(digest, reason):
                 effects += self._unusable(digest, reason)
             case NotHere(asker, wanted):
-                effects += self._errands.not_here(self._swarm, asker, wanted)
+                effects += self._pull_through.not_here(self._swarm, asker, wanted)
             case MessageReceived(sender, message):
                 effects += self._heard(sender, message, now)
             case SendFailed(to, message):
-                self._patience.unsent(to, message, now)
+                self._timeouts.unsent(to, message, now)
             case PeerAt(node, site, dialled):
                 self._swarm.locate(node, site, dialled=dialled)
             case BlocksLost(node):
                 self._swarm.take_all_back(node)
             case PeerDown(node):
                 self._neighbours.remove(node)
-                self._errands.lose(self._swarm, node)
+                self._pull_through.lose(self._swarm, node)
                 self._swarm.lose(node)
             case TimerFired(ComingTimer()):
-                effects += self._errands.still_coming()
-            case TimerFired(TellTimer()):
-                effects += self._trading.tell()
+                effects += self._pull_through.still_coming()
+            case TimerFired(AnnounceTimer()):
+                effects += self._announcer.tell()
             case TimerFired(GraceTimer()):
                 self._ticking = False
             case TimerFired(PeerTimer() as token):
-                self._patience.time_passed(token, now)
+                self._timeouts.time_passed(token, now)
         return effects
 
     def begin_anew(self, _now: float) -> list[FetcherEffect]:
@@ -186,7 +186,7 @@ class Fetcher:
             yield from self._fail([root], "blocks disappear from this node's disk as soon as they are stored")
         else:
             if blob.looks == 1:
-                yield from self._trading.begin(blob)
+                yield from self._announcer.begin(blob)
             blob.move(BlobState.FETCHING)
             self._add_wants(blob, missing)
 
@@ -200,7 +200,7 @@ class Fetcher:
         for root in list(roots):
             blob = self._swarm.blobs.get(root)
             if blob is not None:
-                yield from self._errands.refuse([self._swarm.wants[digest] for digest in blob.open])
+                yield from self._pull_through.refuse([self._swarm.wants[digest] for digest in blob.open])
                 if blob.wanted:
                     yield Notify(BlobFailed(root, reason))
                 self._swarm.forget(root)
@@ -212,7 +212,7 @@ class Fetcher:
             for root in list(want.blobs):
                 blob = self._swarm.blobs[root]
                 if blob.wanted and want.part.digest in blob.for_others:
-                    yield from self._errands.refuse([want])
+                    yield from self._pull_through.refuse([want])
                     self._swarm.drop(blob, want)
                     continue
                 reason = (
@@ -229,9 +229,9 @@ class Fetcher:
         peer = self._swarm.peers.get(sender)
         match message:
             case PullThrough():
-                yield from self._errands.asked(self._swarm, sender, message)
+                yield from self._pull_through.asked(self._swarm, sender, message)
             case BlocksHeld():
-                yield from self._trading.heard(self._swarm, sender, message, now)
+                yield from self._announcer.heard(self._swarm, sender, message, now)
             case BlocksComing() if peer is not None:
                 peer.heard = now
             case BlockData(digest):
@@ -275,12 +275,12 @@ class Fetcher:
         sender, block = self._swarm.saving.get(digest, (self._me, None))
         self._swarm.saved(digest)
         want = self._swarm.wants.pop(digest, None)
-        yield from self._errands.stored(want, digest, block)
+        yield from self._pull_through.stored(want, digest, block)
         if want is None:
             return
         for root in want.blobs:
             blob = self._swarm.blobs[root]
-            yield from self._trading.gained(blob, digest, sender, now)
+            yield from self._announcer.gained(blob, digest, sender, now)
             del blob.open[digest]
             blob.for_others.discard(digest)
             blob.held[digest] = None
@@ -327,6 +327,6 @@ class Fetcher:
     def check(self) -> None:
         """The invariants. Raises AssertionError."""
         self._swarm.check()
-        self._errands.check(self._swarm)
+        self._pull_through.check(self._swarm)
         most = self._config.window_for(self._config.way_most) + self._config.window_first
         assert all(len(peer.asked) + peer.saving <= most for peer in self._swarm.peers.values())

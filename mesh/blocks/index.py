@@ -18,9 +18,9 @@ from dataclasses import dataclass
 from itertools import count, groupby
 from pathlib import Path
 
+from mesh.blocks.compression import from_form
 from mesh.blocks.database import Corrupt, Database, execute_rows
 from mesh.blocks.errors import DiskFault, WrongBytes
-from mesh.blocks.form import from_form
 from mesh.blocks.recipe import digest_of
 from mesh.blocks.salvage import Values
 from mesh.model.ids import DIGEST_SIZE, Digest

@@ -40,9 +40,9 @@ class Picker:
             self._swarm.peers[node].asked[digest] = now
         return taken
 
-    def take_errands(self, agent: NodeId, count: int) -> list[Digest]:
+    def take_pulls(self, agent: NodeId, count: int) -> list[Digest]:
         """Up to `count` blocks that `agent` is to pull through, now marked as asked."""
-        taken = list(islice(self._swarm.peers[agent].errands, count))
+        taken = list(islice(self._swarm.peers[agent].to_pull, count))
         for digest in taken:
             self._mark(self._swarm.wants[digest], agent)
             self._swarm.peers[agent].pulled[digest] = None

@@ -18,13 +18,13 @@ from tempfile import TemporaryFile
 from typing import IO
 
 from mesh.blocks.blend_file import ZSTD, decompress
-from mesh.blocks.cut import cut
+from mesh.blocks.chunking import cut
 from mesh.blocks.disk import fault
+from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack, WrongBytes
 from mesh.blocks.formats import REST
 from mesh.blocks.index import Row
 from mesh.blocks.recipe import BLOCK_MAX, INLINE_MAX, BlobKind, Entry, Part, build_recipes, inline_recipe
-from mesh.blocks.shelf import BlockShelf
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, missing_under, present_blocks, read_blob, read_tree, unpack_block
 from mesh.config.aside import make_folder
@@ -37,7 +37,7 @@ Saved = tuple[Part, ...] | WrongBytes | BadRecipe
 """The parts under a block that are missing here; or that it is the peer's fault; or the blob's."""
 
 
-class BlockStore(BlockShelf):
+class BlockStore(DiskCache):
     """Blobs by the digests of their roots. See BlockShelf for blocks, pins and the cap."""
 
     def put_blob(self, chunks: Iterable[bytes], kind: BlobKind = BlobKind.BYTES) -> tuple[Digest, int]:

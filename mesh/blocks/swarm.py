@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from itertools import chain
 
+from mesh.blocks.co_fetchers import regroup, rivals
 from mesh.blocks.config import FetchConfig
-from mesh.blocks.fellows import regroup, rivals
 from mesh.blocks.neighbours import NEAR, Neighbours
 from mesh.blocks.recipe import Part
 from mesh.blocks.wants import Blob, BlobState, Lot, Peer, Want, WantState
@@ -81,7 +81,7 @@ class Swarm:
             but = want.lacking | self.mute.keys()
             want.agent = self.neighbours.agent(digest, want.distance, but)
         if want.agent is not None:
-            self.peer(want.agent).errands[digest] = None
+            self.peer(want.agent).to_pull[digest] = None
             return
         known = [node for node in self.known(want) if self.may_give(node, want)]
         for node in known:
@@ -106,7 +106,7 @@ class Swarm:
         self.stuck.pop(digest, None)
         self.coming.pop(digest, None)
         if want.agent is not None:
-            self.peers[want.agent].errands.pop(digest, None)
+            self.peers[want.agent].to_pull.pop(digest, None)
             want.agent = None
         for node in self.known(want):
             if node in self.peers:
@@ -257,7 +257,7 @@ class Swarm:
         peer = self.peers.get(node)
         if peer is not None:
             self.take_all_back(node)
-            self.place_again(peer.errands)
+            self.place_again(peer.to_pull)
         for blob in self.blobs.values():
             blob.fellows.pop(node, None)
             blob.partners.pop(node, None)
@@ -344,11 +344,11 @@ class Swarm:
             if want.state is WantState.WAITING and not want.asked:
                 assert want.agent is not None or self.sources(want), "a block is stuck"
             if want.agent is not None:
-                assert digest in self.peers[want.agent].errands
+                assert digest in self.peers[want.agent].to_pull
         assert waiting == self.waiting
         assert not self.stuck
         for node, peer in self.peers.items():
             assert all(node in self.wants[digest].asked for digest in (*peer.asked, *peer.pulled))
-            assert all(self.wants[digest].agent == node for digest in peer.errands)
+            assert all(self.wants[digest].agent == node for digest in peer.to_pull)
             assert all(self.wants[digest].state is WantState.WAITING for digest in peer.offers)
             assert peer.saving == sum(sender == node for sender, _ in self.saving.values())

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Iterator
 from itertools import islice
 from typing import Protocol
 
+from mesh.blocks.compression import from_form
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, WrongBytes
-from mesh.blocks.form import from_form
 from mesh.blocks.recipe import BlobKind, Part, Recipe, decode_recipe, digest_of
 from mesh.blocks.tree import TABLE_MAX, TreeEntry, decode_tree
 from mesh.model.ids import Digest

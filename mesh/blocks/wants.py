@@ -108,7 +108,7 @@ class Blob:
     """When another one was last heard to have asked for a block."""
     rivals: dict[int, tuple[NodeId, ...]] = field(default_factory=dict)
     sites: tuple[str, ...] | None = None
-    """What `fellows.py` has found out of those who fetch it."""
+    """What `co_fetchers.py` has found out of those who fetch it."""
     partners: dict[NodeId, None] = field(default_factory=dict)
     """Nodes of this site that are told of every block that comes."""
     met: set[NodeId] = field(default_factory=set)
@@ -173,7 +173,7 @@ class Peer:
     """Blocks that it pulls through."""
     offers: dict[Digest, None] = field(default_factory=dict)
     """Waiting blocks that it is known to have."""
-    errands: dict[Digest, None] = field(default_factory=dict)
+    to_pull: dict[Digest, None] = field(default_factory=dict)
     """Waiting blocks that it is to pull through."""
     saving: int = 0
     """Blocks that came from it and are not on disk yet: a slow disk slows the asking down."""
@@ -194,7 +194,7 @@ class Peer:
 
     @property
     def idle(self) -> bool:
-        return not (self.busy or self.offers or self.errands or self.saving)
+        return not (self.busy or self.offers or self.to_pull or self.saving)
 
     @property
     def room(self) -> int:

@@ -14,8 +14,8 @@ from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.bodies import JobPlan
 from mesh.control.client import Client
-from mesh.engines.asking import ask
 from mesh.engines.launch import CACHE, launch
+from mesh.engines.one_shot import ask
 from mesh.engines.protocol import Open, Refused, Replay, Story
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode, MeshError

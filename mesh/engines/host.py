@@ -16,15 +16,15 @@ from types import MappingProxyType
 import trio
 
 from mesh.engines.contract import Build
-from mesh.engines.diligence import LOOK_SECONDS, Diligence
-from mesh.engines.news import (
+from mesh.engines.events import (
     EngineDone,
+    EngineEvent,
     EngineFailed,
-    EngineNews,
     EnginePreparing,
     EngineProgress,
     EngineWarned,
 )
+from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.open_jobs import OpenJob, OpenJobs
 from mesh.engines.protocol import (
     Compiling,
@@ -66,7 +66,7 @@ class EngineHost:
         self,
         spool: Path,
         threads: int,
-        tell: Callable[[Sequence[EngineNews]], None],
+        tell: Callable[[Sequence[EngineEvent]], None],
         environment: Mapping[str, str] = MappingProxyType({}),
         builds: Mapping[tuple[str, str], Build] = MappingProxyType({}),
         lane: int = 0,
@@ -83,7 +83,7 @@ class EngineHost:
         """In the order in which they are rendered: first those that a process has, all of one job."""
         self._waiting: deque[Task] = deque()
         """Those that none has; some of them may have been given up."""
-        self._news: list[EngineNews] = []
+        self._news: list[EngineEvent] = []
         self._stopped = trio.Event()
 
     @property
@@ -247,7 +247,7 @@ class EngineHost:
 
     async def _look_at_it(self) -> None:
         """Tells that there will be pixels, as long as the renderer has none and is seen to work."""
-        looked_at, diligence = None, Diligence(trio.current_time())
+        looked_at, diligence = None, HangDetector(trio.current_time())
         while True:
             await trio.sleep(LOOK_SECONDS)
             at = self._first
@@ -255,7 +255,7 @@ class EngineHost:
                 continue
             renderer = at.job.renderer
             if renderer is not looked_at:
-                looked_at, diligence = renderer, Diligence(trio.current_time() - LOOK_SECONDS)
+                looked_at, diligence = renderer, HangDetector(trio.current_time() - LOOK_SECONDS)
             works = diligence.look(trio.current_time(), renderer.worked(), renderer.logged)
             if works and not at.stopping:
                 self._tell([EnginePreparing(at.attempt)])

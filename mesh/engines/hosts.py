@@ -15,8 +15,8 @@ from types import MappingProxyType
 import trio
 
 from mesh.engines.contract import Build
+from mesh.engines.events import EngineDone, EngineEvent, EngineFailed
 from mesh.engines.host import STOP_SECONDS, EngineHost
-from mesh.engines.news import EngineDone, EngineFailed, EngineNews
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest
 from mesh.model.status import Stage
@@ -46,7 +46,7 @@ class EngineHosts:
         self,
         spool: Path,
         threads: int,
-        tell: Callable[[Sequence[EngineNews]], None],
+        tell: Callable[[Sequence[EngineEvent]], None],
         environment: Mapping[str, str] = MappingProxyType({}),
         builds: Mapping[tuple[str, str], Build] = MappingProxyType({}),
     ) -> None:
@@ -152,7 +152,7 @@ class EngineHosts:
             self._to_run.send_nowait(host)
         return self._hosts[lane]
 
-    def _hear(self, news: Sequence[EngineNews]) -> None:
+    def _hear(self, news: Sequence[EngineEvent]) -> None:
         for one in news:
             if isinstance(one, EngineDone | EngineFailed):
                 self._tasks.pop(one.attempt, None)

@@ -16,7 +16,7 @@ from pathlib import Path
 import psutil
 
 from mesh.engines.contract import Control, FailedHere, GivenUp
-from mesh.engines.fate import fate
+from mesh.engines.exit_status import describe_exit
 from mesh.model.units import Unit
 from mesh.system import processes
 
@@ -77,7 +77,7 @@ def run(
     status = process.returncode
     if status:
         words = f": {said[0].rstrip('.')}" if said[0] else ""
-        raise ProgramFailed(program=name, how=fate(status), words=words)
+        raise ProgramFailed(program=name, how=describe_exit(status), words=words)
 
 
 def _end(process: subprocess.Popen[bytes]) -> None:

@@ -11,9 +11,9 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.settings import Options
+from mesh.engines.events import EngineDone
 from mesh.engines.hosts import EngineHosts
 from mesh.engines.launch import launch
-from mesh.engines.news import EngineDone
 from mesh.engines.open_jobs import SERIES_SCENES
 from mesh.engines.options import pack
 from mesh.engines.series import scene_folder

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.blender import session as sessions
-from mesh.engines.blender.headway import Headway
+from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import BlenderSession, Hanging, NotAllWritten
 from mesh.engines.blender.settings import Options
 from mesh.model.units import Unit
@@ -77,7 +77,7 @@ def test_a_blender_that_has_grown_is_ended_after_its_frame(
 def test_progress_is_read_from_what_blender_says(opens: Opens, scenes: Path) -> None:
     """Of a first frame nothing else is known. It has four tiles."""
     (scenes / "said").write_text("")
-    control, pace, told = Control(), Headway(layers=1), []
+    control, pace, told = Control(), ProgressEstimator(layers=1), []
 
     opens("tells", samples=1024).render(Unit(1, 0, 1), control)
 

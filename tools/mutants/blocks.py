@@ -56,7 +56,7 @@ MUTANTS = (
     ),
     Mutant(
         "silent-agent-waited-for",
-        "blocks/patience",
+        "blocks/timeouts",
         "self._swarm.mute[agent] = None",
         "pass",
         f"{_SITES} {_ERRANDS}",
@@ -64,7 +64,7 @@ MUTANTS = (
     Mutant("late-blocks-refused", "blocks/swarm", "want.tried.add(node)", "pass", f"{_FETCHER} -k late"),
     Mutant(
         "slow-links-taken-for-silence",
-        "blocks/patience",
+        "blocks/timeouts",
         "self._config.patience + 2 * peer.wait + size / slowest",
         "self._config.patience",
         f"{_SITES} -k slow",
@@ -90,8 +90,8 @@ MUTANTS = (
         "for lot in lots",
         f"{_TRADING} -k near_the_optimum",
     ),
-    Mutant("gains-kept-secret", "blocks/trading", ").held.append(digest)", ")", _TRADING),
-    Mutant("asked-in-secret", "blocks/trading", ").coming.append(digest)", ")", _TRADING),
+    Mutant("gains-kept-secret", "blocks/announcements", ").held.append(digest)", ")", _TRADING),
+    Mutant("asked-in-secret", "blocks/announcements", ").coming.append(digest)", ")", _TRADING),
     Mutant(
         "everybody-asks-for-the-same-first",
         "blocks/neighbours",
@@ -122,22 +122,26 @@ MUTANTS = (
     ),
     Mutant(
         "newcomers-told-nothing",
-        "blocks/trading",
+        "blocks/announcements",
         "if blob.held:",
         "if False:",
         f"{_TRADING} -k middle",
     ),
     Mutant(
         "fetched-again-while-the-disk-looks",
-        "blocks/errands",
+        "blocks/pull_through",
         "if digest in self._recent and",
         "if False and",
         _ERRANDS,
     ),
     Mutant(
-        "askers-left-in-the-dark", "blocks/errands", "yield Send(asker, BlocksComing())", "pass", _ERRANDS
+        "askers-left-in-the-dark",
+        "blocks/pull_through",
+        "yield Send(asker, BlocksComing())",
+        "pass",
+        _ERRANDS,
     ),
-    Mutant("errands-without-bound", "blocks/errands", "room = EACH -", "room = EACH * 99 -", _ERRANDS),
+    Mutant("errands-without-bound", "blocks/pull_through", "room = EACH -", "room = EACH * 99 -", _ERRANDS),
     Mutant(
         "the-dead-asked-first",
         "blocks/fetcher",

@@ -109,13 +109,21 @@ MUTANTS = (
     Mutant(
         "answers-are-not-followed", "net/links/connection", "if outgoing.followed:", "if False:", _ANSWERS
     ),
-    Mutant("trade-with-the-holder-s-site", "blocks/fellows", " if site not in served))", "))", _FELLOWS),
-    Mutant("trade-beyond-the-holder", "blocks/fellows", " <= nearest)", ")", _FELLOWS),
+    Mutant("trade-with-the-holder-s-site", "blocks/co_fetchers", " if site not in served))", "))", _FELLOWS),
+    Mutant("trade-beyond-the-holder", "blocks/co_fetchers", " <= nearest)", ")", _FELLOWS),
     Mutant(
-        "a-neighbour-is-the-only-way", "blocks/fellows", "neighbours.distance(node) > NEAR and ", "", _FELLOWS
+        "a-neighbour-is-the-only-way",
+        "blocks/co_fetchers",
+        "neighbours.distance(node) > NEAR and ",
+        "",
+        _FELLOWS,
     ),
     Mutant(
-        "every-link-is-the-only-way", "blocks/fellows", " and not other_sites(neighbours, blob)", "", _FELLOWS
+        "every-link-is-the-only-way",
+        "blocks/co_fetchers",
+        " and not other_sites(neighbours, blob)",
+        "",
+        _FELLOWS,
     ),
     Mutant(
         "false-blocks-handed-on",

@@ -36,7 +36,7 @@ _PROPERTIES = {
     (b"Scene", b"view_settings.exposure"): "view_settings.exposure",
     (b"Scene", b"view_settings.gamma"): "view_settings.gamma",
 }
-"""Fields that may differ, and what Python calls them. That an object is a camera is for `inside/again.py` to see."""
+"""Fields that may differ, and what Python calls them. That an object is a camera is for `inside/scene_reuse.py` to see."""
 _OF_CYCLES = {
     **dict.fromkeys((b"samples", b"seed", b"adaptive_min_samples", b"max_bounces"), "<i"),
     **dict.fromkeys((b"diffuse_bounces", b"glossy_bounces", b"transmission_bounces"), "<i"),

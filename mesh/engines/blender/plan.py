@@ -19,7 +19,7 @@ from typing import Any
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, Place, find
 from mesh.engines.blender.colors import config_files
 from mesh.engines.blender.header import saved_by
-from mesh.engines.blender.inside.tried import CUTS_SINCE
+from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old

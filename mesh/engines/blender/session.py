@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.engines.blender.builds import Place
 from mesh.engines.blender.changes import MoreHasChanged, changes
-from mesh.engines.blender.headway import Headway
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
+from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
-from mesh.engines.diligence import LOOK_SECONDS, Diligence
+from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
 from mesh.system import resources
@@ -66,7 +66,7 @@ class BlenderSession(Session):
         self._blender: Program | None = None
         self._loaded = scene.folder
         """Of the file that it has open, which may be that of an earlier job."""
-        self._headway = Headway(1)
+        self._headway = ProgressEstimator(1)
         self._files: list[str] = []
         """Those that every frame has."""
         self._devices: list[str] = []
@@ -144,7 +144,7 @@ class BlenderSession(Session):
 
     def _note(self, opened: Any) -> None:
         self._files, self._about = opened["files"], opened.get("pieces")
-        self._headway = Headway(opened["layers"])
+        self._headway = ProgressEstimator(opened["layers"])
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         if self._devices:
@@ -262,7 +262,7 @@ class _Watch:
     def __init__(self, blender: Program) -> None:
         self._blender = blender
         self._looked = self._heard = self._worked = time.monotonic()
-        self._diligence = Diligence(self._looked)
+        self._diligence = HangDetector(self._looked)
 
     def heard(self) -> None:
         self._heard = time.monotonic()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from mesh.engines.asking import ask
+from mesh.engines.one_shot import ask
 from mesh.engines.protocol import Checked, CheckScene, Refused, TooLarge
 from mesh.errors import MeshError
 from mesh.scenes.findings import Findings

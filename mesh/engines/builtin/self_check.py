@@ -16,9 +16,9 @@ from pathlib import Path
 
 import numpy as np
 
+from mesh.engines.builtin.compile_lock import compile_in_turn, use_kernels
 from mesh.engines.builtin.compiling import end_with_parent
 from mesh.engines.builtin.settings import RenderSettings
-from mesh.engines.builtin.turns import compile_in_turn, use_kernels
 from mesh.model.units import Unit
 from mesh.render.layers import Layer
 from mesh.scenes import open_scene

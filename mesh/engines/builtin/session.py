@@ -8,9 +8,9 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from mesh.engines.builtin.compile_lock import compile_ahead, compile_in_turn, compile_notice, end_helper
 from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.settings import Options, RenderSettings
-from mesh.engines.builtin.turns import compile_ahead, compile_in_turn, compile_notice, end_helper
 from mesh.engines.contract import Control, GivenUp, Scene, Session
 from mesh.model.units import Unit
 from mesh.render.pixels import Payload

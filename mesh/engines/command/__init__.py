@@ -15,7 +15,7 @@ from pathlib import Path, PurePath
 from mesh.engines.command.templates import GIVEN, BadArgument, Template, read_templates, write_template
 from mesh.engines.contract import Build, Engine, Needed, NoBuild, Plan, Scene, Session, Wish
 from mesh.engines.options import option
-from mesh.engines.places import around
+from mesh.engines.sandbox_paths import around
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Picture, Traits
 

@@ -15,16 +15,16 @@ from mesh.blocks.disk import fault
 from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt, DiskFault, NoRoomToUnpack
 from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
-from mesh.engines.host import STOP_SECONDS
-from mesh.engines.hosts import EngineHosts
-from mesh.engines.news import (
+from mesh.engines.events import (
     EngineDone,
+    EngineEvent,
     EngineFailed,
-    EngineNews,
     EnginePreparing,
     EngineProgress,
     EngineWarned,
 )
+from mesh.engines.host import STOP_SECONDS
+from mesh.engines.hosts import EngineHosts
 from mesh.engines.series import scene_folder
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
@@ -220,12 +220,12 @@ class RenderExecutor:
                 break
         return files
 
-    def _hear_all(self, news: Sequence[EngineNews]) -> None:
+    def _hear_all(self, news: Sequence[EngineEvent]) -> None:
         events = [event for each in news if (event := self._hear(each)) is not None]
         if events:
             self._answer(Together(tuple(events)))
 
-    def _hear(self, news: EngineNews) -> RenderProgress | RenderPreparing | RenderEnded | None:
+    def _hear(self, news: EngineEvent) -> RenderProgress | RenderPreparing | RenderEnded | None:
         """Handle an engine event, and return the event to pass to the state machines immediately, if any."""
         running = self._running.get(news.attempt)
         if running is None:

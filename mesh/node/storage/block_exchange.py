@@ -16,7 +16,7 @@ import trio
 
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
 from mesh.blocks.events import BlockRejected, BlockStored, BlockUnusable, NotHere, SaveBlock, Serve
-from mesh.blocks.recent import Recent
+from mesh.blocks.memory_cache import MemoryCache
 from mesh.blocks.store import BlockStore, Saved
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import BlockData, BlockMissing, BlockRequest
@@ -52,7 +52,7 @@ class BlockExchange:
         """Bounded, because the fetcher requests only one window beyond the saved blocks."""
         self._news = trio.Event()
         self._serving: Counter[NodeId] = Counter()
-        self._recent = Recent(_RECENT_BYTES)
+        self._recent = MemoryCache(_RECENT_BYTES)
 
     def save(self, effect: SaveBlock) -> None:
         self._unsaved.append(effect)

@@ -12,11 +12,11 @@ from .files import files, has_absolute, node_trees, strips
 from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, node_files, redirect
 from .pieces import about, kept_whole_by, scenes_of
+from .request_checks import against_layers, against_size, empty_layers
 from .sequencer import is_sequence, shot_of
 from .settle import check_camera, open_file, scene_called, settle, size_of, write_images
 from .simulate import fluids, unbaked
 from .styles import style_modules
-from .wishes import against_layers, against_size, empty_layers
 
 
 def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:

@@ -15,11 +15,11 @@ from typing import Any
 import bpy
 
 from .outputs import compositing_nodes, shown_in
+from .piece_versions import CUTS_BEFORE, CUTS_SINCE
+from .rpc import answer, follow, tell
 from .sequencer import against_sequence, shot_of
 from .settle import size_of
 from .simulate import unbaked
-from .talk import answer, follow, tell
-from .tried import CUTS_BEFORE, CUTS_SINCE
 
 PIXEL = (0, 0, 1, 1)
 """The smallest area: left, bottom, right and top, in pixels from the lower left corner."""

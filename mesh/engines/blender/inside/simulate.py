@@ -16,7 +16,7 @@ import bpy
 
 from .bakes import unbaked_zones
 from .files import point_caches
-from .talk import tell
+from .rpc import tell
 
 
 def unbaked() -> Iterator[str]:

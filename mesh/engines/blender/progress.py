@@ -12,7 +12,7 @@ _CREEP = 1e-5
 """The share of the remainder that is added on each call, so that a working renderer always shows progress."""
 
 
-class Headway:
+class ProgressEstimator:
     """Tracks consecutive frames. Times are in seconds on any one clock."""
 
     def __init__(self, layers: int) -> None:

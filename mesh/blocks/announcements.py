@@ -12,8 +12,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from random import Random
 
+from mesh.blocks.co_fetchers import other_sites, regroup
 from mesh.blocks.config import FetchConfig
-from mesh.blocks.fellows import other_sites, regroup
 from mesh.blocks.neighbours import NEAR, Neighbours
 from mesh.blocks.swarm import Swarm
 from mesh.blocks.wants import Blob
@@ -23,7 +23,7 @@ from mesh.wire.effects import Send, SetTimer
 
 
 @dataclass(frozen=True, slots=True)
-class TellTimer:
+class AnnounceTimer:
     """Token of the timer that sends the collected announcements."""
 
 
@@ -33,7 +33,7 @@ class _News:
     coming: list[Digest] = field(default_factory=list)
 
 
-class Trading:
+class BlockAnnouncer:
     def __init__(self, neighbours: Neighbours, config: FetchConfig, rng: Random) -> None:
         self._neighbours = neighbours
         self._config = config
@@ -88,7 +88,7 @@ class Trading:
 
     def _prepare(self, now: float) -> Iterator[SetTimer]:
         if not self._news:
-            yield SetTimer(TellTimer(), now + self._config.gather)
+            yield SetTimer(AnnounceTimer(), now + self._config.gather)
 
     def tell(self) -> Iterator[Send]:
         """Send the collected announcements."""

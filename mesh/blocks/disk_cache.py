@@ -22,9 +22,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
+from mesh.blocks.compression import from_form, to_form
 from mesh.blocks.disk import Disk, fault
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, DiskFull, WrongBytes
-from mesh.blocks.form import from_form, to_form
 from mesh.blocks.index import BlockIndex, Row
 from mesh.blocks.recipe import BLOCK_MAX, digest_of
 from mesh.blocks.syncs import Syncs
@@ -41,14 +41,14 @@ _ENDINGS = {BlockForm.PLAIN: "", BlockForm.ZSTD: ".zst"}
 
 
 @dataclass(frozen=True, slots=True)
-class Usage:
+class CacheUsage:
     bytes: int
     """The stored size, after compression."""
     blocks: int
     capacity: int
 
 
-class BlockShelf:
+class DiskCache:
     """Evicts the least recently used blocks to stay under `capacity` bytes. Blocks of pinned blobs are
     never evicted, even if they alone exceed it."""
 
@@ -156,9 +156,9 @@ class BlockShelf:
         with self._lock:
             return self._index.owners()
 
-    def usage(self) -> Usage:
+    def usage(self) -> CacheUsage:
         """Return the usage without taking the lock, so that the event loop never waits for a batch."""
-        return Usage(self._index.total, self._index.count, self.capacity)
+        return CacheUsage(self._index.total, self._index.count, self.capacity)
 
     def evictable(self) -> int:
         """Return the total size of the blocks that could be evicted."""

@@ -13,7 +13,7 @@ _LEAST = 0.01
 """The minimum share of one core that counts as work. Polling a lock ten times a second uses less."""
 
 
-class Diligence:
+class HangDetector:
     """Checks one renderer periodically."""
 
     def __init__(self, now: float) -> None:

@@ -28,7 +28,7 @@ class ComingTimer:
     """Token of the timer that notifies requesters of pending blocks."""
 
 
-class Errands:
+class PullThroughServer:
     def __init__(self) -> None:
         self._owed: dict[NodeId, dict[Digest, None]] = {}
         self._recent: dict[Digest, None] = {}

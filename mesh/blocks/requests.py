@@ -5,24 +5,29 @@ from __future__ import annotations
 from collections.abc import Iterator
 from random import Random
 
+from mesh.blocks.announcements import BlockAnnouncer
 from mesh.blocks.config import FetchConfig
-from mesh.blocks.patience import Patience
 from mesh.blocks.picking import Picker
 from mesh.blocks.swarm import Swarm
-from mesh.blocks.trading import Trading
+from mesh.blocks.timeouts import PeerTimeouts
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import REQUEST_MAX, SOURCES_MAX, BlockRequest, PullThrough
 from mesh.wire.effects import Send, SetTimer
 
 
-class Asking:
+class BlockRequester:
     def __init__(
-        self, swarm: Swarm, trading: Trading, patience: Patience, config: FetchConfig, rng: Random
+        self,
+        swarm: Swarm,
+        announcer: BlockAnnouncer,
+        patience: PeerTimeouts,
+        config: FetchConfig,
+        rng: Random,
     ) -> None:
         self._swarm = swarm
         self._picker = Picker(swarm, config)
-        self._trading = trading
-        self._patience = patience
+        self._announcer = announcer
+        self._timeouts = patience
         self._config = config
         self._rng = rng
 
@@ -38,8 +43,8 @@ class Asking:
             for start in range(0, len(digests), REQUEST_MAX):
                 yield Send(node, BlockRequest(tuple(digests[start : start + REQUEST_MAX])))
         for node in shuffled:
-            yield from self._send_on_errands(node, now)
-            timer = self._patience.set_timer(node, now)
+            yield from self._request_pulls(node, now)
+            timer = self._timeouts.set_timer(node, now)
             if timer is not None:
                 yield timer
 
@@ -63,15 +68,15 @@ class Asking:
         for digest in digests:
             for blob in map(self._swarm.blobs.__getitem__, self._swarm.wants[digest].blobs):
                 if blob.fellows and blob.serves(holder):
-                    yield from self._trading.asked(blob, digest, holder, now)
+                    yield from self._announcer.asked(blob, digest, holder, now)
 
-    def _send_on_errands(self, agent: NodeId, now: float) -> Iterator[Send]:
+    def _request_pulls(self, agent: NodeId, now: float) -> Iterator[Send]:
         peer = self._swarm.peers[agent]
         most = self._config.pulled_most
-        if not peer.errands or len(peer.pulled) > most // 2:
+        if not peer.to_pull or len(peer.pulled) > most // 2:
             return
         by_blob: dict[Digest, list[Digest]] = {}
-        taken = self._picker.take_errands(agent, most - len(peer.pulled))
+        taken = self._picker.take_pulls(agent, most - len(peer.pulled))
         for digest in taken:
             by_blob.setdefault(next(iter(self._swarm.wants[digest].blobs)), []).append(digest)
         self._begin_to_listen(agent, len(taken), now)

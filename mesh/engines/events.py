@@ -53,4 +53,4 @@ class EngineWarned:
     sentence: str
 
 
-EngineNews = EngineProgress | EnginePreparing | EngineDone | EngineFailed | EngineWarned
+EngineEvent = EngineProgress | EnginePreparing | EngineDone | EngineFailed | EngineWarned

@@ -8,7 +8,7 @@ import signal
 from mesh.system import processes
 
 
-def fate(status: int) -> str:
+def describe_exit(status: int) -> str:
     """Return a phrase that completes a sentence about the process. A negative `status` is a signal."""
     if status >= 0:
         return f"exited with status {status}"

@@ -16,7 +16,7 @@ _BESIDE = 512
 """Approximate memory overhead per block, in bytes."""
 
 
-class Recent:
+class MemoryCache:
     def __init__(self, capacity: int) -> None:
         """`capacity` is in bytes."""
         self._room = capacity

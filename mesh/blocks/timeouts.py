@@ -32,7 +32,7 @@ class PeerTimer:
     serial: int
 
 
-class Patience:
+class PeerTimeouts:
     def __init__(self, swarm: Swarm, config: FetchConfig) -> None:
         self._swarm = swarm
         self._config = config
@@ -108,4 +108,4 @@ class Patience:
         peer = self._swarm.peers[agent]
         for digest in list(peer.pulled):
             self._swarm.take_back(agent, digest)
-        self._swarm.place_again(peer.errands)
+        self._swarm.place_again(peer.to_pull)
