@@ -4,7 +4,7 @@ from mesh.blocks.records import RecordStore
 from mesh.config.paths import Paths
 from mesh.config.settings import CacheConfig
 from mesh.migration.format1_jobs import migrate_jobs
-from mesh.sched.events import Record
+from mesh.sched.events import RestoredRecord
 from mesh.wire.codec import decode_record
 from mesh.wire.records import RECORDS
 from tools.releases.folders import unpack
@@ -26,4 +26,6 @@ class Format1Farm:
         migrate_jobs(Paths(home, home), cache or CacheConfig(), self.node_id(node), home / "format-1")
         with RecordStore(home / "records.sqlite") as store:
             rows = [(job, key, data) for job in store.jobs() for key, data in store.read(job)]
-        return tuple(Record(job, key, decode_record(RECORDS[key[0]], data)) for job, key, data in rows)
+        return tuple(
+            RestoredRecord(job, key, decode_record(RECORDS[key[0]], data)) for job, key, data in rows
+        )

@@ -13,7 +13,7 @@ from numpy.typing import ArrayLike
 from PIL import Image as Pillow
 
 from mesh.scenes import open_scene
-from mesh.scenes.description import Scene
+from mesh.scenes.description import SceneDescription
 
 _COMPONENTS = {"int8": 5120, "uint8": 5121, "int16": 5122, "uint16": 5123, "uint32": 5125, "float32": 5126}
 _KINDS = {1: "SCALAR", 2: "VEC2", 3: "VEC3", 4: "VEC4", 16: "MAT4"}
@@ -84,7 +84,7 @@ class Gltf:
         document.setdefault("buffers", [{"byteLength": len(self.binary)}] if self.binary else [])
         return pack_glb(json.dumps(document).encode(), bytes(self.binary))
 
-    def open(self, folder: Path, **choices: str) -> Scene:
+    def open(self, folder: Path, **choices: str) -> SceneDescription:
         path = folder / "scene.glb"
         path.write_bytes(self.glb())
         return open_scene(path, **choices)

@@ -18,7 +18,7 @@ from mesh.blocks import events as blocks
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.errors import BlockAbsent
 from mesh.blocks.fetcher import Fetcher
-from mesh.blocks.recipe import Entry, Part, build_recipes, decode_recipe, digest_of
+from mesh.blocks.recipe import Part, RecipeEntry, build_recipes, decode_recipe, digest_of
 from mesh.blocks.walk import missing_parts, missing_under
 from mesh.model.ids import Digest, NodeId
 from mesh.model.sites import groups_of
@@ -136,7 +136,7 @@ class World:
         for index in range(number):
             digest = digest_of(f"{self._seed}/{len(self.sizes)}/{index}".encode())
             self.sizes[digest] = size
-            leaves.append(Entry(digest, size))
+            leaves.append(RecipeEntry(digest, size))
         for recipe in build_recipes(leaves):
             root = digest_of(recipe)
             self.recipes[root] = recipe

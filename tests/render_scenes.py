@@ -30,7 +30,7 @@ from mesh.scenes.description import (
     LightKind,
     Material,
     Mesh,
-    Scene,
+    SceneDescription,
     Snapshot,
     Texture,
 )
@@ -51,10 +51,10 @@ class Still:
     lights: tuple[Light, ...] = ()
     images: tuple[Image, ...] = ()
 
-    def scene(self) -> Scene:
+    def scene(self) -> SceneDescription:
         instances = tuple(Instance(i, np.eye(4), mesh.name) for i, mesh in enumerate(self.meshes))
         snapshot = Snapshot(0.0, instances, (self.camera,), self.lights)
-        return Scene("test", self.images, self.materials, self.meshes, lambda _time: snapshot)
+        return SceneDescription("test", self.images, self.materials, self.meshes, lambda _time: snapshot)
 
 
 def quad(material: int, corners: list[list[float]], name: str = "quad") -> Mesh:

@@ -12,7 +12,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import PeerInfo, PeerUp, Record, SetCapacity, SubmitJob
+from mesh.sched.events import PeerInfo, PeerUp, RestoredRecord, SetCapacity, SubmitJob
 from mesh.sched.ledger.logs import digests_of, last_of
 from mesh.sched.rights import AllowAll, Rights
 from mesh.sched.scheduler import SchedEvent, Scheduler
@@ -171,7 +171,7 @@ def thief() -> tuple[Bench, JobId, StealRequest]:
     return bench, job, asked
 
 
-def on_disk(effects: list[Effect]) -> tuple[Record, ...]:
+def on_disk(effects: list[Effect]) -> tuple[RestoredRecord, ...]:
     """What is on disk after all these effects."""
     disk: dict[tuple[JobId, tuple[str, ...]], object] = {}
     for effect in effects:
@@ -182,5 +182,6 @@ def on_disk(effects: list[Effect]) -> tuple[Record, ...]:
         elif isinstance(effect, Persist):
             disk.pop((effect.job, effect.key), None)
     return tuple(
-        Record(job, key, record) for (job, key), record in sorted(disk.items(), key=lambda item: item[0])
+        RestoredRecord(job, key, record)
+        for (job, key), record in sorted(disk.items(), key=lambda item: item[0])
     )

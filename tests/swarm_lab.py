@@ -25,7 +25,7 @@ from mesh.blocks.events import (
     SaveBlock,
 )
 from mesh.blocks.fetcher import Fetcher
-from mesh.blocks.recipe import BlobKind, Entry, build_recipes, digest_of, inline_recipe
+from mesh.blocks.recipe import BlobKind, RecipeEntry, build_recipes, digest_of, inline_recipe
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, missing_under, unpack_block
 from mesh.model.ids import Digest, NodeId
@@ -68,7 +68,7 @@ class Shelf(dict[Digest, bytes]):
     def put_blob(self, pieces: list[bytes], kind: BlobKind = BlobKind.BYTES) -> Digest:
         if sum(map(len, pieces)) <= 4096:
             return self.put(inline_recipe(b"".join(pieces), kind))
-        leaves = [Entry(self.put(piece), len(piece)) for piece in pieces]
+        leaves = [RecipeEntry(self.put(piece), len(piece)) for piece in pieces]
         return [self.put(recipe) for recipe in build_recipes(leaves, kind)][-1]
 
 

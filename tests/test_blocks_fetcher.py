@@ -18,8 +18,8 @@ from mesh.blocks.events import (
     PeerAt,
     PeerDown,
 )
-from mesh.blocks.recipe import Entry, Part, build_recipes, digest_of
-from mesh.blocks.wants import Blob, BlobState, IllegalMove, Peer, Want, WantState
+from mesh.blocks.recipe import Part, RecipeEntry, build_recipes, digest_of
+from mesh.blocks.wants import Blob, BlobState, IllegalMove, PeerState, WantedBlock, WantState
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import (
@@ -284,7 +284,7 @@ def test_what_was_lost_with_a_connection_is_asked_for_again_at_once() -> None:
 @pytest.mark.parametrize(("round_trip", "window"), [(0.04, 64), (0.4, 256)])
 def test_more_is_asked_for_at_once_over_a_long_line(round_trip: float, window: int) -> None:
     config = FetchConfig()
-    peer = Peer(config.window_first)
+    peer = PeerState(config.window_first)
     for queued in [0.0, *[0.2] * 500]:
         peer.answered(round_trip + queued, config)
     assert peer.window == window
@@ -293,7 +293,7 @@ def test_more_is_asked_for_at_once_over_a_long_line(round_trip: float, window: i
 @pytest.mark.parametrize(("only_way", "window"), [(False, 2), (True, 64)])
 def test_a_busy_peer_is_asked_for_little_unless_it_is_the_only_way(only_way: bool, window: int) -> None:
     config = FetchConfig()
-    peer = Peer(config.window_first)
+    peer = PeerState(config.window_first)
     for waited in [0.04, *[1.2] * 20]:
         peer.answered(waited, config, only_way=only_way)
     assert peer.window == window
@@ -303,7 +303,7 @@ def test_a_recipe_that_lies_fails_its_blob_but_bans_nobody() -> None:
     full = Shelf()
     good = blob_of(full, 20)
     leaf = full.put(b"x" * 5000)
-    (recipe,) = build_recipes([Entry(leaf, 5001)])
+    (recipe,) = build_recipes([RecipeEntry(leaf, 5001)])
     bad = full.put(recipe)
     world = World({node(1): Holder(full)})
     world.fetch(bad)
@@ -354,7 +354,7 @@ def test_an_illegal_move_raises() -> None:
     with pytest.raises(IllegalMove):
         Blob(digest_of(b""), {}).move(BlobState.LOOKING)
     with pytest.raises(IllegalMove):
-        Want(Part(digest_of(b"")), {}, WantState.SAVING).move(WantState.ASKED)
+        WantedBlock(Part(digest_of(b"")), {}, WantState.SAVING).move(WantState.ASKED)
 
 
 # --- by seed ------------------------------------------------------------------------------------------

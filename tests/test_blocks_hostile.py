@@ -9,7 +9,7 @@ import zstandard
 
 from mesh.blocks.compression import from_form
 from mesh.blocks.errors import BadRecipe, BadTree, WrongBytes
-from mesh.blocks.recipe import BlobKind, Entry, Recipe, encode_recipe
+from mesh.blocks.recipe import BlobKind, Recipe, RecipeEntry, encode_recipe
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, present_blocks
 from mesh.wire.blocks import BlockForm
@@ -40,7 +40,7 @@ def test_a_table_of_single_bytes_is_not_read_to_its_end() -> None:
 
 def test_a_recipe_is_no_longer_than_those_that_we_write() -> None:
     shelf = Shelf()
-    root = shelf.put(encode_recipe(Recipe(BlobKind.BYTES, 1, 129, (Entry(shelf.put(b"q"), 1),) * 129)))
+    root = shelf.put(encode_recipe(Recipe(BlobKind.BYTES, 1, 129, (RecipeEntry(shelf.put(b"q"), 1),) * 129)))
 
     with pytest.raises(BadRecipe):
         missing_parts(shelf, root)

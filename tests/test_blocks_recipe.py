@@ -13,9 +13,9 @@ from mesh.blocks.errors import BadRecipe, BadTree
 from mesh.blocks.recipe import (
     BLOCK_MAX,
     BlobKind,
-    Entry,
     Part,
     Recipe,
+    RecipeEntry,
     build_recipes,
     decode_recipe,
     digest_of,
@@ -27,19 +27,19 @@ from mesh.blocks.walk import missing_parts, present_blocks
 from mesh.model.ids import Digest
 
 digests = st.binary(min_size=32, max_size=32).map(Digest)
-leaves = st.lists(st.builds(Entry, digests, st.integers(1, BLOCK_MAX)), min_size=1, max_size=40)
+leaves = st.lists(st.builds(RecipeEntry, digests, st.integers(1, BLOCK_MAX)), min_size=1, max_size=40)
 
 
-def many_leaves(count: int, seed: int = 0) -> list[Entry]:
+def many_leaves(count: int, seed: int = 0) -> list[RecipeEntry]:
     rng = random.Random(seed)
-    return [Entry(Digest(rng.randbytes(32)), rng.randint(1, BLOCK_MAX)) for _ in range(count)]
+    return [RecipeEntry(Digest(rng.randbytes(32)), rng.randint(1, BLOCK_MAX)) for _ in range(count)]
 
 
-def read_back(blocks: list[bytes]) -> list[Entry]:
+def read_back(blocks: list[bytes]) -> list[RecipeEntry]:
     """The leaves under the last of `blocks`, every part checked against the recipe above it."""
     by_digest = {digest_of(block): block for block in blocks}
 
-    def walk(part: Part) -> list[Entry]:
+    def walk(part: Part) -> list[RecipeEntry]:
         recipe = decode_recipe(by_digest[part.digest], part)
         if recipe.level == 1:
             return list(recipe.entries)
@@ -49,7 +49,7 @@ def read_back(blocks: list[bytes]) -> list[Entry]:
 
 
 @given(leaves)
-def test_a_blob_of_few_blocks_is_read_back(entries: list[Entry]) -> None:
+def test_a_blob_of_few_blocks_is_read_back(entries: list[RecipeEntry]) -> None:
     assert read_back(list(build_recipes(entries))) == entries
 
 
@@ -83,7 +83,7 @@ def test_arbitrary_bytes_are_refused_with_a_sentence(data: bytes) -> None:
 
 @given(leaves, st.data())
 def test_a_damaged_recipe_is_refused_or_lists_other_digests(
-    entries: list[Entry], data: st.DataObject
+    entries: list[RecipeEntry], data: st.DataObject
 ) -> None:
     block = bytearray(list(build_recipes(entries))[-1])
     size = sum(entry.length for entry in entries)
@@ -99,13 +99,13 @@ def test_a_damaged_recipe_is_refused_or_lists_other_digests(
 @pytest.mark.parametrize(
     ("recipe", "part"),
     [
-        (Recipe(BlobKind.BYTES, 1, 9, (Entry(Digest(bytes(32)), 10),)), Part(Digest(bytes(32)))),
+        (Recipe(BlobKind.BYTES, 1, 9, (RecipeEntry(Digest(bytes(32)), 10),)), Part(Digest(bytes(32)))),
         (Recipe(BlobKind.BYTES, 1, 0, ()), Part(Digest(bytes(32)))),
-        (Recipe(BlobKind.BYTES, 1, 2**21, (Entry(Digest(bytes(32)), 2**21),)), Part(Digest(bytes(32)))),
-        (Recipe(BlobKind.BYTES, 2, 9, (Entry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 9)),
-        (Recipe(BlobKind.BYTES, 1, 9, (Entry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 8)),
-        (Recipe(BlobKind.TREE, 1, 9, (Entry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 9)),
-        (Recipe(BlobKind.BYTES, 7, 9, (Entry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)))),
+        (Recipe(BlobKind.BYTES, 1, 2**21, (RecipeEntry(Digest(bytes(32)), 2**21),)), Part(Digest(bytes(32)))),
+        (Recipe(BlobKind.BYTES, 2, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 9)),
+        (Recipe(BlobKind.BYTES, 1, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 8)),
+        (Recipe(BlobKind.TREE, 1, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 9)),
+        (Recipe(BlobKind.BYTES, 7, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)))),
         (Recipe(BlobKind.BYTES, 0, 1, (), b"x"), Part(Digest(bytes(32)), 1, 1)),
     ],
     ids=["sum", "empty", "long block", "level", "length", "kind", "depth", "inline inside"],
@@ -116,13 +116,13 @@ def test_a_recipe_that_is_not_what_was_promised_is_refused(recipe: Recipe, part:
 
 
 def test_a_recipe_that_lists_one_child_a_hundred_times_at_every_level_is_walked_once() -> None:
-    leaf = Entry(digest_of(b"x"), 1)
+    leaf = RecipeEntry(digest_of(b"x"), 1)
     blocks: dict[Digest, bytes] = {}
     entry = leaf
     for level in range(1, 6):
         entries = (entry,) * (1 if level == 1 else 100)
         block = encode_recipe(Recipe(BlobKind.BYTES, level, sum(e.length for e in entries), entries))
-        entry = Entry(digest_of(block), entry.length * len(entries))
+        entry = RecipeEntry(digest_of(block), entry.length * len(entries))
         blocks[entry.digest] = block
 
     class Counting:

@@ -13,7 +13,7 @@ from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.monitoring.event_messages import EventFormatter
-from mesh.sched.notifications import FrameFailed
+from mesh.sched.notifications import FrameGivenUp
 from tests.statuses import event, job_status, mesh_status
 
 JOB = JobId(bytes(range(32)))
@@ -65,7 +65,7 @@ def test_a_frame_given_up_names_the_command_that_tells_why() -> None:
     event_formatter = EventFormatter(
         event_log, lambda _node: "two", lambda _said: "two", lambda _job: "film", lambda _job: 40
     )
-    event_formatter.tell(FrameFailed(JOB, 12, "a damaged image"))
+    event_formatter.tell(FrameGivenUp(JOB, 12, "a damaged image"))
     (said,) = event_log.newest(5)
     assert said.text == "frame 12 of film failed permanently; see: mesh logs 0001-0203 12"
 

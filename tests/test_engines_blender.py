@@ -15,7 +15,7 @@ from mesh.control.submission import Prepared, names_of
 from mesh.engines.blender import Blender, builds, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
-from mesh.engines.blender.builds import Place, version_name
+from mesh.engines.blender.builds import BuildLocation, version_name
 from mesh.engines.blender.program import BlenderFailed
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import (
@@ -61,7 +61,7 @@ def opened(tmp_path: Path) -> Iterator[Opens]:
 
     def opens(colors: str = "", **acts: object) -> BlenderSession:
         (tmp_path / "shot.blend").write_text(json.dumps({name.strip("_"): act for name, act in acts.items()}))
-        build = Build("4.5.1", str(Place(str(program), ())))
+        build = Build("4.5.1", str(BuildLocation(str(program), ())))
         scene = Scene(
             *(tmp_path, "shot.blend", (1, 2, 3), Picture(64, 64), Options(colors=colors), build, 1),
             *(tmp_path / "work", tmp_path / "cache"),
@@ -203,7 +203,7 @@ def test_before_the_first_sample_the_frame_before_tells_how_far_it_is() -> None:
 @pytest.fixture
 def looked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Plan[Options]]:
     """The plan for a file in which Blender finds this."""
-    build = Build("4.5.1", str(Place(str(write_stand_in(tmp_path)), ())))
+    build = Build("4.5.1", str(BuildLocation(str(write_stand_in(tmp_path)), ())))
     monkeypatch.setattr(plans, "find", lambda _: (build,))
     scene = tmp_path / "shot" / "shot.blend"
     scene.parent.mkdir()
@@ -412,7 +412,7 @@ def test_what_a_blender_can_do_is_found_out_once(tmp_path: Path) -> None:
     settings: dict[str, object] = {"programs": [str(program)]}
 
     def mine(found: tuple[Build, ...]) -> list[Build]:
-        return [build for build in found if Place.read(build.place).program == str(program)]
+        return [build for build in found if BuildLocation.read(build.place).program == str(program)]
 
     assert mine(builds.known(settings)) == []
 

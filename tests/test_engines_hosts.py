@@ -10,7 +10,7 @@ from pathlib import Path
 import trio
 
 from mesh.engines.blender import Blender
-from mesh.engines.blender.builds import Place, find
+from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build
 from mesh.engines.events import EngineDone
@@ -28,7 +28,7 @@ from tests.engine_lab import Listener, environment, sleeping_job
 def build(folder: Path, **settings: object) -> Build:
     program = str(write_stand_in(folder))
     found = find({"programs": [program], **settings})
-    return next(one for one in found if Place.read(one.place).program == program)
+    return next(one for one in found if BuildLocation.read(one.place).program == program)
 
 
 def job(frames: tuple[int, ...] = (1, 2, 3)) -> Manifest:

@@ -19,7 +19,7 @@ from mesh.engines.launch import CACHE
 from mesh.engines.memory import SceneTooLarge
 from mesh.engines.protocol import (
     Open,
-    Refused,
+    OpenRefused,
     Replay,
     Unframer,
     WriteFailed,
@@ -76,7 +76,7 @@ def test_a_scene_that_does_not_fit_is_refused_here_and_not_elsewhere(monkeypatch
     child.flush()
 
     *_, said = Unframer().feed(answers.getvalue())  # maybe that it compiles, before
-    assert isinstance(said, Refused)
+    assert isinstance(said, OpenRefused)
     assert said.needs == machine_memory() + 1
     assert said.reason == str(SceneTooLarge.found("hall.glb"))
     assert said.reason.startswith("hall.glb needs more than ")
@@ -96,7 +96,7 @@ def test_a_scene_whose_need_is_foreseen_is_refused_before_it_is_read(
     child.flush()
 
     *_, said = Unframer().feed(answers.getvalue())  # maybe that it compiles, before
-    assert isinstance(said, Refused)
+    assert isinstance(said, OpenRefused)
     # what claims more than its bytes can hold is wrong everywhere
     assert bool(said.needs) == bool(need)
     assert said.reason.startswith("hall.glb needs at least 2000.0 GB of memory, but only ") == bool(need)
@@ -136,7 +136,7 @@ def test_a_sample_of_a_scene_that_does_not_fit_is_not_traced_again(
 
     monkeypatch.setattr("mesh.engines.builtin.replay.replay", too_large)
     said = replay_answer(Replay(job(), 1, 0, 0, 0))
-    assert said == Refused(str(SceneTooLarge.found("hall.glb")))
+    assert said == OpenRefused(str(SceneTooLarge.found("hall.glb")))
 
 
 def test_a_frame_that_does_not_fit_is_told_by_the_writer_which_goes_on(

@@ -13,7 +13,7 @@ from mesh.engines import open_jobs
 from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing, EngineProgress
 from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.host import EngineHost
-from mesh.engines.protocol import Compiling, Done, Open, Opened, Progress, Refused, RenderUnit
+from mesh.engines.protocol import Compiling, Done, Open, Opened, OpenRefused, Progress, RenderUnit
 from mesh.engines.starter_client import Starter
 from mesh.model.units import Unit
 from mesh.system.linux.resources import machine_memory
@@ -166,7 +166,7 @@ def test_a_scene_that_fits_only_alone_is_opened_once_the_other_job_has_given_its
         assert crowded.memory == machine_memory() - first.held()
         # when what that one leaves is too little
         news.clear()
-        hears(host, Refused("too large", needs=7))
+        hears(host, OpenRefused("too large", needs=7))
         # then it ends, and the scene is opened anew with all the memory there is
         alone = at_work(host)
         assert first.ended.is_set() and crowded.ended.is_set()
@@ -174,7 +174,7 @@ def test_a_scene_that_fits_only_alone_is_opened_once_the_other_job_has_given_its
         assert [type(one) for one in alone.said] == [Open, RenderUnit]
         assert news == []
         # and only if that does not help either it is too large
-        hears(host, Refused("too large", needs=7))
+        hears(host, OpenRefused("too large", needs=7))
         assert [type(one) for one in news] == [EngineFailed]
 
     play(tmp_path, monkeypatch, body)

@@ -13,7 +13,7 @@ from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.replay import replay as traced_again
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.launch import CACHE, launch
-from mesh.engines.protocol import Open, Refused, Replay, Step, Story, frame, read_message
+from mesh.engines.protocol import Open, OpenRefused, Replay, Step, Story, frame, read_message
 from mesh.engines.scene import scene_of
 from mesh.model.units import Unit
 from mesh.render.layers import LIGHT
@@ -93,7 +93,7 @@ def test_a_process_of_its_own_answers_over_its_pipes(room: Path, tmp_path: Path)
     kernels = str(Path(os.environ["NUMBA_CACHE_DIR"]).parent)
     for request, kind in (
         (ask(room, 2, 3, 5), Story),
-        (ask(Path("/nowhere"), 0, 0, 0), Refused),
+        (ask(Path("/nowhere"), 0, 0, 0), OpenRefused),
     ):
         how = launch("mesh.engines.replay", tmp_path, {CACHE: kernels})
         with subprocess.Popen(

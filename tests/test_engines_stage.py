@@ -15,7 +15,7 @@ from mesh.control.collection import Looked
 from mesh.engines.builtin import compile_lock
 from mesh.engines.contract import Build
 from mesh.engines.host import EngineHost
-from mesh.engines.protocol import Compiling, Done, Opened, Progress, Refused
+from mesh.engines.protocol import Compiling, Done, Opened, OpenRefused, Progress
 from mesh.model.status import NodeStatus, Stage
 from mesh.model.units import Unit
 from mesh.node.presence.metadata import NodeMetadata
@@ -58,8 +58,8 @@ def test_a_renderer_is_being_compiled_until_there_are_pixels(tmp_path: Path) -> 
     assert host.stage is Stage.READY
 
 
-@pytest.mark.parametrize("end", [Done(1, Unit(1, 0, 8), 1.0, b"pixels"), Refused("no such scene")])
-def test_compiling_ends_with_whatever_the_renderer_answers(tmp_path: Path, end: Done | Refused) -> None:
+@pytest.mark.parametrize("end", [Done(1, Unit(1, 0, 8), 1.0, b"pixels"), OpenRefused("no such scene")])
+def test_compiling_ends_with_whatever_the_renderer_answers(tmp_path: Path, end: Done | OpenRefused) -> None:
     host = host_with_work(tmp_path)
     hears(host, Compiling(), end)
     assert host.stage is not Stage.COMPILING

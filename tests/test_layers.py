@@ -10,6 +10,7 @@ import ast
 import re
 import subprocess
 import sys
+from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
@@ -245,3 +246,36 @@ def test_the_check_recognises_imports_calls_arguments_and_paths() -> None:
         name for area in ("locks", "processes", "resources") for name in os_specific(linux / f"{area}.py")
     }
     assert found >= {"fcntl", "os.killpg", "signal.SIGKILL", "pass_fds=", "/proc/self/cgroup"}
+
+
+SHARED_NAMES = {
+    # The same event, or the same kind of type, in several state machines. Code qualifies these, as in `gossip.Start`.
+    *(
+        "Start",
+        "Leave",
+        "Met",
+        "Moved",
+        "Woke",
+        "PeerAway",
+        "PeerDown",
+        "Removed",
+        "Clock",
+        "IllegalTransition",
+    ),
+    # One concept at two boundaries, such as an interface and its implementation, or the API and the wire.
+    *("Activity", "Administration", "InviteCode", "MeshKey", "SceneFile", "Shorten"),
+    "Options",  # every engine has its own
+    "Frame",  # private to the path tracer: a shading frame, and a picture
+}
+
+
+def test_a_class_name_has_one_meaning() -> None:
+    modules = defaultdict(list)
+    for path in MODULES:
+        # The add-on is a separate program, and legacy and migration modules keep copies of old classes.
+        if not re.search(r"\.(addon|legacy|migration)\b", module_name(path)):
+            for name in re.findall(r"^class ([A-Z]\w*)", path.read_text(), re.MULTILINE):
+                modules[name].append(module_name(path))
+    assert {
+        name: found for name, found in modules.items() if len(found) > 1 and name not in SHARED_NAMES
+    } == {}

@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from mesh.blocks.errors import DiskFault, DiskFull
-from mesh.blocks.recipe import BlobKind, Entry, Recipe, encode_recipe
+from mesh.blocks.recipe import BlobKind, Recipe, RecipeEntry, encode_recipe
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import JobId, NodeId
@@ -78,10 +78,10 @@ def test_a_result_of_a_few_blocks_that_are_a_terabyte_is_false(tmp_path: Path, r
     async def main() -> None:
         tell, told = trio.open_memory_channel[object](1)
         with BlockStore(tmp_path, ROOMY) as blocks:
-            entry = Entry(blocks.put(bytes(1 << 20)), 1 << 20)
+            entry = RecipeEntry(blocks.put(bytes(1 << 20)), 1 << 20)
             for level in (1, 2, 3):
                 recipe = Recipe(BlobKind.BYTES, level, 100 * entry.length, (entry,) * 100)
-                entry = Entry(blocks.put(encode_recipe(recipe)), recipe.size)
+                entry = RecipeEntry(blocks.put(encode_recipe(recipe)), recipe.size)
             disk, again = NodeDisk(blocks, records, tell.send_nowait, print), blocks.put_blob([honest])[0]
             async with trio.open_nursery() as nursery:
                 await nursery.start(disk.run)

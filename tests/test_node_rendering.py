@@ -11,7 +11,7 @@ import trio.testing
 
 from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
 from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing
-from mesh.engines.protocol import Failed, Refused
+from mesh.engines.protocol import Failed, OpenRefused
 from mesh.errors import MeshError
 from mesh.model.ids import JobId, NodeId
 from mesh.model.units import Unit
@@ -63,7 +63,7 @@ def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = No
 
 
 def heard(
-    tmp_path: Path, *said: EngineEvent | Refused | Failed, wrong: MeshError | None = None
+    tmp_path: Path, *said: EngineEvent | OpenRefused | Failed, wrong: MeshError | None = None
 ) -> list[object]:
     """What the machines are told where the renderer was given a unit and has said that."""
     events: list[object] = []
@@ -75,7 +75,7 @@ def heard(
             made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1), NodeId(bytes(32))))
             await trio.testing.wait_all_tasks_blocked()
             for one in said:
-                if isinstance(one, Refused | Failed):
+                if isinstance(one, OpenRefused | Failed):
                     hears(made.host._hosts[0], one)
                 else:
                     made._hear_all([one])
@@ -93,14 +93,14 @@ def test_that_files_are_written_and_that_a_scene_is_being_opened_are_signs_of_wo
 @pytest.mark.parametrize(
     ("said", "needs"),
     [
-        (Refused("too large", needs=7), (True, 7, 0)),
-        (Refused("broken"), (False, 0, 0)),
+        (OpenRefused("too large", needs=7), (True, 7, 0)),
+        (OpenRefused("broken"), (False, 0, 0)),
         (Failed(1, "too large", needs=7), (True, 0, 7)),
         (Failed(1, "it broke"), (True, 0, 0)),
     ],
 )
 def test_how_much_memory_is_lacking_and_for_what_is_passed_on(
-    said: Refused | Failed, needs: tuple[bool, int, int], tmp_path: Path
+    said: OpenRefused | Failed, needs: tuple[bool, int, int], tmp_path: Path
 ) -> None:
     (failed,) = [event for event in heard(tmp_path, said) if isinstance(event, RenderFailed)]
     assert (failed.retryable, failed.scene_needs, failed.unit_needs) == needs

@@ -16,7 +16,7 @@ from mesh.model.ids import JobId
 from mesh.model.policy import JobPolicy
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.storage.stores import Stores
-from mesh.sched.events import DiskDamaged, Record
+from mesh.sched.events import DiskDamaged, RestoredRecord
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.wire.codec import encode_record
@@ -67,7 +67,7 @@ def test_records_of_another_version_are_left_where_they_are_and_told_of(tmp_path
         (OTHER, ("ended",), encode_record(ENDED)),
         (OTHER, ("invented",), b""),
     )
-    found: list[Record] = []
+    found: list[RestoredRecord] = []
     for _ in range(2):
         found.clear()
         said, _ = living(tmp_path, lambda stores: found.extend(stores.restored()))
@@ -105,7 +105,7 @@ def test_damage_is_told_to_people_once_and_has_the_machines_look(tmp_path: Path)
 
 def test_the_scheduler_learns_once_that_the_records_are_of_another_mesh(tmp_path: Path) -> None:
     def restored_in(mesh: bytes) -> list[object]:
-        found: list[Record] = []
+        found: list[RestoredRecord] = []
         living(tmp_path, lambda stores: found.extend(stores.restored()), mesh * 32)
         return [record.record for record in found]
 
@@ -126,7 +126,7 @@ def test_a_job_whose_signature_fails_is_reported_and_stays(tmp_path: Path) -> No
 
 
 def test_an_unknown_record_of_the_mesh_does_not_hide_the_convictions(tmp_path: Path) -> None:
-    convictions, found = ConvictionsRecord(()), list[Record]()
+    convictions, found = ConvictionsRecord(()), list[RestoredRecord]()
     write(tmp_path, (OF_MESH, ("convictions",), encode_record(convictions)), (OF_MESH, ("invented",), b""))
     living(tmp_path, lambda stores: found.extend(stores.restored()))
     assert convictions in [record.record for record in found]

@@ -14,7 +14,7 @@ from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.child import Child
 from mesh.engines.launch import CACHE
-from mesh.engines.protocol import Open, Refused, Unframer
+from mesh.engines.protocol import Open, OpenRefused, Unframer
 from mesh.scenes import open_scene
 from mesh.scenes.errors import MissingFiles
 from mesh.scenes.folder import NotOfScene, scene_file
@@ -103,7 +103,7 @@ def test_a_renderer_opens_no_private_file_for_anybody(
     child.flush()
 
     *_, said = Unframer().feed(answers.getvalue())
-    assert isinstance(said, Refused)
+    assert isinstance(said, OpenRefused)
     assert said.reason.startswith(f"{private!r} was not submitted with the scene")
     assert not said.needs, "it is refused everywhere"
 

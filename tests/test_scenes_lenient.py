@@ -13,13 +13,13 @@ import numpy as np
 import pytest
 
 from mesh.scenes import open_scene
-from mesh.scenes.description import AlphaMode, Scene, Wrap
+from mesh.scenes.description import AlphaMode, SceneDescription, Wrap
 from mesh.scenes.inspection import inspect
 from mesh.scenes.matrices import compose
 from tests.gltf_builder import TRIANGLE, Gltf, pack_glb, rich, skinned, triangle
 
 
-def material(scene: Scene) -> Any:
+def material(scene: SceneDescription) -> Any:
     return scene.materials[0]
 
 
@@ -63,7 +63,7 @@ LIGHT = ("extensions", "KHR_lights_punctual", "lights", 0)
     ],
 )  # fmt: skip
 def test_what_changes_nothing_is_read_without_a_word(
-    tmp_path, place: tuple[str | int, ...], value: object, seen: Callable[[Scene], bool]
+    tmp_path, place: tuple[str | int, ...], value: object, seen: Callable[[SceneDescription], bool]
 ) -> None:
     scene = changed(place, value).open(tmp_path)
     assert seen(scene)
@@ -85,7 +85,7 @@ def test_what_changes_nothing_is_read_without_a_word(
     ],
 )  # fmt: skip
 def test_what_may_change_the_picture_comes_with_a_note(
-    tmp_path, place: tuple[str | int, ...], value: object, seen: Callable[[Scene], bool], note: str
+    tmp_path, place: tuple[str | int, ...], value: object, seen: Callable[[SceneDescription], bool], note: str
 ) -> None:
     scene = changed(place, value).open(tmp_path)
     assert seen(scene)

@@ -15,7 +15,7 @@ from mesh.identity.identity import Identity
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import PeerInfo, PeerUp, Record, Restore, SetCapacity
+from mesh.sched.events import PeerInfo, PeerUp, Restore, RestoredRecord, SetCapacity
 from mesh.sched.notifications import ConvictionRefused, NodeConvicted, NodePardoned
 from mesh.sched.rights import AllowAll
 from mesh.sched.state.core import Core
@@ -75,7 +75,7 @@ def test_who_hears_of_a_conviction_gives_no_work_passes_it_on_and_remembers_it()
     # and it knows as much in its next life, and of jobs that it learns of then
     (record,) = [effect.record for effect in effects if isinstance(effect, Persist) and effect.job == OF_MESH]
     again = Bench(slots=0, boot=2)
-    again.tell(Restore((Record(OF_MESH, ("convictions",), record),)))
+    again.tell(Restore((RestoredRecord(OF_MESH, ("convictions",), record),)))
     again.tell(PeerUp(PeerInfo(LIAR, Boot(1), engines=(ENGINE,), rtt=0.001)))
     fresh = again.submit(manifest(frames=8, engine=ENGINE))
     request = StealRequest(2, Boot(1), (Want(fresh, 0.0),), wait=False, idle=True)

@@ -7,7 +7,7 @@ from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, Leave, Record, Restore, Start, Woke
+from mesh.sched.events import ActOnJob, Leave, Restore, RestoredRecord, Start, Woke
 from mesh.sched.notifications import JobDurable, JobFinished, JobUnreadable
 from mesh.wire.copies import CopyPixels, CopyScene, SceneCopied
 from mesh.wire.effects import (
@@ -175,7 +175,7 @@ def test_a_job_whose_records_make_no_sense_keeps_a_node_from_no_other() -> None:
     strange, sound = first.submit(manifest("strange")), first.submit(manifest("sound"))
     second = Bench(boot=2)
     outside = StoredRecord(Unit(999, 0, 1), Digest(bytes(32)), 1, 1.0)
-    second.tell(Restore((*on_disk(first.effects), Record(strange, ("stored", "x"), outside))))
+    second.tell(Restore((*on_disk(first.effects), RestoredRecord(strange, ("stored", "x"), outside))))
     (unreadable,) = told(second.tell(Start()), JobUnreadable)
     assert unreadable.job == strange
     assert second.machine.views.jobs() == (sound,)

@@ -15,7 +15,7 @@ from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.sched.events import Restore, RetryJob, Start, SubmitJob
 from mesh.sched.ledger.logs import MAX_RUN_BYTES, Logs, digests_of, last_of
-from mesh.sched.notifications import EntryRefused, FrameFailed, LogContradicted
+from mesh.sched.notifications import EntryRefused, FrameGivenUp, LogContradicted
 from mesh.sched.rights import AllowAll, Rights
 from mesh.wire.codec import encode_record, job_id
 from mesh.wire.ledger import (
@@ -180,7 +180,7 @@ def test_nothing_enters_in_anothers_name_and_who_forged_it_is_named(
     assert not told(bench.hear(EVE.node_id, LedgerDelta(job, (forged,), ())), EntryRefused)
     # and Ada's own words do when they come, whoever brings them
     effects = bench.hear(BOB.node_id, LedgerDelta(job, (honest,), ()))
-    assert len(told(effects, FrameFailed)) == frames_failed(bench, job) == 3
+    assert len(told(effects, FrameGivenUp)) == frames_failed(bench, job) == 3
     assert not told(effects, EntryRefused)
 
 

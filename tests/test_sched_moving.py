@@ -10,7 +10,7 @@ from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, Record, Restore, Start
+from mesh.sched.events import ActOnJob, Restore, RestoredRecord, Start
 from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.sched.rights import AllowAll
 from mesh.wire.effects import BlobReady, Effect, Persist, Render, Unpin
@@ -48,7 +48,7 @@ def home() -> Bench:
 def elsewhere(first: Bench, origin: Origin = Origin.OTHER_MESH) -> Bench:
     """The next run of the same node, in which the signatures of its jobs fail."""
     second = Bench(boot=2, rights=OfMesh(ME, b"studio"))
-    second.tell(Restore((Record(OF_MESH, (), origin), *on_disk(first.effects))))
+    second.tell(Restore((RestoredRecord(OF_MESH, (), origin), *on_disk(first.effects))))
     second.tell(Start())
     second.tell(BlobReady(OF.scene_root))
     return second

@@ -23,7 +23,7 @@ def membership() -> str:
 
 
 def end_of_a_job() -> str:
-    return _table(end.EndState, end.Finding, end.TRANSITIONS)
+    return _table(end.EndState, end.JobCondition, end.TRANSITIONS)
 
 
 def _table(

@@ -20,7 +20,7 @@ from mesh.engines.builtin.light import choose_pose
 from mesh.engines.builtin.outline import outline
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.scenes import open_scene
-from mesh.scenes.description import F32, AlphaMode, Instance, Light, Material, Scene, Texture
+from mesh.scenes.description import F32, AlphaMode, Instance, Light, Material, SceneDescription, Texture
 from mesh.scenes.studio.glb_writer import GlbWriter
 from mesh.scenes.studio.shapes import Shape
 from tools.ray_scenes import boulder, landscape
@@ -206,7 +206,7 @@ def _lamp(light: Light) -> dict[str, object]:
 
 
 def _mesh(
-    scene: Scene, instance: Instance, number: int, save: Callable[[str, NDArray[np.generic]], str]
+    scene: SceneDescription, instance: Instance, number: int, save: Callable[[str, NDArray[np.generic]], str]
 ) -> dict[str, object]:
     mesh = scene.meshes[instance.mesh]
     matrix = instance.transform

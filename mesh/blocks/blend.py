@@ -27,7 +27,7 @@ import numpy as np
 from blake3 import blake3
 from numpy.typing import NDArray
 
-from mesh.blocks.blend_file import COUNTS, Dna, FileBlock, Layout, layout_of, read_blocks
+from mesh.blocks.blend_file import COUNTS, Dna, FileBlock, HeaderLayout, layout_of, read_blocks
 from mesh.blocks.formats import Grain, Segment, is_image
 from mesh.blocks.stream import Stream
 
@@ -138,7 +138,7 @@ class _Swap:
 class _Skeleton:
     """Heads and short data, the labels of addresses, and which words are of the session."""
 
-    def __init__(self, file: memoryview, layout: Layout, dna: Dna) -> None:
+    def __init__(self, file: memoryview, layout: HeaderLayout, dna: Dna) -> None:
         self._file = file
         self._layout = layout
         self._dna = dna

@@ -31,7 +31,7 @@ class FileBlock(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Layout:
+class HeaderLayout:
     """How a file's header and heads are laid out. In every layout the address is the second word of 8 bytes."""
 
     header: int
@@ -51,12 +51,12 @@ _GROWTH_MAX = 100
 _CHUNK = 1 << 20
 
 _LAYOUTS = {
-    b"BLENDER-v": Layout(12, struct.Struct("<4sIQII"), (0, 2, 3, 1)),
-    b"BLENDER17-01v": Layout(17, struct.Struct("<4sIQQQ"), (0, 2, 1, 3)),  # since Blender 5.0
+    b"BLENDER-v": HeaderLayout(12, struct.Struct("<4sIQII"), (0, 2, 3, 1)),
+    b"BLENDER17-01v": HeaderLayout(17, struct.Struct("<4sIQQQ"), (0, 2, 1, 3)),  # since Blender 5.0
 }
 
 
-def layout_of(header: Bytes) -> Layout:
+def layout_of(header: Bytes) -> HeaderLayout:
     """Raises ValueError for what is no .blend, or one of a machine with other words than today's."""
     for start, layout in _LAYOUTS.items():
         if header[: len(start)] == start:
@@ -80,7 +80,7 @@ def decompress(file: memoryview) -> Iterator[bytes]:
             raise ValueError("damaged") from error
 
 
-def read_blocks(file: memoryview | mmap, layout: Layout) -> Iterator[FileBlock]:
+def read_blocks(file: memoryview | mmap, layout: HeaderLayout) -> Iterator[FileBlock]:
     """Raises ValueError where they do not end with the file."""
     start = layout.header
     while start < len(file):

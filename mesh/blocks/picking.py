@@ -13,7 +13,7 @@ from itertools import chain, islice
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR
 from mesh.blocks.swarm import Swarm
-from mesh.blocks.wants import Blob, Want, WantState
+from mesh.blocks.wants import Blob, WantedBlock, WantState
 from mesh.model.ids import Digest, NodeId
 
 _SAMPLE = 32
@@ -48,7 +48,7 @@ class Picker:
             self._swarm.peers[agent].pulled[digest] = None
         return taken
 
-    def _mark(self, want: Want, node: NodeId) -> None:
+    def _mark(self, want: WantedBlock, node: NodeId) -> None:
         if want.state is WantState.WAITING:
             self._swarm.lift(want)
             want.move(WantState.ASKED)

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from mesh.blocks.events import Serve
 from mesh.blocks.recipe import Part
 from mesh.blocks.swarm import Swarm
-from mesh.blocks.wants import Blob, BlobState, Want
+from mesh.blocks.wants import Blob, BlobState, WantedBlock
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import REQUEST_MAX, BlockData, BlockMissing, BlocksComing, PullThrough
 from mesh.wire.effects import Send, SetTimer
@@ -69,11 +69,11 @@ class PullThroughServer:
                 blob.for_others.add(digest)
             self._owe(swarm.wants[digest], asker)
 
-    def _owe(self, want: Want, asker: NodeId) -> None:
+    def _owe(self, want: WantedBlock, asker: NodeId) -> None:
         want.askers[asker] = None
         self._owed.setdefault(asker, {})[want.part.digest] = None
 
-    def stored(self, want: Want | None, digest: Digest, block: BlockData | None) -> Iterator[Send]:
+    def stored(self, want: WantedBlock | None, digest: Digest, block: BlockData | None) -> Iterator[Send]:
         """Forward a block to all nodes that are waiting for it."""
         self._recent[digest] = None
         if len(self._recent) > _RECENT:
@@ -83,7 +83,7 @@ class PullThroughServer:
                 self._settle(asker, digest)
                 yield Send(asker, block)
 
-    def refuse(self, wants: Iterable[Want]) -> Iterator[Send]:
+    def refuse(self, wants: Iterable[WantedBlock]) -> Iterator[Send]:
         """Notify the requesters that these blocks are unavailable."""
         refused: dict[NodeId, list[Digest]] = {}
         for want in wants:

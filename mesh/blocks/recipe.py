@@ -52,7 +52,7 @@ class BlobKind(IntEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class RecipeEntry:
     """A block or recipe, and how many of the blob's bytes are in or under it."""
 
     digest: Digest
@@ -81,7 +81,7 @@ class Recipe:
     kind: BlobKind
     level: int
     size: int
-    entries: tuple[Entry, ...]
+    entries: tuple[RecipeEntry, ...]
     inline: bytes = b""
 
     @property
@@ -123,14 +123,14 @@ def decode_recipe(data: bytes, part: Part) -> Recipe:
         raise refuse("one of its block lists does not match its parent")
     if not 0 < count <= _ENTRIES_MAX or len(body) != count * _ENTRY.size:
         raise refuse("its block list has the wrong length")
-    entries = tuple(Entry(Digest(digest), length) for digest, length in _ENTRY.iter_unpack(body))
+    entries = tuple(RecipeEntry(Digest(digest), length) for digest, length in _ENTRY.iter_unpack(body))
     longest = BLOCK_MAX if level == 1 else SIZE_MAX
     if any(not 0 < entry.length <= longest for entry in entries) or sum(e.length for e in entries) != size:
         raise refuse("the lengths in its block list do not add up")
     return Recipe(BlobKind(kind), level, size, entries)
 
 
-def build_recipes(leaves: Iterable[Entry], kind: BlobKind = BlobKind.BYTES) -> Iterator[bytes]:
+def build_recipes(leaves: Iterable[RecipeEntry], kind: BlobKind = BlobKind.BYTES) -> Iterator[bytes]:
     """The recipe blocks over a blob's blocks, each after those it lists; the last one is the root.
 
     For at least one leaf; a blob without bytes is inline. Raises BadRecipe for a blob beyond `LEVELS_MAX`
@@ -149,7 +149,7 @@ def build_recipes(leaves: Iterable[Entry], kind: BlobKind = BlobKind.BYTES) -> I
             size = sum(entry.length for entry in group)
             block = encode_recipe(Recipe(BlobKind.BYTES, level, size, group))
             yield block
-            above.append(Entry(digest_of(block), size))
+            above.append(RecipeEntry(digest_of(block), size))
         entries = above
         level += 1
     yield encode_recipe(Recipe(kind, level, sum(entry.length for entry in entries), groups[0]))
@@ -160,7 +160,7 @@ def inline_recipe(data: bytes, kind: BlobKind = BlobKind.BYTES) -> bytes:
     return encode_recipe(Recipe(kind, 0, len(data), (), data))
 
 
-def _group(entries: list[Entry]) -> Iterator[tuple[Entry, ...]]:
+def _group(entries: list[RecipeEntry]) -> Iterator[tuple[RecipeEntry, ...]]:
     start = 0
     for index, entry in enumerate(entries):
         count = index + 1 - start

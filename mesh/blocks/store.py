@@ -24,7 +24,15 @@ from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack, WrongBytes
 from mesh.blocks.formats import REST
 from mesh.blocks.index import Row
-from mesh.blocks.recipe import BLOCK_MAX, INLINE_MAX, BlobKind, Entry, Part, build_recipes, inline_recipe
+from mesh.blocks.recipe import (
+    BLOCK_MAX,
+    INLINE_MAX,
+    BlobKind,
+    Part,
+    RecipeEntry,
+    build_recipes,
+    inline_recipe,
+)
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import missing_parts, missing_under, present_blocks, read_blob, read_tree, unpack_block
 from mesh.config.aside import make_folder
@@ -72,7 +80,7 @@ class BlockStore(DiskCache):
 
     def _put_pieces(self, pieces: Iterable[bytes], kind: BlobKind) -> tuple[Digest, int]:
         with self._guarding() as add:
-            leaves = [Entry(add(piece), len(piece)) for piece in pieces]
+            leaves = [RecipeEntry(add(piece), len(piece)) for piece in pieces]
             for recipe in build_recipes(leaves, kind):
                 root = add(recipe)
         self.flush()

@@ -13,7 +13,7 @@ from mesh.blocks.co_fetchers import regroup, rivals
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR, Neighbours
 from mesh.blocks.recipe import Part
-from mesh.blocks.wants import Blob, BlobState, Lot, Peer, Want, WantState
+from mesh.blocks.wants import Blob, BlobState, Lot, PeerState, WantedBlock, WantState
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import BlockData
 
@@ -26,8 +26,8 @@ class Swarm:
         self.neighbours = neighbours
         self._config = config
         self.blobs: dict[Digest, Blob] = {}
-        self.wants: dict[Digest, Want] = {}
-        self.peers: dict[NodeId, Peer] = {}
+        self.wants: dict[Digest, WantedBlock] = {}
+        self.peers: dict[NodeId, PeerState] = {}
         self.saving: dict[Digest, tuple[NodeId, BlockData]] = {}
         """Blocks on their way to the disk, wanted still or not, and who sent them."""
         self.mute: dict[NodeId, None] = {}
@@ -38,18 +38,18 @@ class Swarm:
         self.stuck: dict[Digest, None] = {}
         """Waiting blocks that nobody is known to have."""
 
-    def peer(self, node: NodeId) -> Peer:
+    def peer(self, node: NodeId) -> PeerState:
         if node not in self.peers:
-            self.peers[node] = Peer(self._config.window_first)
+            self.peers[node] = PeerState(self._config.window_first)
         return self.peers[node]
 
     # --- where a block waits ------------------------------------------------------------------------
 
-    def add(self, blob: Blob, part: Part) -> Want:
+    def add(self, blob: Blob, part: Part) -> WantedBlock:
         """`part` is wanted for `blob`."""
         want = self.wants.get(part.digest)
         if want is None:
-            want = self.wants[part.digest] = Want(part, {blob.root: None})
+            want = self.wants[part.digest] = WantedBlock(part, {blob.root: None})
             if part.digest in self.saving:
                 want.move(WantState.SAVING)
             else:
@@ -66,7 +66,7 @@ class Swarm:
         blob.for_others.discard(part.digest)
         return want
 
-    def place(self, want: Want) -> None:
+    def place(self, want: WantedBlock) -> None:
         """Queues a waiting block with those who may be asked for it."""
         self.waiting += 1
         digest = want.part.digest
@@ -99,7 +99,7 @@ class Swarm:
             else:
                 lot.turns.setdefault(self.turn(want, blob), {})[digest] = None
 
-    def lift(self, want: Want) -> None:
+    def lift(self, want: WantedBlock) -> None:
         """Takes a waiting block out of its queues."""
         self.waiting -= 1
         digest = want.part.digest
@@ -142,7 +142,7 @@ class Swarm:
             regroup(blob)
         self.place_again(self.wants)
 
-    def sources(self, want: Want) -> list[NodeId]:
+    def sources(self, want: WantedBlock) -> list[NodeId]:
         holders = (
             node
             for blob in map(self.blobs.__getitem__, want.blobs)
@@ -151,12 +151,12 @@ class Swarm:
         )
         return [node for node in chain(holders, self.known(want)) if node not in want.lacking]
 
-    def known(self, want: Want) -> list[NodeId]:
+    def known(self, want: WantedBlock) -> list[NodeId]:
         """Who has said that it has the block."""
         digest = want.part.digest
         return [node for root in want.blobs for node in self.blobs[root].known.get(digest, ())]
 
-    def _guess(self, want: Want) -> list[NodeId]:
+    def _guess(self, want: WantedBlock) -> list[NodeId]:
         """Where nobody is known to have it: who would have got it first, here and in the other sites that fetch the blob."""
         for blob in map(self.blobs.__getitem__, want.blobs):
             sites = dict.fromkeys(map(self.neighbours.site, blob.fellows))
@@ -165,16 +165,16 @@ class Swarm:
                     blob.known.setdefault(want.part.digest, {})[node] = None
         return self.sources(want)
 
-    def turn(self, want: Want, blob: Blob) -> int:
+    def turn(self, want: WantedBlock, blob: Blob) -> int:
         """How many others are to ask the holders of the blob for it before this node."""
         return self.neighbours.turn(want.part.digest, rivals(self.neighbours, blob, want.distance))
 
-    def may_give(self, node: NodeId, want: Want) -> bool:
+    def may_give(self, node: NodeId, want: WantedBlock) -> bool:
         return node not in want.lacking and self.neighbours.distance(node) == want.distance
 
     # --- what is asked for --------------------------------------------------------------------------
 
-    def unask(self, want: Want) -> None:
+    def unask(self, want: WantedBlock) -> None:
         for node in want.asked:
             self.peers[node].asked.pop(want.part.digest, None)
             self.peers[node].pulled.pop(want.part.digest, None)
@@ -199,7 +199,7 @@ class Swarm:
         for digest in [*peer.asked, *peer.pulled] if peer else ():
             self.take_back(node, digest)
 
-    def requeue(self, want: Want) -> None:
+    def requeue(self, want: WantedBlock) -> None:
         want.move(WantState.WAITING)
         self.place(want)
 
@@ -291,7 +291,7 @@ class Swarm:
             if self.wants[digest].state is WantState.WAITING:
                 self.place(self.wants[digest])
 
-    def drop(self, blob: Blob, want: Want) -> None:
+    def drop(self, blob: Blob, want: WantedBlock) -> None:
         """A block is not wanted for this blob any more."""
         digest = want.part.digest
         if want.state is WantState.WAITING:

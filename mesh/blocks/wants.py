@@ -138,7 +138,7 @@ class Blob:
 
 
 @dataclass(slots=True)
-class Want:
+class WantedBlock:
     """One block, for all blobs that need it."""
 
     part: Part
@@ -165,7 +165,7 @@ class Want:
 
 
 @dataclass(slots=True)
-class Peer:
+class PeerState:
     window: int
     asked: dict[Digest, float] = field(default_factory=dict)
     """Blocks that it should have, and when it was asked for them."""

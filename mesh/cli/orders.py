@@ -11,7 +11,7 @@ from mesh.control.client import Client
 from mesh.control.submission import JobWish, Prepared, job_name, submit, submit_when_complete
 
 
-class Order(Protocol):
+class JobOrder(Protocol):
     """A job that somebody wants, to be handed to a node."""
 
     @property
@@ -38,7 +38,7 @@ class Order(Protocol):
         """Of a frame as it is put together; 0 where that is not known."""
         ...
 
-    def only(self, frames: tuple[int, ...]) -> Order: ...
+    def only(self, frames: tuple[int, ...]) -> JobOrder: ...
 
     def send(
         self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], /

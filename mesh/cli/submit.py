@@ -19,7 +19,7 @@ from mesh.cli.completers import complete_engines
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of, read_options
 from mesh.cli.look import check_look, read_look
 from mesh.cli.misuse import slips
-from mesh.cli.orders import LateOrder, Order, ReadyOrder
+from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
 from mesh.cli.printed import collect_command
 from mesh.cli.solo import any_node, for_commands
 from mesh.cli.terms import read_terms, terms_options
@@ -235,7 +235,7 @@ def submit(
     with mistakes:
         chosen = None if frames is None else parse_frames(frames)
     terms = read_terms(options)
-    order: Order | None = None
+    order: JobOrder | None = None
     job: JobWish | None = None
     with mistakes:
         renderer = chosen_engine(click.get_current_context()) if engine else engine_of(scene)
@@ -290,7 +290,7 @@ def submit(
     sys.exit(_watched(order, wanted, pattern, output, formats, look, policy, as_json))
 
 
-def _ask_node(request: CheckRequest, job: JobWish | None, order: Order | None, detach: bool) -> None:
+def _ask_node(request: CheckRequest, job: JobWish | None, order: JobOrder | None, detach: bool) -> None:
     """Have the node check the request against the nodes and jobs that it knows. If no node is running, the check happens
     when one has started. Raises every validation error together, or NoNodeToDetach."""
     try:
@@ -307,7 +307,7 @@ def _ask_node(request: CheckRequest, job: JobWish | None, order: Order | None, d
             raise NoNodeToDetach() from error
 
 
-def _send(order: Order, client: Client) -> SubmitReceipt:
+def _send(order: JobOrder, client: Client) -> SubmitReceipt:
     meta = click.get_current_context().meta
     warnings: list[str] = []
     with telling(_SENDING):
@@ -317,7 +317,7 @@ def _send(order: Order, client: Client) -> SubmitReceipt:
     return receipt
 
 
-def _detached(order: Order, command: Callable[[str], str], as_json: bool) -> ExitCode:
+def _detached(order: JobOrder, command: Callable[[str], str], as_json: bool) -> ExitCode:
     """Submit the job, print the `command` that collects its frames, and return without waiting."""
     from mesh.cli.reports import JsonReport
 
@@ -345,7 +345,7 @@ def _detached(order: Order, command: Callable[[str], str], as_json: bool) -> Exi
 
 
 def _watched(
-    order: Order,
+    order: JobOrder,
     wanted: tuple[int, ...],
     pattern: OutputPattern,
     output: str | None,

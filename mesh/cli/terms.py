@@ -18,7 +18,7 @@ Command = TypeVar("Command", bound=Callable[..., Any])
 ANYWHERE = "any"
 
 
-class Names(click.ParamType[tuple[str, ...]]):
+class NameList(click.ParamType[tuple[str, ...]]):
     """A comma-separated list of names. The word `nothing` on its own stands for an empty list."""
 
     def __init__(self, name: str, nothing: str = "") -> None:
@@ -55,9 +55,9 @@ class Memory(click.ParamType[int]):
 
 
 PRIORITY = Whole(1, 1000)
-NODES = Names("any|local|NODE,...", ANYWHERE)
-TAGS = Names("A,B")
-AFTER = Names("none|JOB,...", "none")
+NODES = NameList("any|local|NODE,...", ANYWHERE)
+TAGS = NameList("A,B")
+AFTER = NameList("none|JOB,...", "none")
 
 PRIORITY_HELP = "The job's relative share of the nodes. A job with priority 2 gets twice as many nodes as one with priority 1."
 CATEGORY_HELP = "Put the job in this category. All categories that have work get equal shares of the mesh."
@@ -69,7 +69,7 @@ def terms_options(command: Command) -> Command:
         click.option("--paused", is_flag=True, help="Submit the job paused. Start it with `mesh resume`."),
         click.option(
             "--after",
-            type=Names("JOB,..."),
+            type=NameList("JOB,..."),
             shell_complete=list_of(complete_jobs),
             default=(),
             help="Start only after these jobs are done, with no failed frames.",

@@ -18,7 +18,7 @@ import trio
 from mesh.config.settings import NodeConfig
 from mesh.control.bodies import FramePage, JobDetail, PendingRequest, ResultPage, SceneFile, SubmitRequest
 from mesh.control.legacy.settings import read_options
-from mesh.control.pending_shelf import PendingShelf, Record
+from mesh.control.pending_shelf import PendingRecord, PendingShelf
 from mesh.control.submission import JobWish, Prepared, prepare
 from mesh.engines.contract import Wish
 from mesh.engines.options import unpack
@@ -168,7 +168,7 @@ class PendingJobs:
         """Returns its id, once it is safe on the disk and its files were looked at. Raises HomeUnwritable."""
         job = JobId(os.urandom(DIGEST_SIZE))
         self._forget_old()
-        self._keep(Record(job, _now_ms(), request))
+        self._keep(PendingRecord(job, _now_ms(), request))
         assert self._nursery is not None, "run() serves before anybody can ask"
         await self._nursery.start(self._wait, job)
         return job
@@ -280,7 +280,7 @@ class PendingJobs:
                 self._shelf.forget(job)
                 del self._records[job]
 
-    def _keep(self, record: Record) -> None:
+    def _keep(self, record: PendingRecord) -> None:
         self._shelf.keep(record)
         self._records[record.job] = record
 

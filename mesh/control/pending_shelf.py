@@ -21,7 +21,7 @@ from mesh.node.errors import HomeUnwritable
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class PendingRecord:
     """What is on disk of one. It waits while it has not ended; once `started`, it is that job."""
 
     job: JobId
@@ -37,14 +37,14 @@ class PendingShelf:
         self._folder = folder
         self._warn = warn
 
-    def stored(self) -> Iterator[Record]:
+    def stored(self) -> Iterator[PendingRecord]:
         """What was kept in an earlier life, but for files that are damaged: those are set aside."""
         for file in sorted(self._folder.glob("*.json")):
             try:
                 check, _, data = file.read_bytes().partition(b"\n")
                 if check != _check(data):
                     raise ValueError("it is damaged")
-                yield from_json(Record, json.loads(data), file.name)
+                yield from_json(PendingRecord, json.loads(data), file.name)
             except (OSError, ValueError) as error:
                 left = file
                 with suppress(OSError):
@@ -53,7 +53,7 @@ class PendingShelf:
                     f"a job that was waiting for its files is lost; submit it again. What is left of it is {left}: {error}"
                 )
 
-    def keep(self, record: Record) -> None:
+    def keep(self, record: PendingRecord) -> None:
         """On the disk when this returns. Raises HomeUnwritable."""
         try:
             make_private_folder(self._folder)

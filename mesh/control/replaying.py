@@ -16,7 +16,7 @@ from mesh.control.bodies import JobPlan
 from mesh.control.client import Client
 from mesh.engines.launch import CACHE, launch
 from mesh.engines.one_shot import ask
-from mesh.engines.protocol import Open, Refused, Replay, Story
+from mesh.engines.protocol import Open, OpenRefused, Replay, Story
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import format_frames
@@ -115,7 +115,7 @@ def _fetch(client: Client, plan: JobPlan, folder: Path) -> None:
 def _ask(request: Replay, work: Path) -> Story:
     how = launch("mesh.engines.replay", work, {CACHE: str(Paths.locate().kernels)})
     answer, status = ask(how.command, request, how.environment, how.folder)
-    if isinstance(answer, Refused):
+    if isinstance(answer, OpenRefused):
         raise ReplayRefused(reason=answer.reason)
     if not isinstance(answer, Story):
         raise ReplayerDied(status=status)

@@ -31,8 +31,8 @@ from mesh.engines.protocol import (
     Done,
     Failed,
     Opened,
+    OpenRefused,
     Progress,
-    Refused,
     RenderUnit,
     Shorten,
     Stop,
@@ -271,7 +271,7 @@ class EngineHost:
         self._tell_news()
 
     def _answer(self, job: OpenJob, message: Message) -> None:
-        if isinstance(message, Progress | Done | Refused):
+        if isinstance(message, Progress | Done | OpenRefused):
             job.compiling = False
         match message:
             case Progress(attempt=number, fraction=fraction):
@@ -298,10 +298,10 @@ class EngineHost:
                     self._news.append(EngineWarned(Attempt(number), sentence))
             case Compiling():
                 job.compiling = True
-            case Refused() if job.earlier:  # which may be to blame: a new process has the last word
+            case OpenRefused() if job.earlier:  # which may be to blame: a new process has the last word
                 self._open.end(job)
                 self._take_back(job.renderer)
-            case Refused(reason=reason, needs=needs, retryable=retryable):
+            case OpenRefused(reason=reason, needs=needs, retryable=retryable):
                 if needs and self._again_alone(job):
                     return
                 for task in self._given(job.renderer):

@@ -1,7 +1,7 @@
 """The session protocol: what a node and a renderer process say to each other over a pair of pipes.
 
 Each message is framed as a 4-byte big-endian length, one byte naming its type, and the record's encoding.
-A child is told first to `Open` the scene of its job. It answers with `Opened`, maybe after `Compiling`, or with `Refused`, and
+A child is told first to `Open` the scene of its job. It answers with `Opened`, maybe after `Compiling`, or with `OpenRefused`, and
 ends. It answers every `RenderUnit` with any number of `Progress` and then exactly one of `Done`, `Failed` or `Stopped`. Units are
 rendered one after the other in the order they were asked for. When the pipe closes, the other side is gone and the child
 ends itself. While it has no units it may be told to `Open` a later job of the same series, and answers as before.
@@ -94,7 +94,7 @@ class Opened(Message):
 
 
 @dataclass(frozen=True, slots=True)
-class Refused(Message):
+class OpenRefused(Message):
     """The scene cannot be opened: the sentence says why."""
 
     reason: LongText
@@ -165,7 +165,7 @@ class Ended(Message):
 
 @dataclass(frozen=True, slots=True)
 class Replay(Message):
-    """Trace one sample of one pixel again. Answered by `Story` or `Refused`. `sample` -1 is the brightest."""
+    """Trace one sample of one pixel again. Answered by `Story` or `OpenRefused`. `sample` -1 is the brightest."""
 
     job: Open
     frame: int
@@ -207,7 +207,7 @@ class Story(Message):
 
 @dataclass(frozen=True, slots=True)
 class CheckScene(Message):
-    """Look through a scene as a renderer would. Answered by `Checked`, `Refused` or `TooLarge`."""
+    """Look through a scene as a renderer would. Answered by `Checked`, `OpenRefused` or `TooLargeHere`."""
 
     entry: Text
     files: Annotated[tuple[tuple[Text, Text], ...], AtMost(100_000)]
@@ -223,7 +223,7 @@ class Checked(Message):
 
 
 @dataclass(frozen=True, slots=True)
-class TooLarge(Message):
+class TooLargeHere(Message):
     """For this machine: others may render it."""
 
 
@@ -304,7 +304,7 @@ _TYPES: tuple[type[Message], ...] = (
     Stop,
     Shorten,
     Opened,
-    Refused,
+    OpenRefused,
     Progress,
     Done,
     Failed,
@@ -320,7 +320,7 @@ _TYPES: tuple[type[Message], ...] = (
     Compiling,
     CheckScene,
     Checked,
-    TooLarge,
+    TooLargeHere,
     Begun,
     Ended,
 )

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from mesh.engines.launch import confine_to
 from mesh.engines.memory import SceneTooLarge
-from mesh.engines.protocol import Refused, Replay, answer_all
+from mesh.engines.protocol import OpenRefused, Replay, answer_all
 from mesh.engines.scene import scene_of
 from mesh.errors import MeshError
 from mesh.system import resources
@@ -21,9 +21,9 @@ def answer(request: Replay) -> Message:
         engine, scene = scene_of(request.job, Path.cwd(), lambda: None)
         return engine.retrace(scene, request.frame, request.x, request.y, request.sample)
     except MeshError as error:
-        return Refused(str(error))
+        return OpenRefused(str(error))
     except MemoryError:
-        return Refused(str(SceneTooLarge.found(request.job.manifest.entry)))
+        return OpenRefused(str(SceneTooLarge.found(request.job.manifest.entry)))
 
 
 def _answer_confined(request: Replay) -> Message:

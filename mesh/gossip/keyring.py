@@ -87,7 +87,7 @@ class KeyForgotten:
     number: int
 
 
-class Deed(Enum):
+class KeyStep(Enum):
     USE = "use"
     REPEAT = "repeat"
     FORGET = "forget"
@@ -95,7 +95,7 @@ class Deed(Enum):
 
 @dataclass(frozen=True, slots=True)
 class KeyTimer:
-    deed: Deed
+    deed: KeyStep
     number: int
 
 
@@ -148,7 +148,7 @@ class Keyring:
                 return self._due(deed, number)
             case OlderKeys(numbers=numbers):
                 at = now + self._config.forget_after
-                return [SetTimer(KeyTimer(Deed.FORGET, number), at) for number in numbers]
+                return [SetTimer(KeyTimer(KeyStep.FORGET, number), at) for number in numbers]
             case OldSeal(node=node):
                 return self._remind(node, now)
             case _:
@@ -157,7 +157,7 @@ class Keyring:
     def begin_anew(self, now: float) -> list[Effect]:
         """After `handle` has raised: whatever was to follow from the newest key follows."""
         self._reminded.clear()
-        return [SetTimer(KeyTimer(Deed.USE, self._newest.number), now + self._config.use_after)]
+        return [SetTimer(KeyTimer(KeyStep.USE, self._newest.number), now + self._config.use_after)]
 
     def check(self) -> None:
         """Raises AssertionError where an invariant is broken."""
@@ -170,17 +170,20 @@ class Keyring:
         before, self._newest = self._newest.number, news
         config = self._config
         effects: list[Effect] = [Notify(KeyLearned(news)), *self._pass_on()]
-        timers = [(Deed.USE, news.number, config.use_after), (Deed.REPEAT, news.number, config.repeat_after)]
+        timers = [
+            (KeyStep.USE, news.number, config.use_after),
+            (KeyStep.REPEAT, news.number, config.repeat_after),
+        ]
         if before != news.number:
-            timers.append((Deed.FORGET, before, config.use_after + config.forget_after))
+            timers.append((KeyStep.FORGET, before, config.use_after + config.forget_after))
         return effects + [SetTimer(KeyTimer(deed, number), now + wait) for deed, number, wait in timers]
 
-    def _due(self, deed: Deed, number: int) -> list[Effect]:
-        if deed is Deed.FORGET:
+    def _due(self, deed: KeyStep, number: int) -> list[Effect]:
+        if deed is KeyStep.FORGET:
             return [Notify(KeyForgotten(number))] if number != self._in_use else []
         if number != self._newest.number:
             return []
-        if deed is Deed.REPEAT:
+        if deed is KeyStep.REPEAT:
             return self._pass_on()
         if self._in_use == number:
             return []

@@ -41,7 +41,7 @@ from mesh.gossip.outbox import Outbox, SizeOf
 from mesh.gossip.probing import Prober
 from mesh.gossip.publishing import Publisher
 from mesh.gossip.quarantine import Quarantine
-from mesh.gossip.receiving import Receiver
+from mesh.gossip.receiving import GossipReceiver
 from mesh.gossip.registrar import Registrar
 from mesh.gossip.routes import Routes
 from mesh.gossip.seeking import Seeker
@@ -174,7 +174,7 @@ class Membership:
             config, self._myself, self._table, self._outbox, self._suspicions, self._seeker, rng
         )
         self._merger = Merger(self._table, self._syncer, self._registrar, self._detector, self._knocker)
-        self._receiver = Receiver(
+        self._receiver = GossipReceiver(
             self._myself,
             self._table,
             self._outbox,

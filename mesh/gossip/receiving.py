@@ -36,7 +36,7 @@ _MOST_CORRECTIONS = 2
 """Records in the answer to a datagram with outdated accusations."""
 
 
-class Receiver:
+class GossipReceiver:
     def __init__(
         self,
         myself: Myself,

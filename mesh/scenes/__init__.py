@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from mesh.scenes.folder import scene_file
 
 if TYPE_CHECKING:
-    from mesh.scenes.description import Scene
+    from mesh.scenes.description import SceneDescription
     from mesh.scenes.findings import Findings
 
 
@@ -26,7 +26,7 @@ def open_scene(
     variant: str = "",
     without: tuple[str, ...] = (),
     foreseen: Callable[[int], None] = _any,
-) -> Scene:
+) -> SceneDescription:
     """The scene in a .gltf or .glb file, which names only files in its folder.
 
     `scene`, `clip` and `variant` choose by name; left empty, they mean the file's default scene, its first

@@ -23,7 +23,7 @@ Mark = tuple[int, int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class FileCheck:
     """How the files stand. `lacking` says what keeps the scene from being rendered, and is empty once nothing does;
     it goes on from `it starts when`."""
 
@@ -46,7 +46,7 @@ class Arrival:
         self._marks: dict[str, Mark] = {}
         self._since = 0.0
 
-    def look(self, now: float) -> Look:
+    def look(self, now: float) -> FileCheck:
         """`now` in seconds, on a clock that only runs forward."""
         entry = _mark(self._entry)
         names = (
@@ -65,12 +65,12 @@ class Arrival:
         if marks != self._marks:
             self._marks, self._since = marks, now
         if lacking:
-            return Look(_there(lacking))
+            return FileCheck(_there(lacking))
         if self._wrong:
-            return Look(f"{self._entry.name} is complete; at the moment, {self._wrong}")
+            return FileCheck(f"{self._entry.name} is complete; at the moment, {self._wrong}")
         if now - self._since < self._settle:
-            return Look(f"its files have not changed for {self._settle:.0f} s")
-        return Look("", tuple(marks.values()))
+            return FileCheck(f"its files have not changed for {self._settle:.0f} s")
+        return FileCheck("", tuple(marks.values()))
 
     def _named(self, entry: Mark) -> SceneNames:
         """What the scene asks for, as it is now; itself alone where that cannot be told."""

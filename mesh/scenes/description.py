@@ -1,8 +1,8 @@
 """What a scene file says, as plain arrays: the loaders' output. Knows no file format and no renderer.
 
 Right-handed, Y up, metres, radians, linear Rec. 709; exactly glTF's conventions. All arrays are
-C-contiguous. Indices refer to the tuples of `Scene`. Everything that may move is in a `Snapshot`,
-evaluated for one time; everything else is in `Scene` and is loaded once.
+C-contiguous. Indices refer to the tuples of `SceneDescription`. Everything that may move is in a `Snapshot`,
+evaluated for one time; everything else is in `SceneDescription` and is loaded once.
 """
 
 from __future__ import annotations
@@ -199,7 +199,7 @@ class Evaluate(Protocol):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Scene:
+class SceneDescription:
     """One opened scene file: what never moves, and `at(time)` for what does.
 
     `at` is a pure function of the time in seconds, and of how much later (or earlier, below 0) within the same frame the

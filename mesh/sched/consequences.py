@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from mesh.model.ids import NodeId
 from mesh.sched.ledger.facts import Change
-from mesh.sched.notifications import FrameFailed, ResultKnown, UnitFailed
+from mesh.sched.notifications import FrameGivenUp, ResultKnown, UnitFailed
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -45,7 +45,7 @@ class Consequences:
         if change.audit is not None:
             self._audits.judged(job, author, change.audit)
         for frame in change.frames_failed:
-            core.notify(FrameFailed(job.id, frame, change.failure.reason if change.failure else ""))
+            core.notify(FrameGivenUp(job.id, frame, change.failure.reason if change.failure else ""))
 
     def _rendered(self, job: Job, fact: ResultFact) -> None:
         """It is nobody's to do any more, whoever did it."""

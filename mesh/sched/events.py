@@ -49,7 +49,7 @@ class Start:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class RestoredRecord:
     """One record that Persist wrote in an earlier life."""
 
     job: JobId
@@ -61,7 +61,7 @@ class Record:
 class Restore:
     """Everything on disk, before Start. May come in several parts."""
 
-    records: tuple[Record, ...]
+    records: tuple[RestoredRecord, ...]
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from mesh.sched.running.runner import Runner
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.constraints import obstacle
 from mesh.sched.state.core import Core
-from mesh.sched.state.end import TRANSITIONS, EndState, Finding
+from mesh.sched.state.end import TRANSITIONS, EndState, JobCondition
 from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
@@ -70,17 +70,17 @@ class Lifecycle:
         elif after is EndState.OPEN:
             self._reopen(job)
 
-    def _find(self, job: Job) -> Finding:
+    def _find(self, job: Job) -> JobCondition:
         if job.cancelled:
-            return Finding.CANCELLED
+            return JobCondition.CANCELLED
         if job.complete and job.end.unix_ms is None and job.stored.absence is None:
             # It would be noticed soon, but nothing is called done that might not be.
             self._availability.review(job)
         if not job.complete:
-            return Finding.MISSING
+            return JobCondition.MISSING
         absence = job.stored.absence
         waits = absence is not None and absence.due is not None
-        return Finding.OUT_OF_REACH if waits else Finding.COMPLETE
+        return JobCondition.OUT_OF_REACH if waits else JobCondition.COMPLETE
 
     def _end(self, job: Job) -> None:
         core = self._core

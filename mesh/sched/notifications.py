@@ -109,7 +109,7 @@ class ResultKnown:
 
 
 @dataclass(frozen=True, slots=True)
-class FrameFailed:
+class FrameGivenUp:
     job: JobId
     frame: int
     reason: str

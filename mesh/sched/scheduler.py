@@ -136,7 +136,7 @@ class Scheduler:
         components.recorder.write_logs()
         records = [
             *components.recovery.collected,
-            ev.Record(OF_MESH, (), ConvictionsRecord(components.convictions.known())),
+            ev.RestoredRecord(OF_MESH, (), ConvictionsRecord(components.convictions.known())),
         ]
         records += [record for job in old.jobs.values() for record in written(job, components.copies)]
         try:
@@ -151,7 +151,7 @@ class Scheduler:
         effects, self._core.out = [*old.out, *self._core.out], []
         return effects
 
-    def _begin(self, old: Core, records: Iterable[ev.Record]) -> None:
+    def _begin(self, old: Core, records: Iterable[ev.RestoredRecord]) -> None:
         """With what is on disk, and what `old` was certain of."""
         self._wire(old.successor())
         core, components = self._core, self._components
@@ -171,13 +171,13 @@ class Scheduler:
             if not isinstance(effect, Notify) or isinstance(effect.event, JobUnreadable)
         ]
 
-    def _sift(self, records: list[ev.Record]) -> list[ev.Record]:
+    def _sift(self, records: list[ev.RestoredRecord]) -> list[ev.RestoredRecord]:
         """What of a job's records this scheduler does not fail at; nothing where it is the submitter's words."""
         found = bearable(self._core.me, records, self._fails)
         self._core.left_out |= found.left_out
         return found.records
 
-    def _fails(self, records: Sequence[ev.Record]) -> bool:
+    def _fails(self, records: Sequence[ev.RestoredRecord]) -> bool:
         """Whether a scheduler that begins with these raises, at once or within the next seconds."""
         trial = Scheduler(
             self._core.me, self._core.boot, self._core.config, random.Random(0), rights=self._rights

@@ -15,10 +15,10 @@ import numpy as np
 import pytest
 
 from mesh.engines.blender import Blender
-from mesh.engines.blender.builds import Place, find
+from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.inside.threads import THREADS
 from mesh.engines.blender.session import FrameFailed
-from mesh.engines.blender.settings import FileFormat, Options, Renderer
+from mesh.engines.blender.settings import FileFormat, Options, RenderEngine
 from mesh.engines.contract import Build, Files, Plan, Scene, Session, Wish
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
@@ -60,7 +60,7 @@ def opened(
     folder: Path | None = None,
 ) -> Session:
     work.mkdir(exist_ok=True)
-    build = Build("4.5", str(Place(str(blender), ())))
+    build = Build("4.5", str(BuildLocation(str(blender), ())))
     return Blender().open(
         Scene(
             folder or scene.parent,
@@ -140,7 +140,7 @@ def test_a_blender_has_no_more_workers_than_it_was_given_threads(blender: Path) 
 def test_a_machine_says_what_its_blenders_can_do(blender: Path) -> None:
     build = next(build for build in find({"programs": [str(blender)]}) if build.name.startswith("4.5."))
 
-    assert Place.read(build.place).program == str(blender)
+    assert BuildLocation.read(build.place).program == str(blender)
     assert {"eevee", "denoiser", "fluids"} & set(build.offers) == {"eevee", "denoiser"}
 
 
@@ -149,7 +149,7 @@ def test_debians_blender_renders_but_is_known_not_to_denoise(tmp_path: Path) -> 
     """It is older, and a program where the other is a module of Python."""
     build = next(build for build in find({}) if build.name.startswith("3.4."))
     assert "denoiser" not in build.offers
-    program = Path(Place.read(build.place).program)
+    program = Path(BuildLocation.read(build.place).program)
     scene = tmp_path / "cube.blend"
     script = "import bpy; bpy.context.scene.render.engine = 'CYCLES'"
     save = f"bpy.ops.wm.save_as_mainfile(filepath={str(scene)!r})"
@@ -166,9 +166,9 @@ def test_debians_blender_renders_but_is_known_not_to_denoise(tmp_path: Path) -> 
     session.close()
 
 
-@pytest.mark.parametrize("renderer", [Renderer.WORKBENCH])
+@pytest.mark.parametrize("renderer", [RenderEngine.WORKBENCH])
 def test_without_a_display_there_are_pictures_too(
-    blender: Path, scene: Path, tmp_path: Path, renderer: Renderer
+    blender: Path, scene: Path, tmp_path: Path, renderer: RenderEngine
 ) -> None:
     session = opened(blender, scene, tmp_path / "work", Options(renderer=renderer))
 
@@ -300,7 +300,7 @@ def test_all_files_go_along_and_are_found_elsewhere(blender: Path, tmp_path: Pat
 @pytest.mark.needs("ffmpeg")
 def test_where_a_movie_is_asked_for_the_command_that_is_named_makes_it(blender: Path, tmp_path: Path) -> None:
     file = shared_scene("blend/earth/blend/earth.blend")
-    options = Options(renderer=Renderer.CYCLES, samples=1)
+    options = Options(renderer=RenderEngine.CYCLES, samples=1)
     session = opened(blender, file, tmp_path / "work", options, (97, 55))
     for frame in (1, 2, 3):
         shutil.copy(render(session, frame)["*.png"], tmp_path / f"earth.000{frame}.png")

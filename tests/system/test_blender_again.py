@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.engines.blender.builds import Place
+from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.session import BlenderSession
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Build, Scene
@@ -62,7 +62,7 @@ def job(blender: Path, versions: Path, tmp_path: Path) -> Job:
     def job(version: int, **options: object) -> Scene[Options]:
         height, width, _ = pixels(versions / f"{version}.exr")[0].shape
         picture = Picture(width, height, width // 6, tuple("RGBA"), ("*.exr",), has_last_step=True)
-        build, folder = Build("4.5", str(Place(str(blender), ()))), versions / str(version)
+        build, folder = Build("4.5", str(BuildLocation(str(blender), ()))), versions / str(version)
         return Scene(
             folder, "shot.blend", (FRAME,), picture, Options(**options), build, 2, tmp_path, tmp_path
         )

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.blender import Blender
-from mesh.engines.blender.builds import Place
+from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Build, Files, Scene, Session
@@ -44,7 +44,7 @@ def picture_of(blender: Path, scene: Path, work: Path) -> Picture:
 
 def opened(blender: Path, scene: Path, picture: Picture, work: Path) -> Session:
     work.mkdir()
-    build = Build("4.5", str(Place(str(blender), ())))
+    build = Build("4.5", str(BuildLocation(str(blender), ())))
     return Blender().open(
         Scene(scene.parent, scene.name, (FRAME,), picture, Options(), build, 2, work, work / "cache")
     )

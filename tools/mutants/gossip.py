@@ -256,8 +256,8 @@ MUTANTS = (
     Mutant(
         "sealed-before-others-can-open",
         "gossip/keyring",
-        "timers = [(Deed.USE, news.number, config.use_after)",
-        "timers = [(Deed.USE, news.number, 0.0)",
+        "(KeyStep.USE, news.number, config.use_after)",
+        "(KeyStep.USE, news.number, 0.0)",
         _KEYRING,
     ),
     Mutant(

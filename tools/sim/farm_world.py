@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
-from mesh.sched.events import Record
+from mesh.sched.events import RestoredRecord
 from mesh.wire.effects import (
     Attempt,
     BlobFailed,
@@ -105,10 +105,10 @@ class FarmWorld:
     def disk(self, host: Host) -> Disk:
         return self.disks.setdefault(host.place.index, Disk())
 
-    def records(self, host: Host) -> tuple[Record, ...]:
+    def records(self, host: Host) -> tuple[RestoredRecord, ...]:
         """What a new life of `host` is given back, in key order."""
         found = sorted(self.disk(host).records.items(), key=lambda item: item[0])
-        return tuple(Record(job, key, record) for (job, key), record in found)
+        return tuple(RestoredRecord(job, key, record) for (job, key), record in found)
 
     def booted(self, simulation: Simulation, host: Host) -> None:
         pass

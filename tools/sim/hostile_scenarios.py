@@ -10,7 +10,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.node.machines.core import NodeCore
 from mesh.sched.events import ActOnJob, RetryJob, SubmitJob
-from mesh.sched.notifications import EntryRefused, FrameFailed, LogContradicted, PixelsLost, UnitFailed
+from mesh.sched.notifications import EntryRefused, FrameGivenUp, LogContradicted, PixelsLost, UnitFailed
 from mesh.sched.rights import AllowAll
 from mesh.wire.codec import job_id
 from mesh.wire.jobs import EditName
@@ -79,7 +79,7 @@ def forger(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     named: list[NodeId] = []
 
     def watch(_host: Host, event: object, _now: float) -> None:
-        assert not isinstance(event, FrameFailed | UnitFailed | PixelsLost | LogContradicted), event
+        assert not isinstance(event, FrameGivenUp | UnitFailed | PixelsLost | LogContradicted), event
         if isinstance(event, EntryRefused):
             named.append(event.sender)
 

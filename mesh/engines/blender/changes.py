@@ -48,7 +48,7 @@ _COMPUTED = {(b"OB", b"Object", b"obmat"), (b"OB", b"Object", b"imat"), (b"SC", 
 """What Blender saves, and finds out anew before it renders; and what 5.0 makes up for older versions each time that it saves."""
 
 
-class Change(NamedTuple):
+class FieldChange(NamedTuple):
     """`bpy.data.KIND[NAME].PATH` is `value` now."""
 
     kind: str
@@ -61,7 +61,7 @@ class MoreHasChanged(Exception):
     """Or may have. Says what, for the log."""
 
 
-def changes(before: Path, now: Path, entry: str) -> list[Change]:
+def changes(before: Path, now: Path, entry: str) -> list[FieldChange]:
     """Between the folders of two scenes, whose .blend is `entry`. Raises MoreHasChanged."""
     if before == now:
         return []
@@ -87,7 +87,7 @@ def _mapped(path: Path) -> mmap.mmap:
         return mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
 
 
-def _between(old: Saved, new: Saved) -> Iterator[Change]:
+def _between(old: Saved, new: Saved) -> Iterator[FieldChange]:
     if old.outline() != new.outline():
         raise MoreHasChanged("something was added or removed")
     in_place = [one.head.address for one in old.parts] == [one.head.address for one in new.parts]
@@ -100,7 +100,9 @@ def _between(old: Saved, new: Saved) -> Iterator[Change]:
                 yield from _in_block(new, part, block, before, now)
 
 
-def _in_block(file: Saved, part: DataBlock, block: FileBlock, before: bytes, now: bytes) -> Iterator[Change]:
+def _in_block(
+    file: Saved, part: DataBlock, block: FileBlock, before: bytes, now: bytes
+) -> Iterator[FieldChange]:
     kind, fields = file.dna.structs[block.struct], file.dna.fields(block.struct)
     if not block.struct or block.length != kind.size:
         raise MoreHasChanged(f"the data of {part.name} has changed")
@@ -115,7 +117,9 @@ def _in_block(file: Saved, part: DataBlock, block: FileBlock, before: bytes, now
         else:
             raise MoreHasChanged(f"{kind.name.decode()}.{name.decode()} of {part.name} has changed")
         numbers = [number for (number,) in struct.iter_unpack(form, value)]
-        yield Change(_KINDS[part.head.code], part.name, path, numbers if len(numbers) > 1 else numbers[0])
+        yield FieldChange(
+            _KINDS[part.head.code], part.name, path, numbers if len(numbers) > 1 else numbers[0]
+        )
 
 
 def _of_cycles(part: DataBlock) -> dict[FileBlock, bytes]:

@@ -24,7 +24,7 @@ Ask = Callable[..., Any]
 """`ask(function, progress, **arguments)`: what a function in Blender returns; `progress` hears how far it is, as a fraction."""
 
 
-class Pieces:
+class PieceRenderer:
     """Of one scene."""
 
     def __init__(self, cut: Cut, planes: tuple[str, ...], work: Path, ask: Ask) -> None:

@@ -16,7 +16,7 @@ from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, Place, find
+from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.colors import config_files
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
@@ -57,7 +57,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
     build = _build_for(scene, wish)
-    facts = _look(Place.read(build.place).program, scene, wish)
+    facts = _look(BuildLocation.read(build.place).program, scene, wish)
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     options = replace(options, looked_by=numbers(build.name)[:2])

@@ -11,7 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from mesh.engines.blender.builds import Place
+from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
@@ -23,7 +23,7 @@ from mesh.scenes.folder import scene_file
 from mesh.system import resources
 
 if TYPE_CHECKING:  # bring numpy, which whole frames do without
-    from mesh.engines.blender.pieces import Pieces
+    from mesh.engines.blender.pieces import PieceRenderer
     from mesh.render.pixels import Payload
 
 IDLE_SECONDS = 120.0
@@ -62,7 +62,7 @@ class BlenderSession(Session):
     def __init__(self, scene: Scene[Options]) -> None:
         """Raises NotOfScene, NoDevice, Hanging, FrameFailed, and BlenderFailed for what is wrong with the file."""
         self._scene = scene
-        self._place = Place.read(scene.build.place)
+        self._place = BuildLocation.read(scene.build.place)
         self._blender: Program | None = None
         self._loaded = scene.folder
         """Of the file that it has open, which may be that of an earlier job."""
@@ -75,7 +75,7 @@ class BlenderSession(Session):
         """Bytes that Blender had after its first frame; 0 before."""
         self._about: dict[str, Any] | None = None
         """What it says of how its frames are cut; None where they are not."""
-        self._open_pieces: Pieces | None = None
+        self._open_pieces: PieceRenderer | None = None
         self._open()
 
     def turn_to(self, scene: Scene[Options]) -> None:
@@ -158,17 +158,17 @@ class BlenderSession(Session):
         file = self._pieces().put_together(pieces)
         return self._finished(Unit(frame, count, count + 1), control, "finish", file=str(file))
 
-    def _pieces(self) -> Pieces:
+    def _pieces(self) -> PieceRenderer:
         """Raises NotInPieces."""
         from mesh.engines.blender.cut import Cut
-        from mesh.engines.blender.pieces import Pieces
+        from mesh.engines.blender.pieces import PieceRenderer
 
         if self._open_pieces is None:
             scene, picture = self._scene, self._scene.picture
             if self._about is None or len(self._about["planes"]) != len(picture.planes):
                 raise NotInPieces(version=scene.build.name, planes=len(picture.planes))
             cut = Cut.read(picture.grid, self._about)
-            self._open_pieces = Pieces(cut, picture.planes, scene.work, self._ask)
+            self._open_pieces = PieceRenderer(cut, picture.planes, scene.work, self._ask)
         return self._open_pieces
 
     def _finished(self, unit: Unit, control: Control, function: str, **arguments: object) -> Files:

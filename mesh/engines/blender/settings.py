@@ -24,7 +24,7 @@ class Device(Enum):
     METAL = "metal"
 
 
-class Renderer(Enum):
+class RenderEngine(Enum):
     """Those that come with Blender."""
 
     CYCLES = "cycles"
@@ -57,7 +57,7 @@ class Options:
     view_layers: tuple[str, ...] = option(
         (), "Render only this view layer. Can be repeated.", flag="view-layer", metavar="NAME"
     )
-    renderer: Renderer | None = option(None, "Cycles, Eevee or Workbench. Default: the scene's setting.")
+    renderer: RenderEngine | None = option(None, "Cycles, Eevee or Workbench. Default: the scene's setting.")
     device: Device | None = option(None, "Device that Cycles renders on. Default: the scene's setting.")
     samples: Annotated[int, Range(0, 1 << 20)] | None = option(
         None, "Samples per pixel. Default: the scene's setting."

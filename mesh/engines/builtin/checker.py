@@ -11,7 +11,7 @@ from pathlib import Path
 
 from mesh.engines.builtin.settings import Options
 from mesh.engines.options import unpack
-from mesh.engines.protocol import Checked, CheckScene, Refused, TooLarge, answer_all
+from mesh.engines.protocol import Checked, CheckScene, OpenRefused, TooLargeHere, answer_all
 from mesh.errors import MeshError
 from mesh.scenes import check_scene
 from mesh.scenes.folder import NotOfScene
@@ -35,9 +35,9 @@ def answer(request: CheckScene) -> Message:
         if settings.environment in files:
             read_panorama(files[settings.environment], settings.environment)
     except MeshError as error:
-        return Refused(str(error))
+        return OpenRefused(str(error))
     except MemoryError:
-        return TooLarge()
+        return TooLargeHere()
     return Checked(findings)
 
 

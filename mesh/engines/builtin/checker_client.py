@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 
 from mesh.engines.one_shot import ask
-from mesh.engines.protocol import Checked, CheckScene, Refused, TooLarge
+from mesh.engines.protocol import Checked, CheckScene, OpenRefused, TooLargeHere
 from mesh.errors import MeshError
 from mesh.scenes.findings import Findings
 
@@ -22,10 +22,10 @@ def look_through(request: CheckScene) -> Findings | None:
     """What is wrong with a scene that can be rendered all the same; None where it is too large for this machine, which
     others need not mind. Raises SceneRefused with the sentence that every renderer would say, CheckerDied."""
     answer, status = ask((sys.executable, "-P", "-m", "mesh.engines.builtin.checker"), request)
-    if isinstance(answer, Refused):
+    if isinstance(answer, OpenRefused):
         raise SceneRefused(reason=answer.reason)
     if isinstance(answer, Checked):
         return answer.findings
-    if not isinstance(answer, TooLarge):
+    if not isinstance(answer, TooLargeHere):
         raise CheckerDied(entry=request.entry, status=status)
     return None

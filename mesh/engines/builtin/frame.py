@@ -43,7 +43,7 @@ from mesh.render.sampler import make_sequence
 from mesh.render.tally import Bench, Tally, columns_of, make_bench, make_tally
 from mesh.render.world import Limits, Shade, Tables, World
 from mesh.scenes import open_scene
-from mesh.scenes.description import Scene
+from mesh.scenes.description import SceneDescription
 from mesh.scenes.folder import scene_file
 
 _MOST_BYTES = 512 << 20
@@ -99,7 +99,7 @@ class BuiltinRenderer:
         self.shot(frames[0] if frames else 1)
 
     @property
-    def scene(self) -> Scene:
+    def scene(self) -> SceneDescription:
         return self._scene
 
     def shot(self, frame: int) -> Shot:

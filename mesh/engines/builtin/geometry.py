@@ -27,7 +27,7 @@ from mesh.render.geometry import (
     vertex_records,
 )
 from mesh.render.lights import BOTH_SIDES, triangle_lights
-from mesh.scenes.description import AlphaMode, Instance, Material, Mesh, Scene, Snapshot
+from mesh.scenes.description import AlphaMode, Instance, Material, Mesh, SceneDescription, Snapshot
 
 F32 = NDArray[np.float32]
 I32 = NDArray[np.int32]
@@ -74,7 +74,7 @@ class Placed:
 class GeometryKeeper:
     """Makes each frame's `Placed`, from what it kept of the frames before."""
 
-    def __init__(self, scene: Scene) -> None:
+    def __init__(self, scene: SceneDescription) -> None:
         self._scene = scene
         self._trees: dict[bytes, MeshTree] = {}
         self._layout: tuple[tuple[int, bool], ...] = ()

@@ -17,7 +17,7 @@ from mesh.render.camera import Pose, framed, pose_of, turned
 from mesh.render.environment import Environment, make_environment
 from mesh.render.lights import PUNCTUAL, Lights, make_lights, punctual_record
 from mesh.render.sky import sky_map
-from mesh.scenes.description import Camera, Light, LightKind, Scene, Snapshot
+from mesh.scenes.description import Camera, Light, LightKind, SceneDescription, Snapshot
 from mesh.scenes.exact import sin_cos
 from mesh.scenes.folder import scene_file
 from mesh.scenes.panorama import read_panorama
@@ -31,7 +31,7 @@ _FILM_HEIGHT = 0.024
 """Of 35 mm film, in metres: what f-stops are commonly understood of."""
 
 
-def read_environment(scene_dir: Path, scene: Scene, settings: RenderSettings) -> Environment:
+def read_environment(scene_dir: Path, scene: SceneDescription, settings: RenderSettings) -> Environment:
     """The environment that the settings ask for; darkness where the scene brings its own light. Raises NotOfScene,
     NoPanorama."""
     name = settings.environment

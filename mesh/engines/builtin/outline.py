@@ -6,7 +6,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from mesh.scenes.description import Scene, Snapshot
+from mesh.scenes.description import SceneDescription, Snapshot
 
 Points = NDArray[np.float64]
 
@@ -14,7 +14,7 @@ _MOST = 4_000_000
 """Points that are looked at one by one."""
 
 
-def outline(scene: Scene, snapshot: Snapshot) -> Points | None:
+def outline(scene: SceneDescription, snapshot: Snapshot) -> Points | None:
     """Points (n, 3) in the world that hold all of the scene at one moment; None where there is nothing, or more than
     can be looked at."""
     if 8 * len(snapshot.instances) > _MOST:

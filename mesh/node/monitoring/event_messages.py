@@ -107,7 +107,7 @@ class EventFormatter:
                 if failed:
                     text = f"{self._job(job)} has ended; {count(failed, 'frame')} failed"
                 self._event_log.say("job-finished", text, job=job)
-            case sched.FrameFailed(job=job, frame=frame):
+            case sched.FrameGivenUp(job=job, frame=frame):
                 text = f"frame {frame} of {self._job(job)} failed permanently; see: mesh logs {short(job)} {frame}"
                 self._event_log.say("frame-failed", text, job=job)
             case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):

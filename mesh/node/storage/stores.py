@@ -21,7 +21,7 @@ from mesh.model.ids import short
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
-from mesh.sched.events import DiskDamaged, Record
+from mesh.sched.events import DiskDamaged, RestoredRecord
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.wire.codec import BadMessage, decode_record
@@ -83,15 +83,15 @@ class Stores:
             with suppress(OSError):
                 write_private(self._origin_file, f"{self._fingerprint.hex()}\n".encode())
 
-    def restored(self) -> Iterator[Record]:
+    def restored(self) -> Iterator[RestoredRecord]:
         """The records that the scheduler wrote in earlier runs. Those that this release cannot read stay on disk."""
         if self._origin is not Origin.THIS_MESH:
-            yield Record(OF_MESH, (), self._origin)
+            yield RestoredRecord(OF_MESH, (), self._origin)
         for job in self._records.jobs():
             found, unknown = [], 0
             for key, data in self._records.read(job):
                 try:
-                    found.append(Record(job, key, decode_record(RECORDS[key[0]], data)))
+                    found.append(RestoredRecord(job, key, decode_record(RECORDS[key[0]], data)))
                 except (BadMessage, KeyError):
                     unknown += 1
             if unknown:

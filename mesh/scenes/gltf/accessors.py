@@ -36,7 +36,7 @@ _ONE = {"i1": 127.0, "u1": 255.0, "i2": 32767.0, "u2": 65535.0}
 
 
 @dataclass(frozen=True, slots=True)
-class Layout:
+class AccessorLayout:
     """What an accessor says of itself."""
 
     value: Value
@@ -62,7 +62,7 @@ class Accessors:
     def count(self) -> int:
         return len(self._values)
 
-    def layout(self, index: int) -> Layout:
+    def layout(self, index: int) -> AccessorLayout:
         value = self._values[index]
         component = value.integer("componentType")
         if component not in _COMPONENTS:
@@ -71,7 +71,7 @@ class Accessors:
         if kind not in _WIDTHS:
             value.fail(f"is {kind[:20]!r}, which is not a valid accessor type", key="type")
         count = value.integer("count", high=MAX_ELEMENTS)
-        return Layout(value, _COMPONENTS[component], kind, count, value.boolean("normalized"))
+        return AccessorLayout(value, _COMPONENTS[component], kind, count, value.boolean("normalized"))
 
     def floats(self, owner: Value, key: str, kinds: tuple[str, ...]) -> F32:
         """The accessor that `owner[key]` names, as float32 (count, width). `kinds` are the types allowed."""
@@ -91,7 +91,7 @@ class Accessors:
             layout.value.fail("should hold unsigned integers", key="componentType")
         return whole
 
-    def _expect(self, owner: Value, key: str, kinds: tuple[str, ...]) -> tuple[int, Layout]:
+    def _expect(self, owner: Value, key: str, kinds: tuple[str, ...]) -> tuple[int, AccessorLayout]:
         index = owner.index(key, self.count, "accessors")
         if index < 0:
             owner.fail("is missing", key=key)
@@ -100,12 +100,12 @@ class Accessors:
             owner.fail(f"should be {' or '.join(kinds)}, but accessors[{index}] is {layout.kind}", key=key)
         return index, layout
 
-    def _raw(self, index: int, layout: Layout) -> Numbers:
+    def _raw(self, index: int, layout: AccessorLayout) -> Numbers:
         if index not in self._read:
             self._read[index] = self._assemble(layout)
         return self._read[index]
 
-    def _assemble(self, layout: Layout) -> Numbers:
+    def _assemble(self, layout: AccessorLayout) -> Numbers:
         value = layout.value
         view = value.index("bufferView", self._buffers.view_count, "bufferViews")
         if view < 0 or layout.count == 0:
@@ -153,7 +153,7 @@ class Accessors:
         return self._cut(owner, view, owner.integer("byteOffset", 0), dtype, count, width)
 
 
-def to_floats(raw: Numbers, layout: Layout) -> F32:
+def to_floats(raw: Numbers, layout: AccessorLayout) -> F32:
     """Section 3.6.2.2: float32 as stored, integers as they are or, where normalised, within -1 to 1."""
     # Where the bytes are no numbers at all, the caller finds out by looking for non-finite values.
     converted = np.ascontiguousarray(raw, np.float32)

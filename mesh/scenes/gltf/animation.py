@@ -43,7 +43,7 @@ class Interpolation(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Sampler:
+class AnimationSampler:
     """Keyframes: ascending times in seconds and, for each, a row of numbers.
 
     A cubic spline's row is its in-tangent, value and out-tangent, each `width` long.
@@ -98,7 +98,7 @@ class Channel:
 
     node: int
     path: str
-    sampler: Sampler
+    sampler: AnimationSampler
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ class Dimmer:
     """What changes a number of a lamp or a camera."""
 
     target: Property
-    sampler: Sampler
+    sampler: AnimationSampler
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,7 +207,7 @@ def read_clip(
 
 def _read_sampler(
     value: Value, accessors: Accessors, kind: str, width: int, is_rotation: bool = False
-) -> Sampler:
+) -> AnimationSampler:
     interpolation = _interpolation(value)
     times = accessors.floats(value, "input", ("SCALAR",))[:, 0].tolist()
     if not all(-_MAX_TIME <= time <= _MAX_TIME for time in times):
@@ -226,7 +226,7 @@ def _read_sampler(
         value.note("keyframes that are out of order are sorted by time", key="input")
         order = sorted(range(len(times)), key=times.__getitem__)
         times, rows = [times[at] for at in order], tuple(rows[at] for at in order)
-    return Sampler(interpolation, tuple(times), rows, width, is_rotation)
+    return AnimationSampler(interpolation, tuple(times), rows, width, is_rotation)
 
 
 def _interpolation(value: Value) -> Interpolation:

@@ -14,7 +14,7 @@ from mesh.scenes.gltf.pointers import pointer_of
 
 
 @dataclass(frozen=True, slots=True)
-class Keys:
+class KeyframeRange:
     """When a clip's keyframes are, in seconds: the first and the last, None where the file does not state it; and the
     least mean step of a channel, 0 where none has two keyframes."""
 
@@ -36,7 +36,7 @@ def played_together(animations: Sequence[Value]) -> tuple[int, ...]:
     return tuple(played)
 
 
-def keys_of(animation: Value, accessors: Sequence[Value]) -> Keys:
+def keys_of(animation: Value, accessors: Sequence[Value]) -> KeyframeRange:
     """glTF demands that accessors of times state their bounds."""
     firsts: list[float | None] = []
     lasts: list[float | None] = []
@@ -51,7 +51,7 @@ def keys_of(animation: Value, accessors: Sequence[Value]) -> Keys:
         lasts.append(high)
         if count > 1 and low is not None and high is not None and high > low:
             steps.append((high - low) / (count - 1))
-    return Keys(_stated(min, firsts), _stated(max, lasts), min(steps, default=0.0))
+    return KeyframeRange(_stated(min, firsts), _stated(max, lasts), min(steps, default=0.0))
 
 
 def _bound(accessor: Value, key: str) -> float | None:

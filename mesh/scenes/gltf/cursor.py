@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import NoReturn
 
 from mesh.scenes.errors import BadScene
-from mesh.scenes.gltf.notes import Notes
+from mesh.scenes.gltf.notes import ImportNotes
 
 MAX_MAGNITUDE = 1e15
 """No length, factor or time in a scene is larger; beyond it, products would overflow."""
@@ -33,7 +33,7 @@ class Value:
     file: str
     where: str
     fields: Mapping[str, object]
-    notes: Notes = field(default_factory=Notes, compare=False)
+    notes: ImportNotes = field(default_factory=ImportNotes, compare=False)
     """Those of the whole file."""
 
     def fail(self, reason: str, hint: str = EXPORT_AGAIN, *, key: str = "") -> NoReturn:

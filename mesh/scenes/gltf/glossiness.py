@@ -10,12 +10,12 @@ from __future__ import annotations
 from typing import Any
 
 from mesh.scenes.gltf.cursor import Value
-from mesh.scenes.gltf.textures import Textures
+from mesh.scenes.gltf.textures import TextureCollector
 
 NAME = "KHR_materials_pbrSpecularGlossiness"
 
 
-def read_glossiness(value: Value, textures: Textures) -> dict[str, Any]:
+def read_glossiness(value: Value, textures: TextureCollector) -> dict[str, Any]:
     """The fields of `Material` that the extension decides; none where the material does not use it."""
     found = value.extension(NAME)
     if found is None:

@@ -17,7 +17,7 @@ from mesh.scenes.matrices import IDENTITY, Matrix, from_columns
 
 
 @dataclass(frozen=True, slots=True)
-class Node:
+class GltfNode:
     """One node: where it stands in the file, its parent's place in the drawing order or -1, and its pose.
 
     A node has either a `matrix` or the three parts of a pose.
@@ -42,7 +42,7 @@ def chosen_scene(document: Document, name: str) -> Value | None:
     return scenes[max(default, 0)] if scenes else None
 
 
-def walk(document: Document, scene: Value | None) -> tuple[Node, ...]:
+def walk(document: Document, scene: Value | None) -> tuple[GltfNode, ...]:
     """The nodes below the scene's roots, each parent before its children. Without a scene, of the whole file."""
     values = document.objects("nodes")
     children = [value.indices("children", len(values), "nodes") for value in values]
@@ -54,7 +54,7 @@ def walk(document: Document, scene: Value | None) -> tuple[Node, ...]:
         named = dict.fromkeys(scene.indices("nodes", len(values), "nodes"))
         below = _below(named, children)
         roots = [root for root in named if root not in below]
-    nodes: list[Node] = []
+    nodes: list[GltfNode] = []
     pending = [(root, -1) for root in reversed(roots)]
     while pending:
         index, parent = pending.pop()
@@ -97,9 +97,9 @@ def _check_tree(values: Sequence[Value], children: Sequence[Sequence[int]]) -> N
             state[passed] = 2
 
 
-def _node(index: int, parent: int, value: Value) -> Node:
+def _node(index: int, parent: int, value: Value) -> GltfNode:
     matrix = from_columns(value.numbers("matrix", IDENTITY)) if value.has("matrix") else None
-    return Node(
+    return GltfNode(
         index,
         parent,
         value.text("name") or f"node {index + 1}",
@@ -111,7 +111,7 @@ def _node(index: int, parent: int, value: Value) -> Node:
     )
 
 
-def camera_nodes(document: Document, nodes: Sequence[Node]) -> tuple[tuple[str, int, Value], ...]:
+def camera_nodes(document: Document, nodes: Sequence[GltfNode]) -> tuple[tuple[str, int, Value], ...]:
     """The scene's cameras in drawing order: the name people call it, its node's place, the camera.
 
     It is called as its node is, which is what authoring programs show; else as the camera itself is.
@@ -133,7 +133,7 @@ def lamps(document: Document) -> tuple[Value, ...]:
     return () if extension is None else extension.objects("lights")
 
 
-def light_nodes(document: Document, nodes: Sequence[Node]) -> tuple[tuple[int, Value], ...]:
+def light_nodes(document: Document, nodes: Sequence[GltfNode]) -> tuple[tuple[int, Value], ...]:
     """The scene's punctual lights in drawing order: the node's place and the light. Those of unknown kinds are left
     out."""
     lights = lamps(document)

@@ -13,17 +13,17 @@ from typing import Any
 from mesh.scenes.description import RGB, AlphaMode, Material
 from mesh.scenes.gltf.cursor import ANY, MAX_MAGNITUDE, Value
 from mesh.scenes.gltf.glossiness import read_glossiness
-from mesh.scenes.gltf.textures import Textures
+from mesh.scenes.gltf.textures import TextureCollector
 
 _ALPHA = {"OPAQUE": AlphaMode.OPAQUE, "MASK": AlphaMode.MASK, "BLEND": AlphaMode.BLEND}
 _WHITE = (1.0, 1.0, 1.0)
 _BLACK = (0.0, 0.0, 0.0)
 
 
-class Materials:
+class MaterialCollector:
     """Gathers the materials that meshes ask for."""
 
-    def __init__(self, values: tuple[Value, ...], textures: Textures) -> None:
+    def __init__(self, values: tuple[Value, ...], textures: TextureCollector) -> None:
         self._values = values
         self._textures = textures
         self._places: dict[int, int] = {}
@@ -50,7 +50,7 @@ class Materials:
         return tuple(self._materials)
 
 
-def read_material(value: Value, textures: Textures) -> Material:
+def read_material(value: Value, textures: TextureCollector) -> Material:
     fields: dict[str, Any] = {
         **_core(value, textures),
         **_surface(value, textures),
@@ -61,7 +61,7 @@ def read_material(value: Value, textures: Textures) -> Material:
     return Material(**fields)
 
 
-def _core(value: Value, textures: Textures) -> dict[str, Any]:
+def _core(value: Value, textures: TextureCollector) -> dict[str, Any]:
     empty = value.with_fields({})
     pbr = value.child("pbrMetallicRoughness") or empty
     normal = value.child("normalTexture") or empty
@@ -87,7 +87,7 @@ def _core(value: Value, textures: Textures) -> dict[str, Any]:
     }
 
 
-def _surface(value: Value, textures: Textures) -> dict[str, Any]:
+def _surface(value: Value, textures: TextureCollector) -> dict[str, Any]:
     specular = value.extension_or_empty("KHR_materials_specular")
     anisotropy = value.extension_or_empty("KHR_materials_anisotropy")
     refraction = value.extension_or_empty("KHR_materials_ior")
@@ -105,7 +105,7 @@ def _surface(value: Value, textures: Textures) -> dict[str, Any]:
     }
 
 
-def _interior(value: Value, textures: Textures) -> dict[str, Any]:
+def _interior(value: Value, textures: TextureCollector) -> dict[str, Any]:
     transmission = value.extension_or_empty("KHR_materials_transmission")
     volume = value.extension_or_empty("KHR_materials_volume")
     distance = volume.number("attenuationDistance", 0.0, low=-ANY, high=ANY)
@@ -119,7 +119,7 @@ def _interior(value: Value, textures: Textures) -> dict[str, Any]:
     }
 
 
-def _thin_layers(value: Value, textures: Textures) -> dict[str, Any]:
+def _thin_layers(value: Value, textures: TextureCollector) -> dict[str, Any]:
     coat = value.extension_or_empty("KHR_materials_clearcoat")
     sheen = value.extension_or_empty("KHR_materials_sheen")
     film = value.extension_or_empty("KHR_materials_iridescence")

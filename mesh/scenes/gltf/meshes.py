@@ -18,7 +18,7 @@ from mesh.scenes.gltf.attributes import Attributes
 from mesh.scenes.gltf.buffers import Buffers
 from mesh.scenes.gltf.cursor import Value
 from mesh.scenes.gltf.document import TRIANGLES
-from mesh.scenes.gltf.materials import Materials
+from mesh.scenes.gltf.materials import MaterialCollector
 from mesh.scenes.gltf.topology import HIGHEST_MODE, triangulate
 from mesh.scenes.tangents import tangent_space
 
@@ -53,7 +53,7 @@ class MeshReader:
         self,
         buffers: Buffers,
         accessors: Accessors,
-        materials: Materials,
+        materials: MaterialCollector,
         variant: int,
         tangents: bool = True,
     ) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from mesh.scenes.gltf.cursor import Value
 from mesh.scenes.gltf.document import MAX_IMPLIED_ELEMENTS, TRIANGLES, Document
-from mesh.scenes.gltf.hierarchy import Node
+from mesh.scenes.gltf.hierarchy import GltfNode
 
 _TRIANGLE = 100
 """Bytes: a triangle's part of its tree, and of what its shading knows, with its vertices."""
@@ -18,7 +18,7 @@ _INSTANCE = 1500
 of a tree."""
 
 
-def least_memory(document: Document, nodes: Sequence[Node]) -> int:
+def least_memory(document: Document, nodes: Sequence[GltfNode]) -> int:
     """Bytes. Measured on large scenes, rounded down; textures, which are bounded anyway, and deformation not counted."""
     accessors, views = document.objects("accessors"), document.objects("bufferViews")
     meshes = document.objects("meshes")

@@ -7,7 +7,7 @@ _LETTERS = 80
 """Of a name that a sentence repeats."""
 
 
-class Notes:
+class ImportNotes:
     def __init__(self) -> None:
         self._about: dict[str, dict[str, None]] = {}
 

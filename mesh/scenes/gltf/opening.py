@@ -1,4 +1,4 @@
-"""Opens a glTF file: assembles the parts into a `Scene` and evaluates it for a time."""
+"""Opens a glTF file: assembles the parts into a `SceneDescription` and evaluates it for a time."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 
 from mesh.scenes.deform import blend_joints, deform, weighted_sum
-from mesh.scenes.description import Instance, Mesh, Scene, Snapshot
+from mesh.scenes.description import Instance, Mesh, SceneDescription, Snapshot
 from mesh.scenes.findings import Findings
 from mesh.scenes.geometry import F64
 from mesh.scenes.gltf.accessors import Accessors
@@ -18,16 +18,16 @@ from mesh.scenes.gltf.buffers import Buffers
 from mesh.scenes.gltf.clips import played_together
 from mesh.scenes.gltf.cursor import Value
 from mesh.scenes.gltf.document import Document, choose, read_document
-from mesh.scenes.gltf.hierarchy import Node, camera_nodes, chosen_scene, lamps, light_nodes, walk
+from mesh.scenes.gltf.hierarchy import GltfNode, camera_nodes, chosen_scene, lamps, light_nodes, walk
 from mesh.scenes.gltf.images import Images
 from mesh.scenes.gltf.instancing import placed, read_copies
-from mesh.scenes.gltf.materials import Materials
+from mesh.scenes.gltf.materials import MaterialCollector
 from mesh.scenes.gltf.meshes import MeshReader, Primitive
 from mesh.scenes.gltf.need import least_memory
 from mesh.scenes.gltf.pointers import overlaid
 from mesh.scenes.gltf.pose import Poses
 from mesh.scenes.gltf.skins import Skin, read_skin
-from mesh.scenes.gltf.textures import Textures
+from mesh.scenes.gltf.textures import TextureCollector
 from mesh.scenes.gltf.views import read_camera, read_light, to_array
 from mesh.scenes.matrices import IDENTITY, Matrix, determinant3
 
@@ -62,7 +62,7 @@ class _Read:
 
     document: Document
     images: Images
-    materials: Materials
+    materials: MaterialCollector
     primitives: tuple[Primitive, ...]
     clip: Clip | None
     evaluator: _Evaluator
@@ -70,10 +70,10 @@ class _Read:
 
 def open_gltf(
     path: Path, choices: Choices, foreseen: Callable[[int], None], locate: Callable[[str], Path]
-) -> Scene:
+) -> SceneDescription:
     read = _read(path, choices, foreseen, locate)
     read.evaluator(0.0)
-    return Scene(
+    return SceneDescription(
         name=path.stem,
         images=read.images.decode(),
         materials=read.materials.all(),
@@ -115,8 +115,8 @@ def _read(
     buffers = Buffers(document, locate)
     accessors = Accessors(document.objects("accessors"), buffers)
     images = Images(document.objects("images"), buffers)
-    textures = Textures(document.root, images, choices.without)
-    materials = Materials(document.objects("materials"), textures)
+    textures = TextureCollector(document.root, images, choices.without)
+    materials = MaterialCollector(document.objects("materials"), textures)
     reader = MeshReader(buffers, accessors, materials, variant, tangents)
     clip = _clip(document, choices.clip, accessors)
     placements, primitives = _place(document, nodes, reader, accessors)
@@ -150,7 +150,7 @@ def target_count(mesh: Value) -> int:
 
 
 def _place(
-    document: Document, nodes: tuple[Node, ...], reader: MeshReader, accessors: Accessors
+    document: Document, nodes: tuple[GltfNode, ...], reader: MeshReader, accessors: Accessors
 ) -> tuple[tuple[Placement, ...], tuple[Primitive, ...]]:
     """Reads every mesh that the scene shows, once, and says where it stands."""
     meshes, skins = document.objects("meshes"), document.objects("skins")
@@ -205,7 +205,7 @@ class _Evaluator:
     def __init__(
         self,
         document: Document,
-        nodes: tuple[Node, ...],
+        nodes: tuple[GltfNode, ...],
         primitives: tuple[Primitive, ...],
         placements: tuple[Placement, ...],
         clip: Clip | None,

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from mesh.scenes.gltf.animation import Clip
-from mesh.scenes.gltf.hierarchy import Node
+from mesh.scenes.gltf.hierarchy import GltfNode
 from mesh.scenes.gltf.pointers import WEIGHTS
 from mesh.scenes.matrices import Matrix, compose, decompose, multiply
 
@@ -18,7 +18,7 @@ MAX_TRANSFORM = 1e18
 class Poses:
     """World transforms and morph weights of the nodes in drawing order, as functions of the time."""
 
-    def __init__(self, nodes: Sequence[Node], clip: Clip | None) -> None:
+    def __init__(self, nodes: Sequence[GltfNode], clip: Clip | None) -> None:
         self._nodes = nodes
         place_of = {node.index: place for place, node in enumerate(nodes)}
         channels = () if clip is None else clip.channels
@@ -56,7 +56,7 @@ class Poses:
         return world
 
 
-def _local(node: Node, parts: Mapping[str, tuple[float, ...]]) -> Matrix:
+def _local(node: GltfNode, parts: Mapping[str, tuple[float, ...]]) -> Matrix:
     rest = node.translation, node.rotation, node.scale
     if node.matrix is not None:
         if not parts.keys() - {WEIGHTS}:

@@ -12,7 +12,7 @@ _WRAPS = {10497: Wrap.REPEAT, 33071: Wrap.CLAMP, 33648: Wrap.MIRROR}
 _NEAREST = 9728
 
 
-class Textures:
+class TextureCollector:
     """The textures and samplers of one document."""
 
     def __init__(self, root: Value, images: Images, without: Collection[str] = ()) -> None:

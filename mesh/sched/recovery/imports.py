@@ -16,7 +16,7 @@ from dataclasses import replace
 from functools import partial
 
 from mesh.model.ids import JobId
-from mesh.sched.events import Record
+from mesh.sched.events import RestoredRecord
 from mesh.sched.rights import Rights
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -53,9 +53,11 @@ class Imports:
         """The jobs whose import is incomplete, with the results that this node may have to publish."""
 
     @property
-    def records(self) -> Iterator[Record]:
+    def records(self) -> Iterator[RestoredRecord]:
         """The records that are still on disk."""
-        return (Record(job, imported_key(one), one) for job, held in self._open.items() for one in held)
+        return (
+            RestoredRecord(job, imported_key(one), one) for job, held in self._open.items() for one in held
+        )
 
     def restore(self, job: Job, records: list[object]) -> None:
         """Notes a job from the disk if its import is incomplete."""

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from enum import Enum
 
 from mesh.model.ids import JobId, NodeId
-from mesh.sched.events import Record
+from mesh.sched.events import RestoredRecord
 from mesh.sched.ledger.logs import read
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.rights import Rights
@@ -55,7 +55,7 @@ class Migration:
             return self.origin is not Origin.OTHER_MESH
         return self._rights.may_submit(job_id, record)
 
-    def resolve(self, job_id: JobId, record: JobRecord, stored: Sequence[Record]) -> None:
+    def resolve(self, job_id: JobId, record: JobRecord, stored: Sequence[RestoredRecord]) -> None:
         """Moves, deletes or reports a job that is not signed for this mesh."""
         core, records = self._core, [one.record for one in stored]
         ended = next((one for one in records if isinstance(one, EndedRecord)), None)

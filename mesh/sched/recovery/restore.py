@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from mesh.model.ids import JobId
-from mesh.sched.events import Record
+from mesh.sched.events import RestoredRecord
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.imports import Imports
 from mesh.sched.recovery.migration import Migration, Origin
@@ -40,16 +40,16 @@ class Recovery:
         self._convictions = convictions
         self._migration = migration
         self._imports = imports
-        self._records: dict[JobId, list[Record]] = {}
-        self.sift: Callable[[list[Record]], list[Record]] | None = None
+        self._records: dict[JobId, list[RestoredRecord]] = {}
+        self.sift: Callable[[list[RestoredRecord]], list[RestoredRecord]] | None = None
         """Selects the usable records of a job that fails to open. Without it, the error propagates."""
 
     @property
-    def collected(self) -> tuple[Record, ...]:
+    def collected(self) -> tuple[RestoredRecord, ...]:
         """The records that no open job accounts for."""
         return (*(record for every in self._records.values() for record in every), *self._imports.records)
 
-    def collect(self, records: tuple[Record, ...]) -> None:
+    def collect(self, records: tuple[RestoredRecord, ...]) -> None:
         """Records arrive in any order, and are not used before `finish`."""
         for record in records:
             if isinstance(record.record, ConvictionsRecord):
@@ -78,7 +78,7 @@ class Recovery:
                     self._core.notify(JobUnreadable(job_id, f"{type(error).__name__}: {error}"))
         self._records.clear()
 
-    def _open(self, job_id: JobId, stored: list[Record]) -> None:
+    def _open(self, job_id: JobId, stored: list[RestoredRecord]) -> None:
         records = [one.record for one in stored]
         own = next((record for record in records if isinstance(record, JobRecord)), None)
         if own is None:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
 from mesh.model.ids import JobId, NodeId
-from mesh.sched.events import Record
+from mesh.sched.events import RestoredRecord
 from mesh.sched.ledger.logs import LogName
 from mesh.sched.state.job import Job
 from mesh.sched.storage.copies import Copies
@@ -22,10 +22,10 @@ from mesh.wire.jobs import EditName
 from mesh.wire.ledger import LogRun
 from mesh.wire.records import CopyRecord, EditsRecord, EndedRecord
 
-Fails = Callable[[Sequence[Record]], bool]
+Fails = Callable[[Sequence[RestoredRecord]], bool]
 
 
-def written(job: Job, copies: Copies) -> Iterator[Record]:
+def written(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
     """What is on disk of a job, or is on its way there."""
     things: list[object] = [
         job.record(),
@@ -38,24 +38,24 @@ def written(job: Job, copies: Copies) -> Iterator[Record]:
         things.append(EndedRecord(job.end.unix_ms, job.end.forgotten))
     for height in job.logs.heights():
         things += job.logs.run((height.author, height.boot), 1)
-    return (Record(job.id, (), thing) for thing in things)
+    return (RestoredRecord(job.id, (), thing) for thing in things)
 
 
 @dataclass(slots=True)
 class Bearable:
     """What a scheduler can begin with."""
 
-    records: list[Record] = field(default_factory=list)
+    records: list[RestoredRecord] = field(default_factory=list)
     left_out: dict[tuple[JobId, LogName], None] = field(default_factory=dict)
     """Logs of others that it fails at."""
     aside: list[JobId] = field(default_factory=list)
     """Jobs that it fails at for what their submitters wrote."""
 
 
-def bearable(me: NodeId, records: Iterable[Record], fails: Fails) -> Bearable:
+def bearable(me: NodeId, records: Iterable[RestoredRecord], fails: Fails) -> Bearable:
     """What of `records` is left where nothing `fails`."""
     found = Bearable()
-    by_job: dict[JobId, list[Record]] = {}
+    by_job: dict[JobId, list[RestoredRecord]] = {}
     for record in records:
         by_job.setdefault(record.job, []).append(record)
     for job, every in by_job.items():
@@ -66,10 +66,10 @@ def bearable(me: NodeId, records: Iterable[Record], fails: Fails) -> Bearable:
     return found
 
 
-def _sift(me: NodeId, job: JobId, every: list[Record], fails: Fails, found: Bearable) -> None:
+def _sift(me: NodeId, job: JobId, every: list[RestoredRecord], fails: Fails, found: Bearable) -> None:
     """Finds out whose words of a job are too much."""
-    kept: list[Record] = []
-    by_log: dict[LogName, list[Record]] = {}
+    kept: list[RestoredRecord] = []
+    by_log: dict[LogName, list[RestoredRecord]] = {}
     for record in every:
         thing = record.record
         if isinstance(thing, LogRun) and thing.author != me:

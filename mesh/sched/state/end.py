@@ -16,7 +16,7 @@ class EndState(Enum):
     CANCELLED = "cancelled"
 
 
-class Finding(Enum):
+class JobCondition(Enum):
     """How the job stands now: by the ledger and edits here, or as a keeper says."""
 
     MISSING = "something is missing"
@@ -25,8 +25,8 @@ class Finding(Enum):
     CANCELLED = "cancelled"
 
 
-_S, _F = EndState, Finding
-TRANSITIONS: dict[tuple[EndState, Finding], EndState] = {
+_S, _F = EndState, JobCondition
+TRANSITIONS: dict[tuple[EndState, JobCondition], EndState] = {
     (_S.OPEN, _F.MISSING): _S.OPEN,
     (_S.OPEN, _F.OUT_OF_REACH): _S.AWAY,
     (_S.OPEN, _F.COMPLETE): _S.COMPLETE,

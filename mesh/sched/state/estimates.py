@@ -9,7 +9,7 @@ from mesh.model.ids import NodeId
 from mesh.model.units import Unit
 from mesh.sched.ledger.intervals import Interval
 from mesh.sched.state.job import Job
-from mesh.sched.state.replica import Claim
+from mesh.sched.state.replica import WorkClaim
 from mesh.sched.state.work import Run
 
 _FASTEST = 1e9
@@ -116,7 +116,7 @@ def time_left(size: int, done: float, moved: float, age: float, pace: float) -> 
     return max(by_usual, abs(moved / done * size - age)) if done > 0 else by_usual
 
 
-def under_way(job: Job, claim: Claim, now: float) -> Iterator[tuple[Unit, float]]:
+def under_way(job: Job, claim: WorkClaim, now: float) -> Iterator[tuple[Unit, float]]:
     """Units that a node is at, and the seconds until each is rendered: by what it said in its claim."""
     pace = inverse(claim.speed) or job.facts.effort.pace
     for activity in claim.activities:

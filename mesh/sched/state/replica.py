@@ -12,7 +12,7 @@ from mesh.wire.ledger import Activity
 
 
 @dataclass(slots=True)
-class Claim:
+class WorkClaim:
     """What another node means to finish, by its newest statement."""
 
     boot: Boot
@@ -29,7 +29,7 @@ class Claim:
 class Replica:
     """Written by `sync`."""
 
-    claims: dict[NodeId, Claim] = field(default_factory=dict)
+    claims: dict[NodeId, WorkClaim] = field(default_factory=dict)
     fresh_logs: dict[LogName, int] = field(default_factory=dict)
     """Logs with news for the other keepers: first new entry."""
     fresh_for_watchers: dict[LogName, int] = field(default_factory=dict)
@@ -80,7 +80,7 @@ class Replica:
         if claim is not None:
             claim.spans.remove_all(spans)
 
-    def lapse(self, node: NodeId) -> Claim | None:
+    def lapse(self, node: NodeId) -> WorkClaim | None:
         """The node claims nothing any more, until it says something newer. Returns what it claimed last."""
         claim = self.claims.get(node)
         if claim is not None:

@@ -20,7 +20,7 @@ from mesh.sched.notifications import SpeculativeStart
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import inverse, pace_of, time_left, under_way, usual_pace
 from mesh.sched.state.job import Job
-from mesh.sched.state.replica import Claim
+from mesh.sched.state.replica import WorkClaim
 from mesh.sched.state.work import Run
 from mesh.sched.stealing.rules import worth_starting_again
 from mesh.sched.stealing.work_hints import WorkHints
@@ -137,11 +137,11 @@ class Speculation:
             self._slow[job.id] = (core.now, nodes)
         return nodes
 
-    def _longest(self, job: Job, claim: Claim) -> float:
+    def _longest(self, job: Job, claim: WorkClaim) -> float:
         """Seconds that the slowest unit under way of a claim will take."""
         return max((left for _, left in self._under_way(job, claim)), default=0.0)
 
-    def _under_way(self, job: Job, claim: Claim) -> list[tuple[Unit, float]]:
+    def _under_way(self, job: Job, claim: WorkClaim) -> list[tuple[Unit, float]]:
         """Units of a claim that are wanted and may be started again, and the seconds that are left of them. A last step may
         not: who would start it again had to fetch all of the frame before."""
         return [
@@ -152,7 +152,7 @@ class Speculation:
             and self._within_bounds(job, job.layout.span(unit))
         ]
 
-    def _late_unit(self, job: Job, claim: Claim, thief: NodeId, pace: float) -> int:
+    def _late_unit(self, job: Job, claim: WorkClaim, thief: NodeId, pace: float) -> int:
         """Buckets of a unit that its node takes too long for; 0 where there is none."""
         theirs = pace or job.facts.effort.pace
         late = (

@@ -13,7 +13,7 @@ from mesh.model.ids import NodeId
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import inverse, speed_of, under_way
 from mesh.sched.state.job import Job
-from mesh.sched.state.replica import Claim
+from mesh.sched.state.replica import WorkClaim
 from mesh.sched.stealing.rules import worth_asking
 from mesh.wire.ledger import Hint
 
@@ -116,7 +116,7 @@ class WorkHints:
             return True
         return not all(self._ends(job, claim, core.cost(node)) for node, claim in working.items())
 
-    def _ends(self, job: Job, claim: Claim, cost: float) -> bool:
+    def _ends(self, job: Job, claim: WorkClaim, cost: float) -> bool:
         """Whether a node, by its claim, is rendering and will have finished everything too soon for a steal of `cost` seconds."""
         now, seconds = self._core.now, self._core.config.grain_seconds(cost)
         pace = inverse(claim.speed) or job.facts.effort.pace

@@ -14,7 +14,7 @@ from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import spare_of, speed_of
 from mesh.sched.state.job import Job
-from mesh.sched.state.replica import Claim
+from mesh.sched.state.replica import WorkClaim
 from mesh.wire.fields import MAX_SPAN_NUMBERS
 from mesh.wire.ledger import Activity, ClaimSet
 
@@ -90,7 +90,9 @@ class Claims:
         spans = from_numbers(said.spans, job.layout.total)
         spare = min(said.spare, job.layout.total)
         activities = tuple(one for one in said.activities if job.layout.has(one.unit))
-        job.replica.claims[said.node] = Claim(said.boot, said.stamp, spans, spare, said.speed, activities, at)
+        job.replica.claims[said.node] = WorkClaim(
+            said.boot, said.stamp, spans, spare, said.speed, activities, at
+        )
         core.touch(job)
         if (core.keeps(job) and sender not in job.keepers) or job.replica.watchers:
             job.replica.fresh_claims[said.node] = None

@@ -58,7 +58,7 @@ class Play:
         if self._seen:
             _see_what_is_rendered(scene)
         elif self.needed:
-            bpy.utils.register_class(Nothing)
+            bpy.utils.register_class(NullEngine)
 
     def to(self, frame: int) -> None:
         """Have them reach a frame; all over again where they are beyond it."""
@@ -77,7 +77,7 @@ class Play:
         self._played = frame
 
 
-class Nothing(bpy.types.RenderEngine):  # type: ignore[misc]
+class NullEngine(bpy.types.RenderEngine):  # type: ignore[misc]
     """Renders nothing, for which Blender brings a scene to its frame."""
 
     bl_idname = "MESH_NOTHING"
@@ -92,7 +92,7 @@ def _rendering_nothing(render: Any) -> Iterator[None]:
     """Whatever is rendered meanwhile takes no time, and leaves one small file that nobody looks at."""
     with tempfile.TemporaryDirectory() as folder:
         meanwhile = {
-            "engine": Nothing.bl_idname,
+            "engine": NullEngine.bl_idname,
             "filepath": os.path.join(folder, "nothing"),
             "resolution_x": 16,
             "resolution_y": 16,
