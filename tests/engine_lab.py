@@ -16,7 +16,7 @@ from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture
 from mesh.wire.base import Message
-from tools.jobs import engine_parts
+from tools.harness.jobs import engine_parts
 
 
 def sleeping_job(milliseconds: int = 8, seed: int = 0) -> Manifest:

@@ -15,7 +15,7 @@ from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest, JobId
 from tests.soak import few
 from tests.store_lab import ROOMY, HastyDisk, files_under, kill, noise
-from tools import damage
+from tools.soak import damage
 
 SEEDS = few(range(30), 8)
 JOBS = [JobId(bytes([number]) * 32) for number in range(3)]

@@ -21,7 +21,7 @@ from mesh.model.status import FrameStatus
 from tests.fake_service import FakeService, serving
 from tests.joining_writer import JoiningWriter
 from tests.statuses import activity, job_status, node_status
-from tools.jobs import traced_parts
+from tools.harness.jobs import traced_parts
 
 FILM = job_status("film", done=1, total=5)
 

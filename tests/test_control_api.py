@@ -29,7 +29,7 @@ from mesh.identity.roles import Role
 from mesh.model.ids import Digest, short
 from tests.fake_service import FakeService, ask, free_port, serving
 from tests.statuses import mesh_status, node_status
-from tools.jobs import traced_parts
+from tools.harness.jobs import traced_parts
 
 
 @pytest.fixture

@@ -34,7 +34,7 @@ from mesh.model.status import JobState
 from mesh.node.errors import BlobWaitsForHours
 from tests.fake_service import FakeService, serving
 from tests.joining_writer import JoiningWriter
-from tools.jobs import traced_parts
+from tools.harness.jobs import traced_parts
 
 
 def result(start: int, stop: int, node: str = "render1") -> ResultEntry:

@@ -23,7 +23,7 @@ from mesh.node.errors import SceneNotKept, TooMuchSubmitted
 from mesh.node.runtime import Node
 from mesh.node.storage.disk import NodeDisk
 from mesh.scenes.folder import NotOfScene
-from tools.jobs import traced_parts
+from tools.harness.jobs import traced_parts
 
 ME = NodeId(b"m" * 32)
 FILES = 8

@@ -25,7 +25,7 @@ from mesh.scenes import open_scene
 from mesh.scenes.errors import MissingFiles
 from tests.checking import look_through_here
 from tests.gltf_builder import Gltf, triangle
-from tools.jobs import job_wish
+from tools.harness.jobs import job_wish
 
 
 @pytest.fixture(autouse=True)

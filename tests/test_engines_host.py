@@ -19,7 +19,7 @@ from mesh.model.units import Unit
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import Attempt
 from tests.engine_lab import Listener, sleeping_job, with_host
-from tools.jobs import traced_parts
+from tools.harness.jobs import traced_parts
 
 
 def test_a_unit_is_rendered_to_a_payload_that_depends_on_the_unit_alone(tmp_path: Path) -> None:

@@ -19,7 +19,7 @@ from mesh.model.units import Unit
 from mesh.render.pixels import Payload
 from mesh.wire.effects import Attempt
 from tests.engine_lab import Listener, sleeping_job, with_host
-from tools.jobs import engine_parts
+from tools.harness.jobs import engine_parts
 
 PICTURE = Picture(64, 32, 16, PLANES, ("*.txt", "*.pieces.txt"), has_last_step=True)
 """Eight buckets, and the last step."""

@@ -31,7 +31,7 @@ from mesh.errors import ExitCode
 from mesh.model.traits import Picture
 from mesh.system.linux.resources import group_limit, machine_memory
 from tests.gltf_builder import triangle
-from tools.jobs import traced_job
+from tools.harness.jobs import traced_job
 
 PROGRAM = """
 from mesh.system.linux.resources import limit_memory

@@ -18,7 +18,7 @@ from mesh.engines.scene import scene_of
 from mesh.model.units import Unit
 from mesh.render.layers import LIGHT
 from tests.gltf_builder import little_room
-from tools.jobs import traced_job
+from tools.harness.jobs import traced_job
 
 SETTINGS = RenderSettings(width=6, height=6, bucket=6, samples=16, max_depth=4, clamp=0.0)
 

@@ -18,7 +18,7 @@ from tests.gltf_builder import Gltf, triangle
 from tests.real_nodes import job_in, wait_for
 from tests.shared_scenes import shared_scene
 from tests.soak import few
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 
 
 def spinning_triangle() -> Gltf:

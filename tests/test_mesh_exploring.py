@@ -13,7 +13,7 @@ from tests.blender_stand_in import write_stand_in
 from tests.real_nodes import wait_for
 from tests.test_engines_blender import FACTS
 from tests.test_mesh_commands import mesh_command
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 
 
 def test_a_renderer_is_offered_once_it_was_tried(tmp_path: Path) -> None:

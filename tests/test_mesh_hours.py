@@ -12,8 +12,8 @@ from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from tests.real_nodes import wait_for
 from tests.security.people import does, is_over, job_once, submit
-from tools.jobs import engine_parts
-from tools.processes import running_mesh
+from tools.harness.jobs import engine_parts
+from tools.harness.processes import running_mesh
 
 
 def test_a_job_says_that_it_waits_for_the_hours_of_a_link(tmp_path: Path) -> None:

@@ -17,8 +17,8 @@ from mesh.ui.progress_view import render_progress
 from tests.real_nodes import is_done, wait_for
 from tests.terminal_text import text
 from tests.test_mesh_commands import mesh_command
-from tools.jobs import Patient, engine_parts
-from tools.processes import running_mesh
+from tools.harness.jobs import Patient, engine_parts
+from tools.harness.processes import running_mesh
 
 PICTURE = Picture(128, 128, 16, PLANES, ("*.txt", "*.pieces.txt"), has_last_step=True)
 """64 buckets."""

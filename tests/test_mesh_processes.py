@@ -20,8 +20,8 @@ from mesh.model.status import JobState, MeshStatus, NodeState
 from mesh.model.traits import Picture
 from tests.gltf_builder import triangle
 from tests.real_nodes import is_done, job_in, wait_for
-from tools.jobs import engine_parts, nap_pixels
-from tools.processes import running_mesh, start_node
+from tools.harness.jobs import engine_parts, nap_pixels
+from tools.harness.processes import running_mesh, start_node
 
 
 def state_of(status: MeshStatus, name: str) -> NodeState:

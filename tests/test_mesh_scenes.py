@@ -15,7 +15,7 @@ from mesh.errors import ExitCode
 from tests.gltf_builder import Gltf, triangle
 from tests.test_engines_meter import lamp_over_floor
 from tests.test_mesh_commands import mesh_command
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 
 
 @pytest.fixture(scope="module")

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from tests.soak import few
-from tools.spoil import try_all
+from tools.soak.spoil import try_all
 
 
 def test_no_byte_on_disk_ends_a_node() -> None:

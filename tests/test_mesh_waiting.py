@@ -15,7 +15,7 @@ from typing import IO
 from tests.gltf_builder import triangle
 from tests.real_nodes import is_done, wait_for
 from tests.test_mesh_commands import mesh_command
-from tools.processes import LOOPBACK, running_mesh, start_node
+from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 ENDLESS = ("--samples", "1000000", "--resolution", "256x256")
 SHORT = ("--samples", "4", "--resolution", "64x64")

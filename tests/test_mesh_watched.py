@@ -9,8 +9,8 @@ import pytest
 from mesh.control.terms import JobTerms
 from tests.real_nodes import is_done, wait_for
 from tests.test_mesh_processes import submit_naps
-from tools import watched_node, witness
-from tools.processes import running_mesh
+from tools.harness import watched_node, witness
+from tools.harness.processes import running_mesh
 
 
 @pytest.mark.parametrize("program", [watched_node, witness])

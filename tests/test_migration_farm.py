@@ -10,7 +10,7 @@ from mesh.control.convert import to_json
 from mesh.identity.folder import load
 from mesh.model.status import NodeState
 from tests.recorded_farms import mesh
-from tools.processes import LOOPBACK, START_SECONDS, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, START_SECONDS, start_node, wait_for_members
 from tools.releases.folders import NODES, digests, unpack
 
 STARTED_AS = "5a" * 32

@@ -31,7 +31,7 @@ from mesh.node.storage.data_folder import remembered_peers
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import judge
 from tests.recorded_farms import contents, states_during
-from tools.office import Office
+from tools.harness.office import Office
 from tools.releases.folders import MISSING_SCENE, unpack
 
 

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tools.processes import LOOPBACK, start_node
+from tools.harness.processes import LOOPBACK, start_node
 from tools.releases.folders import digests, unpack
 
 _TIMEOUT = 600

@@ -37,7 +37,7 @@ from mesh.net.transport.endpoint import Datagrams, open_endpoint
 from mesh.wire.effects import Address
 from tests.net_nodes import make_mesh, network, run
 from tests.wire_strategies import instances
-from tools.office import Office
+from tools.harness.office import Office
 
 
 @pytest.fixture

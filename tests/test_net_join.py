@@ -27,7 +27,7 @@ from mesh.roster.inviting import open_invites
 from mesh.wire.admission import JoinChallenge, JoinHello, JoinProof, JoinRefusal, JoinRefused, Peer
 from mesh.wire.messages import decode, encode
 from tests.net_nodes import Network, Node, make_mesh, network, run
-from tools.office import Office
+from tools.harness.office import Office
 
 SILENT = DiscoveryConfig(enabled=False)
 HOUR_MS = 3_600_000

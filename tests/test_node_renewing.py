@@ -32,8 +32,8 @@ from mesh.wire.effects import Address
 from tests.net_nodes import Node, control, make_mesh, network, run
 from tests.real_nodes import wait_for
 from tests.test_identity_renewal import FALSE_ANSWERS, Answer
-from tools.office import Office
-from tools.processes import LOOPBACK, running_mesh, start_node
+from tools.harness.office import Office
+from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 NEARLY_OVER = timedelta(days=85)
 

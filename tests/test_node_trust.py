@@ -14,7 +14,7 @@ from mesh.identity.roles import Role
 from mesh.model.ids import NodeId
 from mesh.node.membership.statements import admission, grant, removal, revocation
 from tests.members import member
-from tools.office import Office
+from tools.harness.office import Office
 
 
 @dataclass

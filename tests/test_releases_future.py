@@ -12,8 +12,8 @@ from mesh.model.traits import Picture
 from tests import future_release
 from tests.real_nodes import wait_for
 from tests.security.people import does, ended, is_over, job_once, log_of, make_admin, submit, told, types
-from tools.jobs import engine_parts
-from tools.processes import LOOPBACK, start_node, wait_for_members
+from tools.harness.jobs import engine_parts
+from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
 PARTS = engine_parts(Sleep(), Picture(8, 8, 16, files=("*.0.txt",)), Options(milliseconds=1))
 

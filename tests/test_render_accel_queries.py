@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from mesh.render.accel import assemble, build_mesh, inverses, move, world_bounds
 from tests.ray_reference import F32, World, any_hits, brute_force, closest_hits, cloud, one_mesh
 from tests.soak import few
-from tools.ray_scenes import boulder
+from tools.scenes.rays import boulder
 
 
 def random_rays(rng: np.random.Generator, count: int, reach: float = 2.0) -> F32:

@@ -16,7 +16,7 @@ from mesh.render.cachekey import UNUSED_SECONDS, cache_folder, prune
 from mesh.render.kept import KernelCache
 from mesh.scenes.description import Material
 from tests.render_scenes import Still, ball, build, even_light, facing
-from tools import damage
+from tools.soak import damage
 
 NOW = 2_000_000_000.0
 

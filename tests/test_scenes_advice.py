@@ -11,7 +11,7 @@ from mesh.engines.builtin.advice import advice, framed_size
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.scenes.inspection import CameraInfo, ClipInfo, SceneInfo, inspect
 from tests.gltf_builder import triangle
-from tools.jobs import job_wish
+from tools.harness.jobs import job_wish
 
 PLAIN = SceneInfo("shot.glb", (), (), (), (), True, 1600, ())
 BLENDER = replace(PLAIN, generator="Khronos glTF Blender I/O v4.5.51")

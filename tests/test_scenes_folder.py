@@ -19,7 +19,7 @@ from mesh.scenes import open_scene
 from mesh.scenes.errors import MissingFiles
 from mesh.scenes.folder import NotOfScene, scene_file
 from tests.gltf_builder import triangle
-from tools.jobs import traced_job
+from tools.harness.jobs import traced_job
 
 PRIVATE = "private"
 

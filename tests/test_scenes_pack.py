@@ -17,7 +17,7 @@ from mesh.scenes.findings import Findings
 from mesh.scenes.inspection import CameraInfo, ClipInfo, inspect
 from mesh.scenes.pack import find_files
 from tests.gltf_builder import triangle
-from tools.jobs import job_wish
+from tools.harness.jobs import job_wish
 
 
 def write_gltf(folder, uris, images=()):

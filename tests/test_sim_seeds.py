@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from tests.soak import few
-from tools import seeds
-from tools.seeds import Outcome, code_digest, soak, story_of, try_all, try_seed
 from tools.sim import scenarios
 from tools.sim.log import Log
 from tools.sim.scenarios import SCENARIOS, Scenario
+from tools.soak import seeds
+from tools.soak.seeds import Outcome, code_digest, soak, story_of, try_all, try_seed
 
 
 def test_nothing_is_lost_whatever_the_seed() -> None:

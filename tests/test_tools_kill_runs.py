@@ -1,4 +1,4 @@
-"""The parts of `tools.kill_runs` that need no namespaces: plans by seed, who is hit, and what the figures mean."""
+"""The parts of `tools.soak.kill_runs` that need no namespaces: plans by seed, who is hit, and what the figures mean."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import os
 import pytest
 
 from mesh.sched.ledger.intervals import Interval
-from tools.faults import (
+from tools.harness.faults import (
     Kind,
     Outcome,
     Plan,
@@ -22,8 +22,8 @@ from tools.faults import (
     rows,
     verdict,
 )
-from tools.namespaces import NeedsRoot, Network
-from tools.witness import Step, What, read
+from tools.harness.namespaces import NeedsRoot, Network
+from tools.harness.witness import Step, What, read
 
 NAMES = ("ada", "grace", "linus", "mary", "alan")
 

@@ -45,7 +45,7 @@ class Shot:
 
 def shots() -> tuple[Shot, ...]:
     from mesh.scenes.still_life import write_still_life
-    from tools.gallery_scenes import fast_things, material_chart
+    from tools.scenes.gallery import fast_things, material_chart
 
     helmet = "FlightHelmet/FlightHelmet.gltf"
     square = replace(PLAIN, width=560, height=560)

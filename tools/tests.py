@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from tools import wheelhouse
+from tools.harness.system_blender import NEWEST, USUAL, set_up
 from tools.releases.install import install_all
-from tools.system_blender import NEWEST, USUAL, set_up
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"

@@ -20,7 +20,7 @@ from mesh.engines.registry import engine
 from mesh.model.units import Unit
 from mesh.render.alike import Values, measured
 from mesh.render.pixels import Payload, decode, encode
-from tools.jobs import Patient
+from tools.harness.jobs import Patient
 
 
 def rendered(renderer: Engine[Any], folder: Path, plan: Plan[Any], unit: Unit, threads: int) -> bytes:

@@ -12,7 +12,7 @@ from pathlib import Path
 import platformdirs
 
 import mesh
-from tools.system_blender import USUAL
+from tools.harness.system_blender import USUAL
 
 ROOT = Path(mesh.__file__).parent.parent
 _PIPX = ("pip", "setuptools", "wheel", "build")

@@ -41,7 +41,7 @@ from mesh.wire.seal import Sealer
 from tests.members import rights_of
 from tests.real_nodes import PATIENCE
 from tests.security.people import CONTROL, address_of
-from tools.processes import NodeProcess
+from tools.harness.processes import NodeProcess
 from tools.sim.farm import manifest
 
 Wanted = TypeVar("Wanted", bound=Message)

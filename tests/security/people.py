@@ -23,7 +23,7 @@ from mesh.net.transport.tls import connected
 from mesh.net.transport.websocket import dialled
 from mesh.wire.effects import Address
 from tests.real_nodes import PATIENCE, job_in, wait_for
-from tools.processes import NodeProcess
+from tools.harness.processes import NodeProcess
 
 
 def types(node: NodeProcess, *words: str, answer: str = "") -> subprocess.CompletedProcess[str]:
@@ -104,7 +104,7 @@ def submit(
     frames: int = 1,
     **terms: Any,
 ) -> str:
-    """A job whose one file is called `scene`; its id. `parts` are the engine's (`tools/jobs.py`)."""
+    """A job whose one file is called `scene`; its id. `parts` are the engine's (`tools/harness/jobs.py`)."""
     file = node.home.parent / "scene"
     file.write_bytes(scene)
     with node.connect() as client:

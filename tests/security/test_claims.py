@@ -18,7 +18,7 @@ from tests.gossip_lab import ME, keys_of
 from tests.real_nodes import wait_for
 from tests.security.attacker import invited, line
 from tests.security.people import does
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 from tools.sim.forger import Forger
 
 

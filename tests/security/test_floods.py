@@ -15,7 +15,7 @@ from mesh.wire.blocks import BlockRequest
 from mesh.wire.relays import CALL_SIZE, CallThrough
 from tests.security.attacker import invited, line
 from tests.security.people import PATIENCE, address_of
-from tools.processes import NodeProcess, running_mesh
+from tools.harness.processes import NodeProcess, running_mesh
 
 
 @pytest.fixture(scope="module")

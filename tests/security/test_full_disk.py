@@ -17,7 +17,7 @@ from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tests.test_mesh_processes import check_every_pixel, submit_naps
-from tools.processes import LOOPBACK, running_mesh, start_node
+from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 FRAMES = 60
 

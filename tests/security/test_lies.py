@@ -50,8 +50,8 @@ from tests.security.attacker import (
     written,
 )
 from tests.security.people import does, is_over, job_once, submit, told
-from tools.jobs import engine_parts, nap_pixels
-from tools.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
+from tools.harness.jobs import engine_parts, nap_pixels
+from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
 from tools.sim.forger import Forger
 
 NAPS = engine_parts(sleep.Sleep(), Picture(16, 16, 16, files=("*.0.txt",)), sleep.Options(1))

@@ -18,7 +18,7 @@ from mesh.wire.jobs import MOST_REPLACED
 from tests.real_nodes import job_in, wait_for
 from tests.security.people import CONTROL, address_of, does, ended, knocks, log_of, make_admin, steal, types
 from tests.test_mesh_processes import submit_naps
-from tools.processes import LOOPBACK, running_mesh, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, running_mesh, start_node, wait_for_members
 
 
 def test_a_removed_machine_is_out_hears_why_and_comes_back_only_as_a_new_one(tmp_path: Path) -> None:

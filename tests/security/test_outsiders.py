@@ -35,7 +35,7 @@ from tests.security.attacker import (
     who_is_there,
 )
 from tests.security.people import address_of, ended
-from tools.processes import NodeProcess, running_mesh, start_node
+from tools.harness.processes import NodeProcess, running_mesh, start_node
 
 
 @pytest.fixture(scope="module")

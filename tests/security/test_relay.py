@@ -9,8 +9,8 @@ from mesh.engines import sleep
 from mesh.model.traits import Picture
 from tests.real_nodes import wait_for
 from tests.security.people import is_over, job_once, submit
-from tools.jobs import engine_parts
-from tools.processes import running_mesh
+from tools.harness.jobs import engine_parts
+from tools.harness.processes import running_mesh
 
 
 def test_a_relay_reads_nothing_and_what_it_changes_ends_the_connection(tmp_path: Path) -> None:

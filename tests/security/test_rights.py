@@ -41,7 +41,7 @@ from tests.security.attacker import (
     who_is_there,
 )
 from tests.security.people import address_of, log_of, told
-from tools.processes import NodeProcess, running_mesh
+from tools.harness.processes import NodeProcess, running_mesh
 
 
 @pytest.fixture(scope="module")

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
+from tools.harness.system_blender import set_up
 from tools.releases.install import OLDEST_COMPATIBLE, has_history, install_release
-from tools.system_blender import set_up
 
 
 @pytest.fixture(autouse=True)

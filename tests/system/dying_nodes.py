@@ -9,7 +9,7 @@ from pathlib import Path
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.status import JobState
-from tools.system_blender import blender_mesh
+from tools.harness.system_blender import blender_mesh
 
 
 def submit_while_one_dies(folder: Path, blender: Path, *arguments: str, count: int = 2) -> None:

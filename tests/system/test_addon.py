@@ -17,8 +17,8 @@ from mesh.model.status import JobState
 from tests.real_nodes import is_done, wait_for
 from tests.system.test_blender_pieces import run as make_still
 from tests.test_mesh_commands import mesh_command
-from tools.processes import NodeProcess
-from tools.system_blender import blender_mesh
+from tools.harness.processes import NodeProcess
+from tools.harness.system_blender import blender_mesh
 
 HERE = Path(__file__).parent
 

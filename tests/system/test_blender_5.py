@@ -14,7 +14,7 @@ from tests.system import (
     test_blender_surprises,
 )
 from tests.system.test_blender import alone, scene
-from tools.system_blender import NEWEST, set_up
+from tools.harness.system_blender import NEWEST, set_up
 
 __all__ = ["alone", "scene"]
 

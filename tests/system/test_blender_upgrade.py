@@ -18,7 +18,7 @@ from tests.real_nodes import job_in, wait_for
 from tests.system.test_addon import addon, channels, press
 from tests.system.test_blender import same
 from tests.system.test_lowest_versions import run
-from tools.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 
 NEW = Path(sys.executable)
 FRAMES, SAMPLES, SIZE = 8, "3", "48x32"

@@ -11,7 +11,7 @@ import pytest
 
 from mesh.system.linux import bubblewrap
 from tests.security.people import does
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 
 TOUCHES = """
 import os, sys

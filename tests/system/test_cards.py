@@ -15,7 +15,7 @@ import pytest
 from tests.blender_stand_in import write_stand_in
 from tests.real_nodes import wait_for
 from tests.test_engines_blender import FACTS
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 
 USE = """
 import os, sys

@@ -9,7 +9,7 @@ from mesh.model.status import JobState
 from tests import future_release
 from tests.security.people import does, ended, is_over, job_once, submit
 from tests.test_releases_future import PARTS, act
-from tools.processes import LOOPBACK, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
 
 def test_a_node_of_03456bd_is_sent_nothing_that_it_cannot_read(old, tmp_path):

@@ -11,7 +11,7 @@ from mesh.engines.builtin.pins import PINS, build_name
 from mesh.engines.builtin.self_check import SCENE
 from tests.real_nodes import wait_for
 from tests.system.test_blender import same
-from tools.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 from tools.releases.install import install_lowest
 
 

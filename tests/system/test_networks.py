@@ -17,8 +17,8 @@ from mesh.model.status import JobState, NodeState
 from tests.gltf_builder import triangle
 from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tests.test_mesh_processes import check_every_pixel, submit_naps
-from tools.namespaces import Network
-from tools.processes import NodeProcess, start_node
+from tools.harness.namespaces import Network
+from tools.harness.processes import NodeProcess, start_node
 
 pytestmark = pytest.mark.skipif(
     os.geteuid() != 0, reason="each machine is a network namespace, which only root may make"

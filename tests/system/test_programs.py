@@ -10,7 +10,7 @@ import pytest
 
 from mesh.errors import ExitCode
 from tests.test_mesh_commands import mesh_command
-from tools.processes import running_mesh
+from tools.harness.processes import running_mesh
 
 SETTINGS = """
 [engines.command.povray]

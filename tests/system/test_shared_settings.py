@@ -11,7 +11,7 @@ import pytest
 
 from tests.real_nodes import is_done, wait_for
 from tests.system.test_lowest_versions import run
-from tools.processes import LOOPBACK, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
 NAME, TAG = "Büro-" + "渲" * 19, "größe"
 """The name has the maximum length in bytes."""

@@ -25,8 +25,8 @@ from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from tests.manual_pages import page
 from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
-from tools.jobs import engine_parts
-from tools.processes import NodeProcess, start_node
+from tools.harness.jobs import engine_parts
+from tools.harness.processes import NodeProcess, start_node
 from tools.sites.__main__ import find_keeper
 from tools.sites.network import Inbound, Outbound, Site, Sites
 from tools.sites.nodes import joined, name_of, unseen

@@ -17,7 +17,7 @@ from rich.console import Console
 from mesh.control.submission import submitter
 from mesh.model.status import MeshStatus
 from mesh.ui.status_view import render_status
-from tools.processes import NodeProcess, running_mesh
+from tools.harness.processes import NodeProcess, running_mesh
 
 IMAGES = Path(__file__).parents[2] / "docs" / "images"
 _NODES = ("workstation", "render-1", "render-2")

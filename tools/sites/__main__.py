@@ -26,7 +26,7 @@ from pathlib import Path
 import psutil
 
 from mesh.errors import ExitCode, MeshError
-from tools.namespaces import NeedsRoot
+from tools.harness.namespaces import NeedsRoot
 from tools.sites.keeper import CUT, ENTER, HEAL, ROOM, keep
 from tools.sites.network import Inbound, Site
 

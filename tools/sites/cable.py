@@ -19,7 +19,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from tools.namespaces import Machine
+from tools.harness.namespaces import Machine
 
 _TUNSETIFF, _TUNSETOFFLOAD = 0x400454CA, 0x400454D0
 _TUN_WITH_SEGMENTS = 0x0001 | 0x1000 | 0x4000

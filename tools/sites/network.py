@@ -17,7 +17,7 @@ from enum import StrEnum
 from pathlib import Path
 from types import TracebackType
 
-from tools.namespaces import BURST, Machine, connect
+from tools.harness.namespaces import BURST, Machine, connect
 from tools.sites import cable, proxy
 
 FIRST_PORT = 7401

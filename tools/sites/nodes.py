@@ -10,7 +10,7 @@ from pathlib import Path
 from mesh.control.errors import NoNode
 from mesh.errors import ExitCode, MeshError
 from mesh.model.status import NodeState
-from tools.processes import NodeProcess, start_node
+from tools.harness.processes import NodeProcess, start_node
 from tools.sites.network import Inbound, Outbound, Sites
 
 

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from tools.namespaces import Machine
+from tools.harness.namespaces import Machine
 
 PORT = 3128
 WEB_PORT = 443

@@ -1,0 +1,241 @@
+"""Blender's frames on two nodes of one thread each.
+
+- An animation: against one Blender that renders it all on two threads, and against one Blender for each chunk of frames, two at a
+  time, as farms start them.
+- A denoised still: against half of what one thread samples while the other core does the same, plus its last step. Both nodes have the scene open from a job with
+  fewer samples; the clock runs from when the job is made until it is done. That thread and the nodes take turns several
+  times, and the means are compared: shared processors change their pace by more than what is measured here.
+- The add-on's button, pressed for that still in a Blender: until the add-on has pixels to draw. The nodes have rendered it before, and
+  the camera has moved since; then an object.
+
+MESH_BENCH_CASES names some of `animation`, `still` and `button`.
+
+Samples are chosen by a trial, so that one thread takes the seconds below on any machine. It sets up the Blender that tests of the
+system use, where that is not there yet.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from statistics import fmean
+
+from mesh.control.client import Client
+from mesh.engines import blender
+from mesh.engines.blender.inside.threads import THREADS
+from mesh.model.status import ENDED, JobState
+from tools.bench.report import Case, cost
+from tools.harness.processes import NodeProcess
+from tools.harness.system_blender import blender_mesh, set_up
+
+FRAMES = int(os.environ.get("MESH_BENCH_FRAMES", "48"))
+FRAME_SECONDS = float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
+STILL_SECONDS = float(os.environ.get("MESH_BENCH_STILL_SECONDS", "60"))
+STILL_ROUNDS = int(os.environ.get("MESH_BENCH_STILL_ROUNDS", "3"))
+CASES = os.environ.get("MESH_BENCH_CASES", "animation,still,button").split(",")
+CHUNK = 4
+"""Frames for which farms start one process."""
+PROPS = int(os.environ.get("MESH_BENCH_PROPS", "6"))
+"""Things of 63,000 triangles each that stand around what is animated, so that there is something to load, as in any real shot."""
+_NODES = ("ada", "grace")
+_LOOK_SECONDS = 2.0
+
+_SCRIPT = """
+import os, sys, time
+sys.path.append(sys.argv.pop(1))
+from inside.threads import limit_threads
+limit_threads()
+import bpy
+kind, path, *more = sys.argv[1:]
+if kind == "make":
+    bpy.ops.wm.read_factory_settings()
+    scene, cube = bpy.context.scene, bpy.data.objects["Cube"]
+    cube.modifiers.new("smooth", "SUBSURF").render_levels = 6
+    for frame, turn in ((1, 0.0), (48, 3.0)):
+        cube.rotation_euler.z = turn
+        cube.keyframe_insert("rotation_euler", frame=frame)
+    scene.render.engine, scene.cycles.use_adaptive_sampling = "CYCLES", False
+    scene.cycles.denoising_prefilter = "FAST"  # a long last step would hide how well samples are shared
+    scene.render.resolution_x, scene.render.resolution_y = 640, 360
+    scene.cycles.samples, scene.render.resolution_percentage, scene.cycles.use_denoising, props = map(int, more)
+    scene.render.use_persistent_data = True  # as nodes have it
+    for prop in range(props):
+        bpy.ops.mesh.primitive_monkey_add(size=0.5, location=(prop - 3, 2, 0))
+        bpy.context.object.modifiers.new("smooth", "SUBSURF").render_levels = 3
+    bpy.ops.wm.save_as_mainfile(filepath=path)
+else:
+    bpy.ops.wm.open_mainfile(filepath=path)
+    scene = bpy.context.scene
+    scene.render.threads_mode, scene.render.threads = "FIXED", 1
+if kind == "render":
+    scene.render.filepath = os.path.join(more[0], "f")
+    scene.render.threads, scene.frame_start, scene.frame_end = map(int, more[1:])
+    bpy.ops.render.render(animation=True)
+if kind == "time":
+    def seconds(samples, finished=False):
+        scene.cycles.samples, scene.cycles.use_denoising = samples, finished and denoises
+        began = time.monotonic()
+        bpy.ops.render.render(write_still=finished)
+        return time.monotonic() - began
+    samples, denoises = int(more[1]) or scene.cycles.samples, scene.cycles.use_denoising
+    scene.render.filepath = more[0] + ".png"
+    seconds(1, finished=True)  # which loads all
+    one = seconds(1)
+    # Both with the denoiser, for which each sample has to write passes.
+    finished = seconds(1, finished=True)
+    sample = (seconds(samples + 1, finished=True) - finished) / samples
+    with open(more[0], "w") as file:
+        print(one - sample, sample, finished - one, file=file)
+sys.stdout.flush()
+os._exit(0)
+"""
+
+
+def run() -> list[Case]:
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        _, sample, _ = _timed_on_both_cores(_make(folder / "trial.blend", 128))[0]
+        return [
+            *(_animation(folder / "animation") if "animation" in CASES else ()),
+            *(_still(folder / "still", STILL_SECONDS / sample) if "still" in CASES else ()),
+            *(_button(folder / "button", STILL_SECONDS / sample) if "button" in CASES else ()),
+        ]
+
+
+def _animation(folder: Path) -> list[Case]:
+    before, sample, after = _timed(_make(folder / "trial.blend", 16, props=PROPS))
+    samples = max(1, round((FRAME_SECONDS - before - after) / sample))
+    scene = _make(folder / "turning.blend", samples, props=PROPS)
+    alone = _seconds(lambda: _blender("render", scene, folder / "alone", 2, 1, FRAMES))
+    chunks = _seconds(lambda: _in_chunks(scene, folder / "chunks"))
+    with blender_mesh(folder, set_up(), _NODES) as nodes:
+        mesh = _seconds(
+            lambda: _submit(nodes["ada"], scene, "--frames", f"1-{FRAMES}", "-o", folder / "mesh")
+        )
+    ours, theirs = _a_frame(folder / "mesh", len(_NODES)), _a_frame(folder / "alone", 1)
+    return [
+        cost(f"{FRAMES} frames, with opening the scene", mesh, alone * 1.05, "one Blender and 5 %", "s"),
+        cost("a frame, from the second on", ours, theirs * 1.05, "one Blender and 5 %", "s"),
+        cost(f"{FRAMES} frames", mesh, chunks, f"one Blender for {CHUNK} frames", "s"),
+    ]
+
+
+def _a_frame(folder: Path, blenders: int) -> float:
+    """Seconds from one file to the next, after the first of each Blender."""
+    written = sorted(file.stat().st_mtime for file in folder.iterdir())
+    assert len(written) == FRAMES
+    return (written[-1] - written[blenders - 1]) / (FRAMES - blenders)
+
+
+def _in_chunks(scene: Path, output: Path) -> None:
+    def render(first: int) -> None:
+        _blender("render", scene, output, 1, first, min(first + CHUNK - 1, FRAMES))
+
+    with ThreadPoolExecutor(2) as workers:
+        list(workers.map(render, range(1, FRAMES + 1, CHUNK)))
+
+
+def _make_still(folder: Path, work: float) -> tuple[Path, int]:
+    """And its samples. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or
+    it is not cut."""
+    samples = 1 << max(0, round(math.log2(work / 4)))
+    percent = round(100 * math.sqrt(work / samples))
+    return _make(folder / "still.blend", samples, percent, denoised=True), samples
+
+
+def _still(folder: Path, work: float) -> list[Case]:
+    scene, samples = _make_still(folder, work)
+    alone = _timed_on_both_cores(scene)
+    with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
+
+        def render(samples: int) -> float:
+            job = _submit(nodes["ada"], scene, "--frames", 1, "--samples", samples, "--detach")
+            return _until_done(client, job)
+
+        render(max(1, samples // 8))
+        together, last_steps = [], []
+        for _ in range(STILL_ROUNDS):
+            together.append(render(samples))
+            alone += _timed_on_both_cores(scene)
+            last_steps.append(_timed(scene, 1)[2])  # while the other core rests
+    samplings = [sample * samples for _, sample, _ in alone]
+    for name, times in (("sampling", samplings), ("last step", last_steps), ("two nodes", together)):
+        print(f"{name}:", *(f"{seconds:.1f}" for seconds in times), file=sys.stderr)
+    shared = fmean(together)
+    sampling, last_step = fmean(samplings), fmean(last_steps)
+    case = f"a still of {sampling:.0f} s of sampling and {last_step:.0f} s of last step"
+    return [cost(case, shared, (sampling / 2 + last_step) / 0.9, "half and the last step, at 90 %", "s")]
+
+
+def _until_done(client: Client, job: str) -> float:
+    """Seconds from when it was made, by its submitter's own count: to ask often would take a part of what is measured."""
+    while (status := client.job(job).status).state not in ENDED:
+        time.sleep(_LOOK_SECONDS)
+    assert status.state is JobState.DONE, status
+    return status.elapsed_seconds
+
+
+def _button(folder: Path, work: float) -> list[Case]:
+    scene, _ = _make_still(folder, work)
+    addon, times = folder / "addon.zip", folder / "times"
+    script = Path(__file__).parent / "drivers" / "blender_button.py"
+    with blender_mesh(folder, set_up(), _NODES) as nodes:
+        environment = {**nodes["ada"].environment, "BLENDER_USER_RESOURCES": str(folder)}
+        for command in (
+            (sys.executable, "-m", "mesh.cli", "addon", "-o", addon),
+            (set_up(), "-I", script, addon, scene, times, "Camera", "Camera", "Cube"),
+        ):
+            subprocess.run(command, env=environment, check=True, stdout=subprocess.DEVNULL)
+    _, *seconds = map(float, times.read_text().split())
+    return [
+        cost(f"button to first pixels, {moved} moved", first, 2.0, "target", "s")
+        for moved, first in zip(("the camera", "an object"), seconds, strict=True)
+    ]
+
+
+def _submit(node: NodeProcess, *arguments: object) -> str:
+    """The job."""
+    command = (sys.executable, "-m", "mesh.cli", "submit", *map(str, arguments), "--json")
+    done = subprocess.run(command, env=dict(node.environment), check=True, stdout=subprocess.PIPE)
+    return str(
+        next(one["job"] for one in map(json.loads, done.stdout.splitlines()) if one["event"] == "submitted")
+    )
+
+
+def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = False, props: int = 0) -> Path:
+    scene.parent.mkdir(exist_ok=True)
+    _blender("make", scene, samples, percent, int(denoised), props)
+    return scene
+
+
+def _timed(scene: Path, samples: int = 0) -> tuple[float, ...]:
+    """Seconds of a frame on one thread: before its samples, of each, and after them. With the scene's own `samples` where none are given."""
+    with tempfile.NamedTemporaryFile("r", dir=scene.parent) as seconds:
+        _blender("time", scene, seconds.name, samples, threads=1)
+        return tuple(map(float, seconds.read().split()))
+
+
+def _timed_on_both_cores(scene: Path) -> list[tuple[float, ...]]:
+    """By two Blenders at once, as those of the nodes run: a core may be faster while the other one rests."""
+    with ThreadPoolExecutor(len(_NODES)) as workers:
+        return list(workers.map(_timed, [scene] * len(_NODES)))
+
+
+def _blender(*arguments: object, threads: int = 0) -> None:
+    """With `threads` it is kept to so many as a node's Blender is, in its denoiser too."""
+    command = (str(set_up()), "-I", "-c", _SCRIPT, *blender.__path__, *map(str, arguments))
+    subprocess.run(command, env={**os.environ, THREADS: str(threads)}, check=True, capture_output=True)
+
+
+def _seconds(work: Callable[[], object]) -> float:
+    began = time.monotonic()
+    work()
+    return time.monotonic() - began

@@ -1,0 +1,1 @@
+"""Programs and helpers that run the measured side of a benchmark."""

@@ -1,0 +1,1 @@
+"""Runs the programs that the benchmarks compare with. Most need the `bench` extra."""

@@ -1,0 +1,1 @@
+"""Generated scenes for the benchmarks and the gallery."""
