@@ -13,6 +13,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -279,3 +280,13 @@ def test_a_class_name_has_one_meaning() -> None:
     assert {
         name: found for name, found in modules.items() if len(found) > 1 and name not in SHARED_NAMES
     } == {}
+
+
+def test_the_tools_have_no_import_cycles() -> None:
+    modules = {module_name(path): path for path in (ROOT / "tools").rglob("*.py")}
+    graph = {
+        module: {name if name in modules else name.rpartition(".")[0] for _, name in imports(path)}
+        for module, path in modules.items()
+    }
+    order = list(TopologicalSorter(graph).static_order())  # raises CycleError, which names the cycle
+    assert order.index("tools.sim.simulation") < order.index("tools.simulate")

@@ -16,6 +16,7 @@ import random
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from typing import Protocol
 
 from mesh.model.ids import Boot, NodeId
 from mesh.wire.base import Message
@@ -35,7 +36,6 @@ from tools.sim.connections import REFUSED, TIMED_OUT, Connection, Connections
 from tools.sim.host import SOCKET_BUFFER, Factory, Host, Place
 from tools.sim.log import Log, describe
 from tools.sim.network import Network
-from tools.sim.world import EmptyWorld, World
 
 DATAGRAM_OVERHEAD = 29 + 3
 """Bytes of sealing and of the array around the messages (UDP and IP headers are not counted)."""
@@ -59,6 +59,38 @@ class _Timer:
 @dataclass(frozen=True, slots=True)
 class _Drain:
     """A host may have time for what waits."""
+
+
+class World(Protocol):
+    """Performs the effects other than network and timers, such as disks and engines.
+
+    Results are returned with `simulation.deliver(host, event, delay)`.
+    """
+
+    def perform(self, simulation: Simulation, host: Host, effect: Effect, /) -> None:
+        """Carries out an effect that is no Send, SendDatagram, SetTimer or Notify."""
+        ...
+
+    def booted(self, simulation: Simulation, host: Host, /) -> None:
+        """A new life of `host` begins; what was on its disk is still there."""
+        ...
+
+    def killed(self, simulation: Simulation, host: Host, /) -> None:
+        """The life of `host` is over: nothing it had begun goes on."""
+        ...
+
+
+class EmptyWorld:
+    """The default world. It rejects every effect, so that an unexpected one is noticed."""
+
+    def perform(self, _simulation: Simulation, host: Host, effect: Effect) -> None:
+        raise TypeError(f"{host.place.name} asks for {effect}, and this world has no such thing")
+
+    def booted(self, simulation: Simulation, host: Host) -> None:
+        pass
+
+    def killed(self, simulation: Simulation, host: Host) -> None:
+        pass
 
 
 class Simulation:
