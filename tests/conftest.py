@@ -15,7 +15,7 @@ from hypothesis import HealthCheck, settings
 from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
-from tests.soak import examples
+from tests.support.soak import examples
 from tools.sim.host import dealt_out
 
 # Without this numba would go on running kernels compiled before an edit of a file they inline.

@@ -31,10 +31,10 @@ COMPUTE = (
     "scenes",
     "wire",
     "tools",
-    "layers",
-    "owners",
+    "test_layers.py",
+    "test_owners.py",
 )
-"""The packages whose tests (`test_NAME...`) only compute, in the order in which they run.
+"""The folders and files in tests/ that only compute, in the order in which they run.
 
 Long simulations come first, so that both workers finish at about the same time. `render` comes after them because the other
 run has compiled the kernels by then.
@@ -60,7 +60,7 @@ def apart() -> tuple[str, ...]:
 
 def groups() -> tuple[list[str], list[str]]:
     """pytest's arguments for the tests that use the network and for those that compute. Every file is in one group."""
-    alone = [str(file) for kind in COMPUTE for file in sorted(TESTS.glob(f"test_{kind}*.py"))]
+    alone = [str(TESTS / name) for name in COMPUTE]
     return [str(TESTS), *(f"--ignore={file}" for file in alone)], alone
 
 

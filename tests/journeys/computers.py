@@ -22,8 +22,8 @@ from pathlib import Path
 
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from tests.gltf_builder import little_room
-from tests.real_nodes import PATIENCE
+from tests.support.gltf_builder import little_room
+from tests.support.real_nodes import PATIENCE
 
 CTRL_C = "\x03"
 ENTER = "\r"

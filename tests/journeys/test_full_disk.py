@@ -10,7 +10,7 @@ import psutil
 import pytest
 
 from tests.journeys.computers import Computer, computers
-from tests.real_nodes import is_done, wait_for
+from tests.support.real_nodes import is_done, wait_for
 
 
 @pytest.fixture

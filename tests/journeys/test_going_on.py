@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers, wait_until
-from tests.real_nodes import wait_for
+from tests.support.real_nodes import wait_for
 
 SUBMIT = "mesh submit scene.glb --frames 1-40 --resolution 96x64 --samples 160 -o frames"
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from mesh.control.client import Client
 from mesh.model.status import NodeState
 from tests.journeys.computers import Terminal, computers
-from tests.real_nodes import wait_for
+from tests.support.real_nodes import wait_for
 
 CHEAP = "--resolution 96x64 --samples 4"
 FAR = "--no-discovery"

@@ -8,8 +8,8 @@ from pathlib import Path
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
-from tests.manual_pages import page
-from tests.real_nodes import wait_for
+from tests.support.manual_pages import page
+from tests.support.real_nodes import wait_for
 
 CHEAP = "--resolution 96x64 --samples 4"
 

@@ -38,9 +38,9 @@ from mesh.wire.ledger import Entry, LedgerDelta, LogHead, LogRun
 from mesh.wire.messages import decode_all, encode_all
 from mesh.wire.roster import RosterNews, Statement
 from mesh.wire.seal import Sealer
-from tests.members import rights_of
-from tests.real_nodes import PATIENCE
 from tests.security.people import CONTROL, address_of
+from tests.support.members import rights_of
+from tests.support.real_nodes import PATIENCE
 from tools.harness.processes import NodeProcess
 from tools.sim.farm import manifest
 

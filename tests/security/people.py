@@ -22,7 +22,7 @@ from mesh.net.transport.frames import Frames
 from mesh.net.transport.tls import connected
 from mesh.net.transport.websocket import dialled
 from mesh.wire.effects import Address
-from tests.real_nodes import PATIENCE, job_in, wait_for
+from tests.support.real_nodes import PATIENCE, job_in, wait_for
 from tools.harness.processes import NodeProcess
 
 

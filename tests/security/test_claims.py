@@ -14,10 +14,10 @@ from mesh.net.discovery.advertised import source_address
 from mesh.node.storage.data_folder import remember_peers, remembered_peers
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import MAX_CLAIM, Bulletin, Claim, Meta
-from tests.gossip_lab import ME, keys_of
-from tests.real_nodes import wait_for
 from tests.security.attacker import invited, line
 from tests.security.people import does
+from tests.support.gossip_lab import ME, keys_of
+from tests.support.real_nodes import wait_for
 from tools.harness.processes import running_mesh
 from tools.sim.forger import Forger
 

@@ -15,8 +15,8 @@ from pathlib import Path
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.errors import NoNode
-from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
-from tests.test_mesh_processes import check_every_pixel, submit_naps
+from tests.integration.test_processes import check_every_pixel, submit_naps
+from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 FRAMES = 60

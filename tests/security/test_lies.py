@@ -39,8 +39,6 @@ from mesh.wire.ledger import (
     ResultFact,
 )
 from mesh.wire.messages import MESSAGES
-from tests.members import rights_of
-from tests.real_nodes import wait_for
 from tests.security.attacker import (
     id_of,
     invited,
@@ -50,6 +48,8 @@ from tests.security.attacker import (
     written,
 )
 from tests.security.people import does, is_over, job_once, submit, told
+from tests.support.members import rights_of
+from tests.support.real_nodes import wait_for
 from tools.harness.jobs import engine_parts, nap_pixels
 from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
 from tools.sim.forger import Forger

@@ -15,9 +15,9 @@ from mesh.net.links.acceptor import ADMIN_PATH, REACHABILITY_PATH
 from mesh.net.transport.websocket import NodeRemoved
 from mesh.system.linux.sandbox import confinement
 from mesh.wire.jobs import MOST_REPLACED
-from tests.real_nodes import job_in, wait_for
+from tests.integration.test_processes import submit_naps
 from tests.security.people import CONTROL, address_of, does, ended, knocks, log_of, make_admin, steal, types
-from tests.test_mesh_processes import submit_naps
+from tests.support.real_nodes import job_in, wait_for
 from tools.harness.processes import LOOPBACK, running_mesh, start_node, wait_for_members
 
 

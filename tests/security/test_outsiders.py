@@ -26,8 +26,6 @@ from mesh.net.errors import DoorBusy
 from mesh.net.services.join_endpoint import GUESSES_PER_MINUTE
 from mesh.net.transport.websocket import HungUp
 from mesh.wire.seal import Sealer
-from tests.members import member
-from tests.real_nodes import PATIENCE
 from tests.security.attacker import (
     Line,
     joins,
@@ -35,6 +33,8 @@ from tests.security.attacker import (
     who_is_there,
 )
 from tests.security.people import address_of, ended
+from tests.support.members import member
+from tests.support.real_nodes import PATIENCE
 from tools.harness.processes import NodeProcess, running_mesh, start_node
 
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from mesh.engines import sleep
 from mesh.model.traits import Picture
-from tests.real_nodes import wait_for
 from tests.security.people import is_over, job_once, submit
+from tests.support.real_nodes import wait_for
 from tools.harness.jobs import engine_parts
 from tools.harness.processes import running_mesh
 

@@ -26,8 +26,6 @@ from mesh.node.membership.local_member import root_of
 from mesh.wire.admission import Renewed, RenewRequest
 from mesh.wire.gossip import MeshKeyNews
 from mesh.wire.roster import Deed, Statement
-from tests.members import member
-from tests.real_nodes import wait_for
 from tests.security.attacker import (
     cancellation,
     invited,
@@ -41,6 +39,8 @@ from tests.security.attacker import (
     who_is_there,
 )
 from tests.security.people import address_of, log_of, told
+from tests.support.members import member
+from tests.support.real_nodes import wait_for
 from tools.harness.processes import NodeProcess, running_mesh
 
 

@@ -20,9 +20,9 @@ from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from mesh.system.linux.sandbox import confinement
 from mesh.wire.jobs import Edit, EditName
-from tests.members import rights_of
 from tests.security.attacker import invited, keys_of, offer, says
 from tests.security.people import address_of, is_over, job_once, submit
+from tests.support.members import rights_of
 from tools.harness.processes import NodeProcess, running_mesh
 
 pytestmark = pytest.mark.skipif(not confinement().whole, reason="renderers are not confined on this system")

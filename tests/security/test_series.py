@@ -21,8 +21,8 @@ from mesh.model.ids import Digest, NodeId
 from mesh.model.units import Unit
 from mesh.system.linux.sandbox import confinement
 from mesh.wire.effects import Attempt
-from tests.engine_lab import Listener
-from tests.test_engines_hosts import job, with_cards
+from tests.engines.test_hosts import job, with_cards
+from tests.support.engine_lab import Listener
 
 
 @dataclass(frozen=True)

@@ -14,9 +14,9 @@ import pytest
 
 from mesh.engines.blender.settings import Device
 from mesh.model.status import JobState
-from tests.real_nodes import is_done, wait_for
+from tests.integration.test_commands import mesh_command
+from tests.support.real_nodes import is_done, wait_for
 from tests.system.test_blender_pieces import run as make_still
-from tests.test_mesh_commands import mesh_command
 from tools.harness.processes import NodeProcess
 from tools.harness.system_blender import blender_mesh
 

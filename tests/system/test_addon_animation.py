@@ -11,8 +11,8 @@ import pytest
 from mesh.addon.render_mesh.animation import Animation
 from mesh.addon.render_mesh.claims import Claim
 from mesh.addon.render_mesh.farm import Farm
-from tests.test_addon import ended, farm, scribble
-from tests.test_mesh_commands import mesh_command
+from tests.addon.test_addon import ended, farm, scribble
+from tests.integration.test_commands import mesh_command
 
 __all__ = ["farm"]
 

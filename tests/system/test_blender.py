@@ -22,9 +22,9 @@ from mesh.engines.blender.settings import FileFormat, Options, RenderEngine
 from mesh.engines.contract import Build, Files, Plan, Scene, Session, Wish
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
-from tests.shared_scenes import shared_scene
+from tests.engines.test_blender import Control
+from tests.support.shared_scenes import shared_scene
 from tests.system.dying_nodes import submit_while_one_dies
-from tests.test_engines_blender import Control
 
 SCRIPT = Path(__file__).with_name("blender_scene.py")
 ENGINE = Path(sys.modules[Blender.__module__].__file__ or "").parent

@@ -12,8 +12,8 @@ import psutil
 import pytest
 
 from mesh.engines.blender.program import is_module
+from tests.integration.test_commands import mesh_command
 from tests.system.test_blender import planned, same
-from tests.test_mesh_commands import mesh_command
 
 SCRIPT = Path(__file__).with_name("blender_kinds.py")
 FRAMES = (1, 2, 3)

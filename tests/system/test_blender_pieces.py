@@ -18,9 +18,9 @@ from mesh.engines.contract import Build, Files, Scene, Session
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.render.pixels import Payload, decode, encode
+from tests.engines.test_blender import Control
 from tests.system.dying_nodes import submit_while_one_dies
 from tests.system.test_blender import pixels
-from tests.test_engines_blender import Control
 
 SCRIPT = Path(__file__).with_name("blender_still.py")
 WIDTH, HEIGHT, BUCKET = 96, 64, 16

@@ -13,9 +13,9 @@ from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import BlenderSession, Hanging, NotAllWritten
 from mesh.engines.blender.settings import Options
 from mesh.model.units import Unit
+from tests.engines.test_blender import Control
 from tests.system.test_blender import opened, render
 from tests.system.test_blender_submit import submit
-from tests.test_engines_blender import Control
 
 Opens = Callable[..., BlenderSession]
 

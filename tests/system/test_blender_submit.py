@@ -12,9 +12,9 @@ import pytest
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.session import NoDevice
 from mesh.engines.blender.settings import Device, Options
-from tests.shared_scenes import shared_scene
+from tests.integration.test_commands import mesh_command
+from tests.support.shared_scenes import shared_scene
 from tests.system.test_blender import opened, pixels, render, same
-from tests.test_mesh_commands import mesh_command
 
 GRADED = ("--view", "filmic", "--look", "high-contrast", "--exposure", "-1.5")
 

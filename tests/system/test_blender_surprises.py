@@ -14,9 +14,9 @@ from mesh.engines.blender import Blender
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Plan, Wish
+from tests.integration.test_commands import mesh_command
 from tests.system.test_blender import opened, pixels, render
 from tests.system.test_blender_submit import submit
-from tests.test_mesh_commands import mesh_command
 
 SCRIPT = Path(__file__).with_name("blender_surprises.py")
 

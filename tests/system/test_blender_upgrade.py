@@ -14,7 +14,7 @@ import pytest
 import mesh
 from mesh.engines.builtin.self_check import SCENE
 from mesh.model.status import JobState, JobStatus, MeshStatus, NodeState
-from tests.real_nodes import job_in, wait_for
+from tests.support.real_nodes import job_in, wait_for
 from tests.system.test_addon import addon, channels, press
 from tests.system.test_blender import same
 from tests.system.test_lowest_versions import run

@@ -12,9 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.blender_stand_in import write_stand_in
-from tests.real_nodes import wait_for
-from tests.test_engines_blender import FACTS
+from tests.engines.test_blender import FACTS
+from tests.support.blender_stand_in import write_stand_in
+from tests.support.real_nodes import wait_for
 from tools.harness.processes import running_mesh
 
 USE = """

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_nodes import is_done, job_in, wait_for
-from tests.test_mesh_processes import check_every_pixel, submit_naps
+from tests.integration.test_processes import check_every_pixel, submit_naps
+from tests.support.real_nodes import is_done, job_in, wait_for
 from tools.harness.processes import running_mesh
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small disk")

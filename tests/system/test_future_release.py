@@ -1,4 +1,4 @@
-"""A real node of 03456bd shares a farm with a release that has new fields and enum values (`tests/future_release.py`)."""
+"""A real node of 03456bd shares a farm with a release that has new fields and enum values (`tests/support/future_release.py`)."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ from contextlib import ExitStack
 
 from mesh.control.bodies import JobAction
 from mesh.model.status import JobState
-from tests import future_release
+from tests.releases.test_future import PARTS, act
 from tests.security.people import does, ended, is_over, job_once, submit
-from tests.test_releases_future import PARTS, act
+from tests.support import future_release
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
 

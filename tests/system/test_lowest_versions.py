@@ -9,7 +9,7 @@ from pathlib import Path
 
 from mesh.engines.builtin.pins import PINS, build_name
 from mesh.engines.builtin.self_check import SCENE
-from tests.real_nodes import wait_for
+from tests.support.real_nodes import wait_for
 from tests.system.test_blender import same
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 from tools.releases.install import install_lowest

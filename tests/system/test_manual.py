@@ -18,7 +18,7 @@ import pytest
 from PIL import Image
 
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
-from tests.manual_pages import ROOT, page
+from tests.support.manual_pages import ROOT, page
 from tools import wheelhouse
 
 pytestmark = pytest.mark.needs("pipx", "git", "curl", "jq")

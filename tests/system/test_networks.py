@@ -14,9 +14,9 @@ import pytest
 
 from mesh.control.client import Client
 from mesh.model.status import JobState, NodeState
-from tests.gltf_builder import triangle
-from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
-from tests.test_mesh_processes import check_every_pixel, submit_naps
+from tests.integration.test_processes import check_every_pixel, submit_naps
+from tests.support.gltf_builder import triangle
+from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.harness.namespaces import Network
 from tools.harness.processes import NodeProcess, start_node
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from mesh.render.cachekey import kernel_environment
 from mesh.render.sky import sky_map
-from tests.render_scenes import picture, still_life
-from tests.test_render_exactness import SETTINGS
+from tests.render.test_exactness import SETTINGS
+from tests.support.render_scenes import picture, still_life
 
 
 def digest_here() -> str:

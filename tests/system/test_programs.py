@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from mesh.errors import ExitCode
-from tests.test_mesh_commands import mesh_command
+from tests.integration.test_commands import mesh_command
 from tools.harness.processes import running_mesh
 
 SETTINGS = """

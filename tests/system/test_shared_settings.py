@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.real_nodes import is_done, wait_for
+from tests.support.real_nodes import is_done, wait_for
 from tests.system.test_lowest_versions import run
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 

@@ -23,8 +23,8 @@ from mesh.control.client import Client
 from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
-from tests.manual_pages import page
-from tests.real_nodes import PATIENCE, is_done, job_in, wait_for
+from tests.support.manual_pages import page
+from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.harness.jobs import engine_parts
 from tools.harness.processes import NodeProcess, start_node
 from tools.sites.__main__ import find_keeper

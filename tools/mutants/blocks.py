@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_ERRANDS = "tests/test_blocks_errands.py"
-_FETCHER = "tests/test_blocks_fetcher.py"
-_NEIGHBOURS = "tests/test_blocks_neighbours.py"
-_SITES = "tests/test_blocks_sites.py"
-_STORE = "tests/test_blocks_store.py"
-_TRADING = "tests/test_blocks_trading.py"
+_ERRANDS = "tests/blocks/test_pull_through.py"
+_FETCHER = "tests/blocks/test_fetcher.py"
+_NEIGHBOURS = "tests/blocks/test_neighbours.py"
+_SITES = "tests/blocks/test_sites.py"
+_STORE = "tests/blocks/test_store.py"
+_TRADING = "tests/blocks/test_announcements.py"
 
 MUTANTS = (
     Mutant(
@@ -147,20 +147,20 @@ MUTANTS = (
         "blocks/fetcher",
         "list(filter(self._neighbours.is_there, holders)) or holders",
         "holders",
-        "tests/test_blocks_fetcher.py -k is_gone",
+        "tests/blocks/test_fetcher.py -k is_gone",
     ),
     Mutant(
         "queued-for-a-distance-that-was",
         "blocks/swarm",
         "self._measure_again()",
         "pass",
-        "tests/test_blocks_fetcher.py -k elsewhere",
+        "tests/blocks/test_fetcher.py -k elsewhere",
     ),
     Mutant(
         "lost-blocks-waited-for",
         "blocks/fetcher",
         "self._swarm.take_all_back(node)",
         "pass",
-        "tests/test_blocks_fetcher.py -k was_lost",
+        "tests/blocks/test_fetcher.py -k was_lost",
     ),
 )

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_AHEAD = "tests/test_sched_ahead.py"
-_SCRUB = "tests/test_sched_scrub.py -k 'not story'"
-_ALONE = "tests/test_sched_alone.py"
-_REACH = "tests/test_sched_availability.py -k 'not any_two and not brings'"
-_VANISHED = "tests/test_sched_vanished.py"
-_COPIES = "tests/test_sched_copies.py"
-_LIFE = "tests/test_sched_life.py"
+_AHEAD = "tests/sched/test_ahead.py"
+_SCRUB = "tests/sched/test_scrub.py -k 'not story'"
+_ALONE = "tests/sched/test_alone.py"
+_REACH = "tests/sched/test_availability.py -k 'not any_two and not brings'"
+_VANISHED = "tests/sched/test_vanished.py"
+_COPIES = "tests/sched/test_copies.py"
+_LIFE = "tests/sched/test_life.py"
 
 
 def _story(*names: str) -> str:
-    return "tests/test_sched_farm.py -k '" + " or ".join(f"farm-{name}" for name in names) + "'"
+    return "tests/sched/test_farm.py -k '" + " or ".join(f"farm-{name}" for name in names) + "'"
 
 
 MUTANTS = (

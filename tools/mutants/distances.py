@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_CALLS = "tests/test_net_relay.py"
-_ANSWERS = "tests/test_net_answers.py"
-_COSTS = "tests/test_sched_costs.py"
-_BOUND = "tests/test_sched_constraints.py -k every_constraint"
-_FELLOWS = "tests/test_blocks_fellows.py"
+_CALLS = "tests/net/test_relay.py"
+_ANSWERS = "tests/net/test_answers.py"
+_COSTS = "tests/sched/test_costs.py"
+_BOUND = "tests/sched/test_constraints.py -k every_constraint"
+_FELLOWS = "tests/blocks/test_co_fetchers.py"
 
-_RELAYS = "tests/test_gossip_relays.py"
+_RELAYS = "tests/gossip/test_relays.py"
 
 MUTANTS = (
     Mutant(
@@ -18,7 +18,7 @@ MUTANTS = (
         "gossip/lookout",
         "left < 2 * self._config.silence",
         "False",
-        "tests/test_gossip_sites.py -k cut-for-good",
+        "tests/gossip/test_sites.py -k cut-for-good",
     ),
     Mutant(
         "relays-probed-like-anybody",
@@ -52,7 +52,7 @@ MUTANTS = (
         "sites/reachability",
         "== node and seen.host",
         "== node",
-        "tests/test_sites_reachability.py",
+        "tests/sites/test_reachability.py",
     ),
     Mutant(
         "relays-go-no-further",
@@ -90,14 +90,14 @@ MUTANTS = (
         "sites/fitness",
         " + OFFICE * in_office",
         "",
-        "tests/test_sites_fitness.py",
+        "tests/sites/test_fitness.py",
     ),
     Mutant(
         "a-handshake-is-a-hello",
         "net/transport/frames",
         "with trio.move_on_after(seconds):",
         "if frames:\n            return frames\n        with trio.move_on_after(seconds):",
-        "tests/test_net_links.py -k by_mistake",
+        "tests/net/test_links.py -k by_mistake",
     ),
     Mutant(
         "answers-pass-the-queue-s-bound",
@@ -130,13 +130,13 @@ MUTANTS = (
         "node/storage/block_exchange",
         "compress(batch, good)",
         "batch",
-        "tests/test_node_exchange.py",
+        "tests/node/test_block_exchange.py",
     ),
     Mutant(
         "scenes-only-from-the-submitter",
         "blocks/swarm",
         "if site(mate) == site(node)]",
         "if False]",
-        "tests/test_sim_whole.py -k dead_submitter",
+        "tests/sim/test_whole.py -k dead_submitter",
     ),
 )

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_PROBING = "tests/test_gossip_probing.py"
-_TRUST = "tests/test_gossip_trust.py"
-_FORMULAS = "tests/test_gossip_formulas.py"
-_SEAL = "tests/test_gossip_seal.py"
-_FUZZ = "tests/test_gossip_fuzz.py"
-_NEIGHBOURS = "tests/test_gossip_neighbours.py"
-_KEYRING = "tests/test_gossip_keyring.py"
-_STORIES = "tests/test_gossip_simulations.py"
-_MOVING = "tests/test_gossip_moving.py"
+_PROBING = "tests/gossip/test_probing.py"
+_TRUST = "tests/gossip/test_trust.py"
+_FORMULAS = "tests/gossip/test_formulas.py"
+_SEAL = "tests/gossip/test_seal.py"
+_FUZZ = "tests/gossip/test_fuzz.py"
+_NEIGHBOURS = "tests/gossip/test_neighbours.py"
+_KEYRING = "tests/gossip/test_keyring.py"
+_STORIES = "tests/gossip/test_simulations.py"
+_MOVING = "tests/gossip/test_moving.py"
 
 
 MUTANTS = (
@@ -279,7 +279,7 @@ MUTANTS = (
         "gossip/config",
         "return self.lan if mine == theirs else self.wan",
         "return self.lan",
-        "tests/test_gossip_relays.py -k slow_link",
+        "tests/gossip/test_relays.py -k slow_link",
     ),
     Mutant(
         "neighbours-look-away",

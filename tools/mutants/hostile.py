@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_WORDS = "tests/test_sched_hostile.py"
+_WORDS = "tests/sched/test_hostile.py"
 
 
 MUTANTS = (
@@ -75,34 +75,34 @@ MUTANTS = (
         "model/traits",
         "Side = Annotated[int, Range(1, ",
         "Side = Annotated[int, Range(0, ",
-        "tests/test_wire_codec.py -k without_pixels",
+        "tests/wire/test_codec.py -k without_pixels",
     ),
     Mutant(
         "every-frame-by-itself",
         "model/frames",
         "while stop < len(frames) and frames[stop] - frames[stop - 1] == step:",
         "while False:",
-        "tests/test_wire_codec.py -k million",
+        "tests/wire/test_codec.py -k million",
     ),
     Mutant(
         "joiners-words-from-a-member",
         "node/machines/core",
         "_MACHINE_OF_MESSAGE.get(type(event.message))",
         "_MACHINE_OF_MESSAGE[type(event.message)]",
-        "tests/test_sim_hostile.py",
+        "tests/sim/test_hostile.py",
     ),
     Mutant(
         "half-changed-after-a-mistake",
         "node/machines/core",
         "effects = machine.begin_anew(now)",
         "effects: list[Any] = []",
-        "tests/test_node_mistakes.py -k wherever",
+        "tests/node/test_internal_errors.py -k wherever",
     ),
     Mutant(
         "job-pays-for-a-strangers-words",
         "sched/recovery/sifting",
         "    if fails(kept):",
         "    if True:",
-        "tests/test_node_mistakes.py -k costs_its_author",
+        "tests/node/test_internal_errors.py -k costs_its_author",
     ),
 )

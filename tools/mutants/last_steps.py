@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_KNOWN = "tests/test_sched_last_steps_known.py"
-_TOLD = "tests/test_sched_last_steps.py"
-_DONE = "tests/test_sched_finishing.py"
+_KNOWN = "tests/sched/test_last_steps_known.py"
+_TOLD = "tests/sched/test_last_steps.py"
+_DONE = "tests/sched/test_finishing.py"
 
 MUTANTS = (
     Mutant(
@@ -14,7 +14,7 @@ MUTANTS = (
         "sched/running/stills",
         "grid.rows // 2 * grid.columns",
         "0",
-        "tests/test_sched_stills.py",
+        "tests/sched/test_stills.py",
     ),
     Mutant(
         "last-step-before-all-pieces",
@@ -114,7 +114,7 @@ MUTANTS = (
         "sched/stealing/rules",
         "count = stock.frame\n",
         "pass\n",
-        "tests/test_sched_basics.py",
+        "tests/sched/test_basics.py",
     ),
     Mutant("files-compared-as-pixels", "sched/trust/audits", "return not finished and ", "return ", _TOLD),
 )

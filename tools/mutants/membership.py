@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_ROSTER = "tests/test_roster_standing.py tests/test_roster.py"
-_TRUST = "tests/test_node_trust.py"
-_RIGHTS = "tests/test_node_rights.py"
+_ROSTER = "tests/roster/test_standing.py tests/roster/test_roster.py"
+_TRUST = "tests/node/test_trust.py"
+_RIGHTS = "tests/node/test_rights.py"
 
 MUTANTS = (
     Mutant(

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_FOLDER = "tests/test_scenes_folder.py"
-_ROOM = "tests/test_blocks_store.py -k 'larger_than or nobody_needs'"
-_TOO_LARGE = "tests/test_sched_too_large.py -k no_room"
-_METER = "tests/test_engines_meter.py"
+_FOLDER = "tests/scenes/test_folder.py"
+_ROOM = "tests/blocks/test_store.py -k 'larger_than or nobody_needs'"
+_TOO_LARGE = "tests/sched/test_too_large.py -k no_room"
+_METER = "tests/engines/test_meter.py"
 
 MUTANTS = (
     Mutant("links-lead-out", "scenes/folder", "path.resolve(strict=True) == path and ", "", _FOLDER),

@@ -4,27 +4,27 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_LOGS = "tests/test_sched_logs.py"
-_PARTS = "tests/test_sched_basics.py"
-_FACTS = "tests/test_sched_facts.py"
-_TOO_LARGE = "tests/test_sched_too_large.py -k 'not large_ones'"
-_MOVING = "tests/test_sched_moving.py"
-_FAIRNESS = "tests/test_sched_fairness.py"
-_AHEAD = "tests/test_sched_ahead.py"
-_CONSTRAINTS = "tests/test_sched_constraints.py"
-_LIMITS = "tests/test_sched_limits.py"
-_TELLING = "tests/test_sched_telling.py"
-_DONE = "tests/test_sched_done.py"
-_STEERING = "tests/test_sched_steering.py -k 'not second'"
-_RIGHTS = "tests/test_node_rights.py"
-_VANISHED = "tests/test_sched_vanished.py"
-_LIFE = "tests/test_sched_life.py"
-_FORGOTTEN = "tests/test_sched_forgotten.py"
-_AWAY = "tests/test_sched_away.py"
+_LOGS = "tests/sched/test_logs.py"
+_PARTS = "tests/sched/test_basics.py"
+_FACTS = "tests/sched/test_facts.py"
+_TOO_LARGE = "tests/sched/test_too_large.py -k 'not large_ones'"
+_MOVING = "tests/sched/test_moving.py"
+_FAIRNESS = "tests/sched/test_fairness.py"
+_AHEAD = "tests/sched/test_ahead.py"
+_CONSTRAINTS = "tests/sched/test_constraints.py"
+_LIMITS = "tests/sched/test_limits.py"
+_TELLING = "tests/sched/test_telling.py"
+_DONE = "tests/sched/test_done.py"
+_STEERING = "tests/sched/test_steering.py -k 'not second'"
+_RIGHTS = "tests/node/test_rights.py"
+_VANISHED = "tests/sched/test_vanished.py"
+_LIFE = "tests/sched/test_life.py"
+_FORGOTTEN = "tests/sched/test_forgotten.py"
+_AWAY = "tests/sched/test_away.py"
 
 
 def _story(*names: str) -> str:
-    return "tests/test_sched_farm.py -k '" + " or ".join(f"farm-{name}" for name in names) + "'"
+    return "tests/sched/test_farm.py -k '" + " or ".join(f"farm-{name}" for name in names) + "'"
 
 
 MUTANTS = (
@@ -158,7 +158,7 @@ MUTANTS = (
         "sched/state/constraints",
         "if peer.quarantined:",
         "if False:",
-        "tests/test_sched_constraints.py tests/test_sim_whole.py -k quarantine",
+        "tests/sched/test_constraints.py tests/sim/test_whole.py -k quarantine",
     ),
     Mutant(
         "submitter-not-told",
@@ -258,7 +258,7 @@ MUTANTS = (
         "sched/sync/replication",
         "job.replica.summary_complete = summary.complete",
         "job.replica.summary_complete |= summary.complete",
-        "tests/test_sched_done.py",
+        "tests/sched/test_done.py",
     ),
     Mutant("opening-taken-for-a-stall", "sched/running/runner", "if not run.fraction or", "if", _LIFE),
     Mutant(
@@ -269,7 +269,7 @@ MUTANTS = (
         "sched/trust/audits",
         "if isinstance(event, RenderPreparing):",
         "if False:",
-        "tests/test_sched_audits.py -k hangs",
+        "tests/sched/test_audits.py -k hangs",
     ),
     Mutant("gap-accepted", "sched/ledger/logs", "run.first > height + 1", "False", _LOGS),
     Mutant(

@@ -4,20 +4,20 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_ELECTION = "tests/test_gossip_election.py"
-_ROUTES = "tests/test_gossip_routes.py"
-_RELAYS = "tests/test_gossip_relays.py"
-_GREETING = "tests/test_gossip_greeting.py"
-_SITES = "tests/test_gossip_sites.py"
-_PROBING = "tests/test_gossip_probing.py"
-_CALLS = "tests/test_net_relay.py"
-_REACH = "tests/test_sites_reachability.py"
-_FITNESS = "tests/test_sites_fitness.py"
-_PACE = "tests/test_net_pace.py"
-_PROXY = "tests/test_net_proxy.py"
-_BOUND = "tests/test_sched_constraints.py -k one_site"
-_ROUTERS = "tests/test_sim_whole.py -k behind-routers"
-_TRAFFIC = "tests/test_node_traffic.py"
+_ELECTION = "tests/gossip/test_election.py"
+_ROUTES = "tests/gossip/test_routes.py"
+_RELAYS = "tests/gossip/test_relays.py"
+_GREETING = "tests/gossip/test_greeting.py"
+_SITES = "tests/gossip/test_sites.py"
+_PROBING = "tests/gossip/test_probing.py"
+_CALLS = "tests/net/test_relay.py"
+_REACH = "tests/sites/test_reachability.py"
+_FITNESS = "tests/sites/test_fitness.py"
+_PACE = "tests/net/test_rate_limit.py"
+_PROXY = "tests/net/test_proxy.py"
+_BOUND = "tests/sched/test_constraints.py -k one_site"
+_ROUTERS = "tests/sim/test_whole.py -k behind-routers"
+_TRAFFIC = "tests/node/test_transport.py"
 
 MUTANTS = (
     Mutant(
@@ -89,7 +89,7 @@ MUTANTS = (
         "gossip/rumours",
         " and to not in rumour.lap",
         "",
-        "tests/test_gossip_fuzz.py -k told_a_rumour",
+        "tests/gossip/test_fuzz.py -k told_a_rumour",
     ),
     Mutant("old-lives-are-waited-for", "gossip/registrar", "self._prober.abandon(handle)", "pass", _PROBING),
     Mutant(
@@ -127,14 +127,14 @@ MUTANTS = (
         "sites/reachability",
         "self._remember(event)",
         "pass",
-        "tests/test_sites_reachability.py",
+        "tests/sites/test_reachability.py",
     ),
     Mutant(
         "a-scene-that-nobody-asked-for",
         "sched/state/stored",
         "if before.scene is SceneState.HERE:",
         "if True:",
-        "tests/test_sched_scenes.py",
+        "tests/sched/test_scenes.py",
     ),
     Mutant("the-starved-judge-alone", "gossip/detector", " or behind:", ":", f"{_SITES} -k starved_node"),
     Mutant("links-without-a-budget", "gossip/courier", "if size > satchel.allowance or", "if", _RELAYS),
@@ -213,21 +213,21 @@ MUTANTS = (
         "sched/storage/scenes",
         "            if late:\n",
         "            if False:\n",
-        "tests/test_sched_farm.py -k link-too-slow",
+        "tests/sched/test_farm.py -k link-too-slow",
     ),
     Mutant(
         "left-out-for-good",
         "sched/storage/scenes",
         "margin=1.0",
         "margin=0.0",
-        "tests/test_sched_scenes.py",
+        "tests/sched/test_scenes.py",
     ),
     Mutant(
         "scene-of-an-ended-job-fetched-on",
         "sched/settling",
         "self._components.scenes.let_go(job)",
         "pass",
-        "tests/test_sched_scenes.py",
+        "tests/sched/test_scenes.py",
     ),
     Mutant(
         "two-hubs-or-none",

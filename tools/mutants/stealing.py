@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_BROADCAST = "tests/test_sched_broadcast.py"
-_SPECULATION = "tests/test_sched_speculation.py"
-_REQUESTS = "tests/test_sched_requests.py"
-_GRANTING = "tests/test_sched_granting.py"
-_STEALING = "tests/test_sched_stealing.py"
+_BROADCAST = "tests/sched/test_broadcast.py"
+_SPECULATION = "tests/sched/test_speculation.py"
+_REQUESTS = "tests/sched/test_requests.py"
+_GRANTING = "tests/sched/test_granting.py"
+_STEALING = "tests/sched/test_stealing.py"
 
 
 MUTANTS = (
@@ -23,7 +23,7 @@ MUTANTS = (
         "sched/stealing/rules",
         "if not i_render or (idle and stock.in_hand) else",
         "if idle and stock.in_hand else",
-        "tests/test_sched_basics.py",
+        "tests/sched/test_basics.py",
     ),
     Mutant(
         "failed-here-is-kept",
@@ -171,7 +171,7 @@ MUTANTS = (
         "sched/stealing/work_hints",
         "if pace <= 0 or not claim.activities:",
         "if pace <= 0:",
-        "tests/test_sched_requests.py tests/test_sched_steering.py",
+        "tests/sched/test_requests.py tests/sched/test_steering.py",
     ),
     Mutant(
         "no-word-left",

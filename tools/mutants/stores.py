@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_DAMAGE = "tests/test_blocks_damage.py"
-_DISK = "tests/test_node_disk.py"
-_GATHERING = "tests/test_node_gathering.py"
-_ROOM = "tests/test_node_room.py"
+_DAMAGE = "tests/blocks/test_damage.py"
+_DISK = "tests/node/test_disk.py"
+_GATHERING = "tests/node/test_blob_writer.py"
+_ROOM = "tests/node/test_free_space.py"
 
 MUTANTS = (
     Mutant(
@@ -52,27 +52,27 @@ MUTANTS = (
         "sched/running/runner",
         " or event.unstored",
         "",
-        "tests/test_sched_farm.py -k disk-full",
+        "tests/sched/test_farm.py -k disk-full",
     ),
     Mutant(
         "rendered-though-it-cannot-be-kept",
         "sched/state/constraints",
         "if peer.full:",
         "if False:",
-        "tests/test_sched_farm.py -k disks-full",
+        "tests/sched/test_farm.py -k disks-full",
     ),
     Mutant(
         "nonsense-of-one-job-ends-the-start",
         "sched/recovery/restore",
         "except Exception as error:",
         "except ZeroDivisionError as error:",
-        "tests/test_sched_life.py",
+        "tests/sched/test_life.py",
     ),
     Mutant(
         "damaged-machine-code-run",
         "render/kept",
         "if blake3(data[_SUM:]).digest() != data[:_SUM]:",
         "if False:",
-        "tests/test_render_cache.py -k disk",
+        "tests/render/test_cache.py -k disk",
     ),
 )

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_VERDICTS = "tests/test_sched_verdicts.py tests/test_sched_audits.py -k 'not story'"
-_CONVICTIONS = "tests/test_sched_convictions.py"
-_LOGS = "tests/test_sched_logs.py"
+_VERDICTS = "tests/sched/test_verdicts.py tests/sched/test_audits.py -k 'not story'"
+_CONVICTIONS = "tests/sched/test_convictions.py"
+_LOGS = "tests/sched/test_logs.py"
 
 
 MUTANTS = (
@@ -45,28 +45,28 @@ MUTANTS = (
         "render/alike",
         " and shift(one[same], other[same]) <= moved)",
         ")",
-        "tests/test_render_pixels.py -k tolerance",
+        "tests/render/test_pixels.py -k tolerance",
     ),
     Mutant(
         "inexact-engines-compared-to-the-bit",
         "sched/trust/audits",
         "most, tolerance)",
         "most)",
-        "tests/test_sched_audits.py -k inexact-honest",
+        "tests/sched/test_audits.py -k inexact-honest",
     ),
     Mutant(
         "any-difference-is-tolerable",
         "render/alike",
         "return bool(np.count_nonzero(~same) <= most and",
         "return bool(most or",
-        "tests/test_sched_audits.py -k inexact-lazy",
+        "tests/sched/test_audits.py -k inexact-lazy",
     ),
     Mutant(
         "edges-of-depth-never-differ",
         "render/alike",
         "np.where(unlike, np.inf, apart)",
         "apart",
-        "tests/test_render_pixels.py -k tolerance",
+        "tests/render/test_pixels.py -k tolerance",
     ),
     Mutant(
         "conviction-unchecked",
@@ -94,7 +94,7 @@ MUTANTS = (
         "sched/trust/convictions",
         "core.persist(OF_MESH",
         "(lambda *_: None)(OF_MESH",
-        "tests/test_sched_audits.py -k outcast",
+        "tests/sched/test_audits.py -k outcast",
     ),
     Mutant(
         "liar-gets-new-jobs",

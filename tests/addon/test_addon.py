@@ -1,0 +1,392 @@
+"""The part of the add-on that needs no Blender: it packs itself, speaks with a node, and sends jobs and brings pictures back."""
+
+from __future__ import annotations
+
+import ast
+import json
+import struct
+import sys
+import time
+import zipfile
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import numpy as np
+import pytest
+
+from mesh.addon.render_mesh import program
+from mesh.addon.render_mesh.errands import Errand, Finding, Sending
+from mesh.addon.render_mesh.farm import Farm
+from mesh.addon.render_mesh.frames import buckets_of, frame_set, output_pattern
+from mesh.addon.render_mesh.history import History
+from mesh.addon.render_mesh.node import Node, NoNode, Refused
+from mesh.addon.render_mesh.program import Installation
+from mesh.addon.render_mesh.words import (
+    SETTINGS,
+    at_words,
+    cut_short_words,
+    ended_words,
+    farm_words,
+    for_blender,
+    lines_of,
+    options_in,
+    with_commands,
+)
+from mesh.cli.addon import own_program
+from mesh.config.paths import Paths
+from mesh.control.bodies import JobDetail
+from mesh.control.convert import to_json
+from mesh.model.ids import JobId
+from mesh.model.status import JobState
+from mesh.model.units import Grid, Unit
+from mesh.render.pixels import Payload, encode
+from tests.integration.test_commands import mesh_command
+from tests.support.command_lab import as_toml, settings_for, write_program
+from tests.support.fake_service import FakeService, serving
+from tests.support.statuses import job_status, mesh_status, node_status
+
+ADDON = Path(program.__file__).parent
+
+
+# --- the archive --------------------------------------------------------------------------------------------
+
+
+def test_the_command_writes_an_add_on_that_knows_where_the_mesh_is(tmp_path: Path) -> None:
+    home = tmp_path / "home"
+    done = mesh_command(home, "addon", "-o", str(tmp_path / "addon.zip"))
+    assert done.returncode == 0, done.stderr
+    with zipfile.ZipFile(tmp_path / "addon.zip") as archive:
+        names = {Path(name).name for name in archive.namelist()}
+        assert names == {path.name for path in ADDON.iterdir() if path.is_file()} | {"installed.json"}
+        installed = json.loads(archive.read("render_mesh/installed.json"))
+    assert Path(installed["program"]).exists()
+    assert installed["control"] == str(Paths.locate({"MESH_HOME": str(home)}).control)
+
+
+def test_a_file_that_cannot_be_written_is_named(tmp_path: Path) -> None:
+    done = mesh_command(tmp_path / "home", "addon", "-o", str(tmp_path / "nowhere" / "addon.zip"))
+    assert done.returncode != 0
+    assert "nowhere/addon.zip: No such file" in done.stderr
+
+
+@pytest.mark.parametrize("path", sorted(ADDON.glob("*.py")), ids=lambda path: path.name)
+def test_it_is_the_python_of_the_oldest_blender_that_it_is_for(path: Path) -> None:
+    ast.parse(path.read_text(), feature_version=(3, 10))
+    assert path.read_text().startswith("# SPDX-License-Identifier: GPL-3.0-or-later\n")
+
+
+# --- what it says -------------------------------------------------------------------------------------------
+
+
+def test_the_mesh_is_told_in_a_line() -> None:
+    nodes = [node_status("ada", is_me=True), node_status("grace"), node_status("eve", state="dead")]
+    assert farm_words(to_json(mesh_status(nodes=(nodes[0],)))) == "Local farm, 1 machine"
+    nodes += [node_status(name, site="berlin") for name in ("konrad", "emmy", "max")]
+    told = farm_words(to_json(mesh_status(nodes=tuple(nodes), frames_a_minute=12.3)))
+    assert told == "Local farm, 2 machines · berlin, 3 machines · 12 frames a minute"
+
+
+@pytest.mark.parametrize(
+    ("changes", "words"),
+    [
+        ({"done": 3}, "3 of 24 frames, 1:35 left"),
+        ({"done": 0, "total": 1}, "rendering"),
+        ({"waiting": "no node has the tag gpu"}, "no node has the tag gpu"),
+        ({"state": JobState.PAUSED, "waiting": "go on with: mesh resume 7f3a"}, "paused"),
+    ],
+)
+def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
+    assert at_words(to_json(job_status(**changes))) == words
+
+
+def test_jobs_that_are_over_are_told_apart_by_their_time() -> None:
+    sent = time.mktime((2025, 3, 7, 14, 5, 0, 0, 0, -1))
+    job = {"submitted_ms": 1000 * sent, "elapsed_seconds": 95.0, "state": "done"}
+    assert ended_words(job, sent + 600) == "14:05, took 1:35"
+    assert ended_words(job | {"state": "cancelled"}, sent + 86400) == "07 Mar 14:05, cancelled"
+
+
+def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:
+    said = "Restore it, or use --allow-missing to render without it."
+    assert for_blender(said) == "Restore it, or use “Allow Missing Files” to render without it."
+    assert options_in(for_blender(said)) == ["--allow-missing"]
+    helped = mesh_command(tmp_path, "submit", "shot.blend", "--help").stdout
+    assert all(option in helped for option in SETTINGS)
+
+
+def test_commands_that_the_program_proposes_can_be_copied() -> None:
+    said = "`mesh engines` lists them. Install it with `mesh engines install blender 4.2`."
+    assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])
+    assert with_commands("join them with: ffmpeg -i 'a b'", "/my film") == (
+        "join them with this command:",
+        ["cd '/my film' && ffmpeg -i 'a b'"],
+    )
+
+
+@pytest.mark.parametrize("name", ["a with: rm -r b", "a with: ffmpeg -h; rm -r b", "`mesh jobs; rm -r b`"])
+def test_the_name_of_a_file_brings_no_other_command(name: str) -> None:
+    assert with_commands(f"it is missing: {name}")[1] == []
+
+
+@pytest.mark.parametrize(
+    ("text", "lines"),
+    [
+        ("it is in the folder", ["it is in the", "folder"]),
+        ("go with --allow-all", ["go with", "--allow-all"]),
+        ("in /film/kitchen/passes now", ["in /film/", "kitchen/", "passes now"]),
+        ("abcdefghijklmn", ["abcdefghijkl", "mn"]),
+    ],
+)
+def test_a_line_ends_within_a_word_only_where_that_is_longer(text: str, lines: list[str]) -> None:
+    assert lines_of(text, 12) == lines
+
+
+@pytest.mark.parametrize(
+    ("path", "pattern"),
+    [
+        ("/tmp/{:04d}.png", "/tmp/####"),
+        ("/film/take0001_{:04d}.png", "/film/take0001_####"),
+        ("/film/{:02d}_a.exr", "/film/##_a"),
+        ("/film/shot.v2_{:06d}.jpg", "/film/shot.v2_######"),
+        ("/film/shot.v2_{:04d}", "/film/shot.v2_####"),
+        ("/film/cut_0001-0250.mkv", "/film/"),
+    ],
+)
+def test_frames_go_where_blender_writes_them(path: str, pattern: str) -> None:
+    assert output_pattern(path.format) == pattern
+
+
+def test_a_step_is_told_where_there_is_one() -> None:
+    assert [frame_set(1, 240, 1), frame_set(1, 240, 2)] == ["1-240", "1-240x2"]
+
+
+def test_buckets_are_had_as_they_come_and_stand_upright_in_blender(tmp_path: Path) -> None:
+    grid, planes = Grid(5, 3, 2), ("R", "G", "B", "depth.Z", "A")
+    values = np.random.default_rng(1).random((3, 5, 5), np.float32)
+    rects = [grid.rect(index) for index in (1, 2, 3)]
+    pixels = tuple(np.ascontiguousarray(values[one.y0 : one.y1, one.x0 : one.x1]) for one in rects)
+    paths, service = Paths.locate({"MESH_HOME": str(tmp_path)}), FakeService()
+    result = service.keep(encode(Payload(Unit(1, 1, 4), grid, planes, pixels))).hex()
+    service.details[JobId(bytes(32))] = JobDetail(job_status("film"), "", "", ())
+    with serving(service, paths):
+        node, path = Node(str(paths.control)), f"/v1/blobs/{result}/pixels"
+        found = list(buckets_of(node.read(path, wait=1.0, job="film")))
+        with pytest.raises(Refused, match=r"no plane 'Z'\. Its planes are R, G, B, depth"):
+            node.read(path, wait=1.0, job="film", planes="R,Z")
+    assert [bucket[:4] for bucket in found] == [(one.x0, one.y0, one.width, one.height) for one in rects]
+    for one, (*_, shown) in zip(rects, found, strict=True):
+        upright = values[one.y0 : one.y1, one.x0 : one.x1, [0, 1, 2, 4]][::-1]
+        assert shown.tolist() == upright.reshape(-1).tolist()
+
+
+# --- a node -------------------------------------------------------------------------------------------------
+
+
+def test_a_node_is_asked_over_its_control_api(tmp_path: Path) -> None:
+    paths, service = Paths.locate({"MESH_HOME": str(tmp_path / ("long" * 30))}), FakeService()
+    node = Node(str(paths.control))
+    with pytest.raises(NoNode):
+        node.get("/v1/status")
+    with serving(service, paths):
+        assert node.get("/v1/status") == to_json(service.status())
+        assert node.post("/v1/invites", {"uses": 2}) == {"code": "invite-artist-2-24"}
+        with pytest.raises(Refused, match="No job is called 'shot'") as refused:
+            node.save("/v1/jobs/shot/frames/1/file", str(tmp_path / "frame"))
+        assert refused.value.kind == "UnknownJob"
+    with pytest.raises(NoNode):
+        node.get("/v1/status")
+
+
+def test_nobody_waits_for_a_node_or_a_job_that_is_gone_and_every_end_has_words(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("MESH_HOME", str(tmp_path))
+    monkeypatch.setattr(Sending, "_take_earlier", lambda _: False)
+    farm = Farm(Installation())
+
+    def trouble_after(**event: str) -> str:
+        monkeypatch.setattr(farm.installation, "run", lambda _words, hear, *_: hear(event))
+        return ended(Sending(farm, "shot", ["shot.blend"], 1, "x").begin()).trouble
+
+    assert "has stopped" in trouble_after(event="submitted", job="7f3a")
+    with serving(FakeService(), Paths.locate()):
+        assert "No job is called '7f3a'" in trouble_after(event="submitted", job="7f3a")
+    assert "KeyError: 'job'" in trouble_after(event="submitted")
+
+
+@pytest.mark.parametrize(("kept", "shown"), [("out/1.png", ""), ("out/masks/1.png", "out/1.png")])
+def test_a_picture_that_was_left_as_it_was_is_not_shown_as_the_mesh_s(
+    monkeypatch: pytest.MonkeyPatch, kept: str, shown: str
+) -> None:
+    farm = Farm(Installation())
+    files = [{"path": "out/1.png"}, {"path": "out/masks/1.png"}]
+    event = {"event": "frame", "frame": 1, "files": files, "kept": [kept]}
+    monkeypatch.setattr(farm.installation, "run", lambda _words, hear, *_: hear(event))
+    sending = ended(Sending(farm, "shot", ["shot.blend"]).begin())
+    assert (sending.trouble, sending.picture, sending.folder) == ("", shown, "out")
+
+
+@pytest.mark.parametrize(
+    ("trouble", "shown"),
+    [
+        (Refused("It is gone.", "BlobUnavailable"), [2]),
+        (Refused("They are damaged.", "BadPixels"), [2]),
+        (NoNode(), [2]),
+        (Refused("It is on its way.", "BlobOnItsWay"), [2, 1]),
+    ],
+    ids=["lost", "false", "false midway", "slow"],
+)
+def test_no_piece_that_is_shown_meanwhile_fails_the_frame_or_holds_it_up(
+    monkeypatch: pytest.MonkeyPatch, trouble: Exception, shown: list[int]
+) -> None:
+    # given a job that is done at the third look, and whose first piece cannot be had when it is first asked for
+    states, troubles, waits = [JobState.RUNNING, JobState.RUNNING, JobState.DONE], [trouble], []
+
+    def get(path: str, after: int = 0) -> object:
+        if path.endswith("/plan"):
+            return {"manifest": {"entry": "shot.blend", "picture": {"planes": []}}, "files": []}
+        if path.endswith("/results"):
+            return {"cursor": 2, "entries": [{"stop": one, "pixels": one} for one in (1, 2)][after:]}
+        return {"status": to_json(job_status("shot", state=states.pop(0), buckets_total=3))}
+
+    def read(path: str, wait: float, **_: str) -> bytes:
+        waits.append(wait)
+        if troubles:
+            raise troubles.pop()
+        return struct.pack("<4I4f", int(path.split("/")[3]), 0, 1, 1, 0, 0, 0, 0)
+
+    farm = Farm(Installation())
+    monkeypatch.setattr(farm, "node", SimpleNamespace(get=get, read=read, save=lambda *_, **__: None))
+    monkeypatch.setattr(farm, "wait", lambda _: None)
+    monkeypatch.setattr(
+        farm.installation, "run", lambda _, hear, *__: hear({"event": "submitted", "job": "7f"})
+    )
+    # when somebody watches it
+    sending = Sending(farm, "shot", ["shot.blend"], 1, "frame.exr")
+    sending.watched = True
+    ended(sending.begin())
+    # then the frame comes, and before it what could be had
+    assert (sending.trouble, sending.picture) == ("", "frame.exr")
+    assert [sending.buckets.get()[0] for _ in range(sending.buckets.qsize())] == shown
+    assert max(waits) <= 1.0
+
+
+# --- all of it ----------------------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def farm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Farm]:
+    """Of a computer where no mesh runs yet, and that can scribble."""
+    home = tmp_path / "home"
+    home.mkdir()
+    # A node that heard the mesh of another test would ask for its code, and found none.
+    here = "[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n"
+    (home / "mesh.toml").write_text(here + as_toml(settings_for(write_program(tmp_path))))
+    monkeypatch.setenv("MESH_HOME", str(home))
+    farm = Farm(Installation(own_program()))
+    farm.watch()
+    yield farm
+    farm.leave()
+    with suppress(NoNode):  # as a node answers that ends
+        farm.node.post("/v1/leave")
+    assert farm.started is not None
+    farm.started.wait(30)
+
+
+def ended(errand: Errand, seen: Callable[[], object] = lambda: None) -> Errand:
+    deadline = time.monotonic() + 60
+    while not errand.is_over:
+        assert time.monotonic() < deadline, errand.stage
+        seen()
+        time.sleep(0.01)
+    return errand
+
+
+def scribble(scene: Path, text: str) -> list[str]:
+    scene.write_text(text)
+    return [str(scene), "--engine", "command", "--template", "scribble"]
+
+
+def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Path, farm: Farm) -> None:
+    words, stages = scribble(tmp_path / "note.txt", "this"), dict[str, None]()
+    ours, other = (
+        History(str(tmp_path / "sent"), f"/{project}/note", "Scene") for project in ("ours", "other")
+    )
+    seventh = [*words, "--frames", "7"]
+    sending = Sending(farm, "note", seventh, 7, str(tmp_path / "one"), start=True, history=ours).begin()
+    ended(sending, lambda: stages.update({sending.stage: None}))
+    assert (sending.trouble, Path(sending.picture).read_text()) == ("", "this is 0007")
+    assert next(iter(stages)) == "starting the farm on this machine"
+
+    # It may be looked at later, but not as that of another project's file of this name.
+    found = ended(Finding(farm, "note", 7, str(tmp_path / "two"), ours.jobs).begin())
+    assert Path(found.picture).read_text() == "this is 0007"
+    assert "has rendered frame 8 of note" in ended(Finding(farm, "note", 8, "", ours.jobs).begin()).trouble
+    assert "has rendered frame 7 of note" in ended(Finding(farm, "note", 7, "", other.jobs).begin()).trouble
+
+    # What has not changed is not rendered again, and all else is.
+    again = Sending(farm, "note", seventh, 7, str(tmp_path / "again"), earlier=[sending])
+    assert ended(again.begin()).picture == sending.picture
+    scribble(tmp_path / "note.txt", "that")
+    changed = Sending(farm, "note", seventh, 7, str(tmp_path / "changed"), earlier=[sending])
+    assert Path(ended(changed.begin()).picture).read_text() == "that is 0007"
+
+    # An animation is written by a command of its own.
+    output = ["--frames", "1-3", "--output", str(tmp_path / "frames" / "a.##")]
+    animation = ended(Sending(farm, "note", [*words, *output]).begin())
+    assert (animation.trouble, animation.fraction) == ("", 1.0)
+    assert {file.name for file in (tmp_path / "frames").iterdir()} == {"a.01.txt", "a.02.txt", "a.03.txt"}
+
+    # Where all frames are there and are to stay, that is said.
+    (note,) = ended(Sending(farm, "note", [*words, *output, "--skip-existing"]).begin()).notes
+    assert note.startswith("all frames already exist")
+
+    # F12 may show its frames, until something else is written in their place.
+    (tmp_path / "frames" / "a.03.txt").write_text("of another job")
+    shown = [Path(animation.arrived.picture(frame)).name for frame in (2, 3, 4)]
+    assert shown == ["a.02.txt", "", ""]
+
+    # What goes wrong is told as the program tells it, and as the renderer does.
+    missing = ended(Sending(farm, "gone", [str(tmp_path / "gone.txt"), *words[1:]], 1, "x").begin())
+    assert missing.trouble.startswith(f"There is no scene file {tmp_path}/gone.txt.")
+    failing = Sending(farm, "note", scribble(tmp_path / "note.txt", "fail"), 1, "x").begin()
+    assert "Unknown shader 'wood'" in ended(failing).trouble
+
+
+def test_a_job_that_nobody_wants_any_more_is_cancelled_on_the_mesh(tmp_path: Path, farm: Farm) -> None:
+    words = scribble(tmp_path / "note.txt", "hang")
+    sending = Sending(farm, "note", words, 1, str(tmp_path / "one"), start=True).begin()
+    sending.cancel()
+    assert (ended(sending).trouble, sending.picture) == ("", "")
+    assert not [job for job in farm.node.get("/v1/jobs")["jobs"] if job["state"] != "cancelled"]
+
+
+def test_a_program_that_says_nothing_is_told_by_its_code() -> None:
+    installation = Installation(sys.executable)
+    heard: list[object] = []
+    said = 'import sys; print(\'{"event": "ä"}\'); sys.stderr.write("Looking.\\n"); sys.exit(4)'
+    trouble = installation.run(["-c", said], heard.append, heard.append, lambda: True)
+    assert (heard, trouble) == ([{"event": "ä"}, "Looking."], "`mesh -c` exited with code 4.")
+
+
+def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    mine = tmp_path / "mesh"
+    mine.write_text("#!/bin/sh\n")
+    mine.chmod(0o755)
+    assert Installation(str(mine)).program == str(mine)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert Installation().program == str(mine)
+    monkeypatch.setenv("PATH", "/nowhere")
+    assert Installation("/nowhere/mesh").program is None
+
+
+def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
+    assert cut_short_words({8, 1, 2, 7, 11}, overwrites=True).startswith(
+        "cancelled after writing frames 1-2, 7-8, 11. To continue, delete any older frames"
+    )
+    assert cut_short_words({3}, overwrites=False).startswith(
+        "cancelled after writing frame 3. Press Render Animation to render the missing"
+    )

@@ -1,0 +1,176 @@
+"""Which mesh a machine is in after `mesh join`: the one that it was in, where that is anything to others."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+import trio
+
+from mesh.cli import admission as admitting
+from mesh.cli.admission import Wanted, admit
+from mesh.cli.join import typed_code
+from mesh.config.paths import Paths
+from mesh.config.settings import DiscoveryConfig, NodeConfig
+from mesh.identity.certificates import utc_now
+from mesh.identity.errors import (
+    AlreadyInMesh,
+    AuthorityBroken,
+    IdentityBroken,
+    IdentityExpired,
+    KeyBroken,
+    NoMeshHere,
+)
+from mesh.identity.folder import found_mesh, load
+from mesh.identity.identity import Identity
+from mesh.identity.invites import new_code
+from mesh.identity.roles import Role
+from mesh.net.discovery.beacons import ReceivedBeacon
+from mesh.net.services.join_client import Joined
+from mesh.node.membership.local_member import RemovedFromMesh, keep_statements
+from mesh.node.membership.statements import admission, founding, removal
+from tests.support.members import member
+
+CONFIG = NodeConfig(name="ada", discovery=DiscoveryConfig(enabled=False))
+
+
+@pytest.fixture
+def paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
+    """Of a machine on whose network nobody is, and that any mesh lets in which it has a code of."""
+
+    async def nobody(*_: object) -> list[ReceivedBeacon]:
+        await trio.lowlevel.checkpoint()
+        return []
+
+    async def join(folder: Path, *_: object) -> Joined:
+        await trio.lowlevel.checkpoint()
+        return Joined(member(tmp_path, studio(tmp_path), folder.name), ())
+
+    monkeypatch.setattr(admitting, "listen_for_meshes", nobody)
+    monkeypatch.setattr(admitting, "join_mesh", join)
+    return Paths(tmp_path, tmp_path)
+
+
+def studio(folder: Path) -> Identity:
+    """Who founded the mesh that others have codes of."""
+    try:
+        return load(folder / "studio")
+    except NoMeshHere:
+        return found_mesh(folder / "studio", "studio", "studio")
+
+
+def code_of(mesh: Identity) -> str:
+    return str(new_code(mesh.fingerprint))
+
+
+def lets_in_a_guest(founder: Identity) -> None:
+    guest = admission(founder, b"k" * 32, "guest", Role.ARTIST, invite=b"i" * 32)
+    keep_statements(founder, (*founding(founder), guest))
+
+
+def admitted(paths: Paths, code: str | None = None, *, found: bool = False, solo: bool = False) -> Identity:
+    return admit(paths, CONFIG, Wanted(code, None, found, solo, None)).identity
+
+
+def test_a_mesh_for_rendering_alone_makes_way_for_any(paths: Paths) -> None:
+    alone = admitted(paths, solo=True)
+    assert admitted(paths, solo=True).fingerprint == alone.fingerprint
+    founded = admitted(paths)
+    assert founded.mesh_name == "ada-mesh"
+    assert founded.node_id == alone.node_id
+    assert admitted(paths, solo=True).fingerprint == founded.fingerprint
+
+
+def test_a_mesh_that_nobody_else_is_in_makes_way_for_one_that_somebody_has_a_code_of(paths: Paths) -> None:
+    founded = admitted(paths)
+    with pytest.raises(AlreadyInMesh):
+        admitted(paths, found=True)
+    joined = admitted(paths, code_of(studio(paths.home)))
+    assert (joined.mesh_name, joined.node_id) == ("studio", founded.node_id)
+
+
+def test_who_has_let_others_in_is_not_taken_from_them(paths: Paths) -> None:
+    founded = admitted(paths)
+    lets_in_a_guest(founded)
+    with pytest.raises(AlreadyInMesh, match="ada-mesh"):
+        admitted(paths, code_of(studio(paths.home)))
+    assert admitted(paths).fingerprint == founded.fingerprint
+
+
+def test_the_code_of_the_mesh_that_it_is_in_is_no_mistake(paths: Paths) -> None:
+    joined = admitted(paths, code_of(studio(paths.home)))
+    again = admitted(paths, code_of(studio(paths.home)))
+    assert again.certificate == joined.certificate
+
+
+def test_an_expired_certificate_is_replaced_by_whoever_has_a_new_code(paths: Paths) -> None:
+    mesh = studio(paths.home)
+    joined = admitted(paths, code_of(mesh))
+    then = utc_now() - timedelta(days=100)
+    joined.with_certificate(mesh.issue(joined.public_key, "ada", joined.role, then), mesh.issuer)
+    with pytest.raises(IdentityExpired, match="run `mesh invite`"):
+        admitted(paths)
+    assert admitted(paths, code_of(mesh)).node_id == joined.node_id
+
+
+def spoil(file: Path) -> None:
+    file.write_bytes(b"x")
+    file.chmod(0o600)
+
+
+FILES = ("root.crt", "node.crt", "gossip.json", "roster", "issuer.crt")
+
+
+@pytest.mark.parametrize("name", [*FILES, "../identity.key"])
+def test_who_is_alone_in_its_mesh_goes_on_whatever_of_it_is_damaged(paths: Paths, name: str) -> None:
+    founded = admitted(paths)
+    spoil(paths.identity / name)
+    again = admitted(paths)
+    assert admitted(paths).certificate == again.certificate
+    assert again.can_issue
+    assert (again.node_id == founded.node_id) == (name != "../identity.key")
+
+
+@pytest.mark.parametrize("name", ["root.crt", "gossip.json"])
+def test_who_has_let_others_in_is_told_what_is_lost_with_a_damaged_file(paths: Paths, name: str) -> None:
+    founded = admitted(paths)
+    lets_in_a_guest(founded)
+    spoil(paths.identity / name)
+    with pytest.raises(AuthorityBroken, match="`mesh join --found` makes another mesh here"):
+        admitted(paths)
+    # and that works
+    again = admitted(paths, found=True)
+    assert again.node_id == founded.node_id
+    assert again.can_issue
+
+
+@pytest.mark.parametrize("name", ["root.crt", "node.crt", "gossip.json", "../identity.key"])
+def test_a_member_whose_identity_is_damaged_joins_again_with_a_code_alone(paths: Paths, name: str) -> None:
+    mesh = studio(paths.home)
+    admitted(paths, code_of(mesh))
+    spoil(paths.identity / name)
+    with pytest.raises((IdentityBroken, KeyBroken), match="`mesh join --code` here"):
+        admitted(paths)
+    assert admitted(paths, code_of(mesh)).fingerprint == mesh.fingerprint
+
+
+def test_who_was_removed_hears_why_and_joins_again_with_a_new_code(paths: Paths) -> None:
+    mesh = studio(paths.home)
+    joined = admitted(paths, code_of(mesh))
+    (out,) = removal(mesh, joined.node_id, "ada", ())
+    keep_statements(joined, (*founding(mesh), out))
+    with pytest.raises(RemovedFromMesh, match="An admin on studio removed this machine"):
+        admitted(paths)
+    assert admitted(paths, code_of(mesh)).mesh_name == "studio"
+
+
+def test_a_code_with_a_slip_is_asked_for_again(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Else the next attempt is pasted into the shell, and stays in its history."""
+    code = str(new_code(bytes(32)))
+    typed = iter([code[:-1], "", code])
+    monkeypatch.setattr("click.prompt", lambda *_, **__: next(typed))
+    assert typed_code("Invite code") == code
+    assert capsys.readouterr().err.count("The invite code is not right: ") == 2

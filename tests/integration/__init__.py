@@ -1,0 +1,1 @@
+"""Tests that run real nodes as processes on loopback."""

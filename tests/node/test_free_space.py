@@ -1,0 +1,104 @@
+"""Room on a node's disks: what is noticed before the last of it is used, and what follows."""
+
+from __future__ import annotations
+
+import errno
+import os
+import shutil
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+import trio
+
+from mesh.blocks import disk
+from mesh.blocks.errors import DiskFault, DiskFull
+from mesh.blocks.store import BlockStore
+from mesh.node.storage.free_space import FreeSpaceMonitor
+from tests.support.store_lab import ROOMY, HastyDisk, noise
+
+GB = 1 << 30
+MB = 1 << 20
+
+
+class Usage(NamedTuple):
+    total: int
+    used: int
+    free: int
+
+
+class Bench:
+    """A disk of 100 GB on which so much is free as is said, but for what the store has, and the room seen there."""
+
+    def __init__(self, store: BlockStore, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.free = 50 * GB
+        self.told: list[DiskFault | None] = []
+        self.store = store
+        self.room = FreeSpaceMonitor(store, (store.folder / "spool",), self.told.append)
+        monkeypatch.setattr(
+            shutil, "disk_usage", lambda _path: Usage(100 * GB, 0, self.free - store.usage().bytes)
+        )
+
+    def look(self, free: int) -> DiskFault | None:
+        self.free = free
+        return trio.run(self.room.look)
+
+
+@pytest.fixture
+def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
+    with BlockStore(tmp_path, ROOMY, HastyDisk()) as store:
+        yield Bench(store, monkeypatch)
+
+
+def test_a_node_stops_before_the_last_of_a_disk_is_used_and_goes_on_when_there_is_more_than_enough(
+    bench: Bench,
+) -> None:
+    assert bench.look(600 * MB) is None
+    found = bench.look(500 * MB)
+    assert isinstance(found, DiskFull)
+    assert "Free 12 MiB there" in str(found)
+    # a little more would soon be used up
+    assert bench.look(600 * MB) is not None
+    assert bench.look(1100 * MB) is None
+    assert [type(fault) for fault in bench.told] == [DiskFull, type(None)], (
+        "said once when it begins and ends"
+    )
+
+
+def test_what_nobody_needs_of_the_cache_makes_room_first(bench: Bench) -> None:
+    pinned, _ = bench.store.put_blob([noise(400_000)])
+    bench.store.pin(b"job", pinned)
+    spare, _ = bench.store.put_blob([noise(3 * MB, 1)])
+    assert bench.look(514 * MB) is None
+    assert bench.store.missing(pinned) == ()
+    assert bench.store.missing(spare) != ()
+
+
+def refuse(code: int) -> Callable[[Path], OSError]:
+    return lambda _folder: OSError(code, os.strerror(code))
+
+
+@pytest.mark.parametrize(
+    ("code", "said"),
+    [
+        (errno.EDQUOT, "is full"),
+        (errno.EFBIG, "is full"),
+        (errno.EROFS, "cannot be used: Read-only file system"),
+        (errno.EIO, "cannot be used: Input/output error"),
+    ],
+)
+def test_what_a_disk_refuses_though_it_has_room_is_said_as_the_system_says_it(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch, code: int, said: str
+) -> None:
+    monkeypatch.setattr("mesh.node.storage.free_space.objection", refuse(code))
+    assert said in str(bench.look(50 * GB))
+    monkeypatch.setattr("mesh.node.storage.free_space.objection", disk.objection)
+    assert bench.look(50 * GB) is None
+
+
+def test_a_folder_that_somebody_removed_is_made_again(bench: Bench) -> None:
+    assert bench.look(50 * GB) is None
+    shutil.rmtree(bench.store.folder / "spool")
+    assert bench.look(50 * GB) is None
+    assert (bench.store.folder / "spool").is_dir()

@@ -1,0 +1,127 @@
+"""What a node tells its machines of what its renderer says."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import cast
+
+import pytest
+import trio
+import trio.testing
+
+from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
+from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing
+from mesh.engines.protocol import Failed, OpenRefused
+from mesh.errors import MeshError
+from mesh.model.ids import JobId, NodeId
+from mesh.model.units import Unit
+from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.storage.disk import NodeDisk
+from mesh.node.storage.free_space import FreeSpaceMonitor
+from mesh.wire.effects import Attempt, Render, RenderFailed, RenderPreparing, Together
+from tests.support.engine_lab import hears, sleeping_job
+
+JOB = JobId(b"j" * 32)
+UNIT = Unit(1, 0, 8)
+
+
+class EmptyDisk:
+    """The scene is there at once, unless something is `wrong`, and nothing is ever stored."""
+
+    def __init__(self, wrong: MeshError | None = None) -> None:
+        self._wrong = wrong
+
+    async def materialise(self, _root: bytes, _folder: Path, _earlier: object) -> None:
+        await trio.lowlevel.checkpoint()
+        if self._wrong is not None:
+            raise self._wrong
+
+
+class RoomyDisk:
+    """It takes whatever is written."""
+
+    def refused(self, _fault: DiskFault) -> None:
+        pass
+
+    async def look(self) -> None:
+        await trio.lowlevel.checkpoint()
+
+
+def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = None) -> RenderExecutor:
+    return RenderExecutor(
+        cast(NodeDisk, EmptyDisk(wrong)),
+        tmp_path,
+        1,
+        {},
+        {},
+        events.append,
+        lambda _job, _sentence: None,
+        lambda _buckets, _of_frame: None,
+        lambda _job: False,
+        cast(FreeSpaceMonitor, RoomyDisk()),
+    )
+
+
+def heard(
+    tmp_path: Path, *said: EngineEvent | OpenRefused | Failed, wrong: MeshError | None = None
+) -> list[object]:
+    """What the machines are told where the renderer was given a unit and has said that."""
+    events: list[object] = []
+
+    async def main() -> None:
+        made = rendering(tmp_path, events, wrong)
+        async with trio.open_nursery() as nursery:
+            made._nursery = nursery  # without a host that would start a process
+            made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1), NodeId(bytes(32))))
+            await trio.testing.wait_all_tasks_blocked()
+            for one in said:
+                if isinstance(one, OpenRefused | Failed):
+                    hears(made.host._hosts[0], one)
+                else:
+                    made._hear_all([one])
+
+    trio.run(main)
+    return events
+
+
+def test_that_files_are_written_and_that_a_scene_is_being_opened_are_signs_of_work(tmp_path: Path) -> None:
+    sign = RenderPreparing(JOB, UNIT, Attempt(1))
+    assert heard(tmp_path) == [sign]
+    assert heard(tmp_path, EnginePreparing(Attempt(1))) == [sign, Together((sign,))]
+
+
+@pytest.mark.parametrize(
+    ("said", "needs"),
+    [
+        (OpenRefused("too large", needs=7), (True, 7, 0)),
+        (OpenRefused("broken"), (False, 0, 0)),
+        (Failed(1, "too large", needs=7), (True, 0, 7)),
+        (Failed(1, "it broke"), (True, 0, 0)),
+    ],
+)
+def test_how_much_memory_is_lacking_and_for_what_is_passed_on(
+    said: OpenRefused | Failed, needs: tuple[bool, int, int], tmp_path: Path
+) -> None:
+    (failed,) = [event for event in heard(tmp_path, said) if isinstance(event, RenderFailed)]
+    assert (failed.retryable, failed.scene_needs, failed.unit_needs) == needs
+    assert failed.reason == said.reason
+
+
+@pytest.mark.parametrize(
+    ("wrong", "no_room", "unstored"),
+    [
+        (NoRoomToUnpack(needed=200.0, folder="/spool", room=3.0), True, False),
+        (DiskFull(folder="/spool", needed="1 MiB"), False, True),
+    ],
+)
+def test_a_scene_that_does_not_fit_onto_the_disk_is_no_fault_of_its_units(
+    wrong: MeshError, no_room: bool, unstored: bool, tmp_path: Path
+) -> None:
+    (failed,) = heard(tmp_path, wrong=wrong)
+    assert isinstance(failed, RenderFailed)
+    assert (failed.no_room, failed.unstored, failed.reason) == (no_room, unstored, str(wrong))
+
+
+def test_of_a_unit_that_nobody_wants_any_more_nothing_is_said(tmp_path: Path) -> None:
+    gone = EngineFailed(Attempt(9), "it broke", "", retryable=True)
+    assert heard(tmp_path, gone, EnginePreparing(Attempt(9))) == heard(tmp_path)

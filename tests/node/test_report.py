@@ -1,0 +1,97 @@
+"""What the status snapshot of a node costs it while very many short units are under way."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+from typing import cast
+
+import pytest
+
+from mesh.blocks.disk_cache import CacheUsage
+from mesh.gossip.events import Member
+from mesh.model.ids import Boot, JobId
+from mesh.model.status import JobState, NodeState
+from mesh.model.units import Unit
+from mesh.node.membership.directory import Directory
+from mesh.node.membership.trust import Trust
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.progress import ProgressSmoother
+from mesh.node.runtime import Node
+from mesh.node.status.report import mesh_status, pace
+from mesh.roster.standing import judge
+from mesh.sched.ledger.layout import Layout
+from mesh.wire.effects import RenderEnded
+from mesh.wire.gossip import Meta
+from tests.support.sched_bench import ME, Bench
+from tests.support.statuses import job_status
+from tools.sim.farm import manifest
+
+
+class DeskNode:
+    """What a snapshot asks of a node, without the node."""
+
+    def __init__(self, bench: Bench) -> None:
+        me = Member(
+            node=ME,
+            name="me",
+            address=("127.0.0.1", 7401),
+            boot=Boot(1),
+            incarnation=1,
+            state=NodeState.ALIVE,
+            quarantined=False,
+            meta=Meta(),
+            rtt=None,
+            seen=0.0,
+        )
+        self.me = ME
+        self.identity = SimpleNamespace(mesh_name="lab", fingerprint=bytes(32))
+        self.revision = SimpleNamespace(number=1)
+        self.event_log = EventLog()
+        self.progress = ProgressSmoother()
+        self.network_monitor = SimpleNamespace(alone="")
+        self.local_member = SimpleNamespace(damage="")
+        self.transport = SimpleNamespace(relay_to=lambda _node: None)
+        self.rights = SimpleNamespace(steers=lambda _submitter: True)
+        self.disk = SimpleNamespace(store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)))
+        self.core = SimpleNamespace(
+            scheduler=bench.machine,
+            membership=SimpleNamespace(members=lambda: (me,), view=lambda _node: me),
+        )
+        nobody = judge(b"", {})
+        self.trust = Trust(b"", lambda: nobody)
+        self.directory = Directory(ME, me.name, self.core.membership, bench.machine.views, self.trust)
+
+
+def looks_at_units(units: int, monkeypatch: pytest.MonkeyPatch) -> int:
+    """How many units are worked out for one snapshot, while `units` of them are being stored."""
+    bench = Bench()
+    job: JobId = bench.submit(manifest(frames=units + 1, buckets=1))
+    for _ in range(units):
+        render = bench.render()
+        bench.tell(RenderEnded(job, render.unit, render.attempt, 100))
+    looked: list[Unit] = []
+    plain = Layout.unit
+
+    def look(layout: Layout, start: int, stop: int) -> Unit:
+        looked.append(plain(layout, start, stop))
+        return looked[-1]
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Layout, "unit", look)
+        status = mesh_status(cast(Node, DeskNode(bench)))
+    assert [job.name for job in status.jobs] == [manifest().name]
+    return len(looked)
+
+
+def test_a_snapshot_costs_no_more_than_in_proportion_to_what_is_under_way(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    few, many = (looks_at_units(units, monkeypatch) for units in (4, 16))
+    assert many <= 4 * few
+
+
+def test_the_pace_of_a_mesh_is_that_of_all_jobs_whose_end_is_in_sight() -> None:
+    job = job_status("film", done=12, total=24, eta_seconds=60.0)
+    unknown = job_status("new", done=0, total=24)
+    paused = job_status("late", done=12, total=24, eta_seconds=60.0, state=JobState.PAUSED)
+    assert pace([job, unknown, paused]) == 12.0

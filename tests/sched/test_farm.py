@@ -1,0 +1,33 @@
+"""The scheduler in the simulator: every story once, which `tests/sim/test_seeds.py` and `make soak` play on, and figures that must not get worse."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.soak import few
+from tools.sim.farm_scenarios import STORIES
+from tools.sim.scenarios import play
+
+
+@pytest.mark.parametrize("name", STORIES)
+def test_story(name: str) -> None:
+    play(name, 1, check_every=10)
+
+
+def test_the_same_seed_gives_the_same_log() -> None:
+    from tools.sim.log import Log
+
+    logs = [Log(), Log()]
+    for log in logs:
+        play("farm-reborn", 3, log=log)
+    assert logs[0].digest == logs[1].digest
+    assert logs[0].lines > 100
+
+
+def test_a_calm_farm_loses_little_of_the_ideal() -> None:
+    assert min(play("farm-calm", seed, check_every=0)["efficiency"] for seed in few((1, 2, 3))) >= 0.94
+
+
+def test_lost_work_runs_again_soon_after_the_death_is_known() -> None:
+    waits = [play("farm-thief-killed", seed, check_every=0)["reassigned"] for seed in few((1, 2, 3))]
+    assert max(waits) <= 5.0

@@ -1,0 +1,1 @@
+"""Helpers, builders and fakes that the tests share."""
