@@ -102,7 +102,7 @@ def test_make_targets_and_tools_that_are_named_exist() -> None:
     targets = set(re.findall(r"^make (?:-j\d )?([a-z-]+)", code, re.MULTILINE))
     tools = set(re.findall(r"-m (tools(?:\.\w+)+)", code))
     assert "test" in targets
-    assert "tools.bench.__main__" in tools
+    assert "tools.bench" in tools
     assert targets <= set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
     assert [tool for tool in tools if importlib.util.find_spec(tool) is None] == []
 

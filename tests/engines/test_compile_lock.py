@@ -23,9 +23,9 @@ from mesh.render.cachekey import kernel_environment
 RENDERER = """
 import sys
 from pathlib import Path
-from mesh.engines.builtin.turns import compile_in_turn
-from mesh.engines.confine import confine
-from mesh.engines.places import libraries
+from mesh.engines.builtin.compile_lock import compile_in_turn
+from mesh.system.linux.sandbox import confine
+from mesh.engines.sandbox_paths import libraries
 
 confine(libraries(), [Path(sys.argv[1])])
 with compile_in_turn(Path(sys.argv[1]), lambda: False) as compiled:

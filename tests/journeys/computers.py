@@ -49,7 +49,7 @@ certificates.utc_now = lambda: moment() - datetime.timedelta(seconds={late})
 _CARDS = """\
 from pathlib import Path
 from mesh.net.discovery import advertised
-from mesh.net.interfaces import Interface
+from mesh.net.discovery.interfaces import Interface
 def interfaces():
     address = Path({file!r}).read_text()
     return [Interface("lo", "127.0.0.1", ""), *([Interface("eth0", address, "")] if address else [])]

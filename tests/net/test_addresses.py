@@ -288,7 +288,7 @@ PROGRAM = """
 import sys, trio
 from mesh.config.settings import DiscoveryConfig
 from mesh.model.ids import NodeId
-from mesh.net.beacons import Beacon, Beacons, listen_for_meshes
+from mesh.net.discovery.beacons import Beacon, Beacons, listen_for_meshes
 
 config = DiscoveryConfig(allow=("left",), deny=("lo",))
 beacon = Beacon(b"studio 1", NodeId(bytes(32)), 7401, "studio", "bob")

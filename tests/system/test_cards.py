@@ -20,8 +20,8 @@ from tools.harness.processes import running_mesh
 USE = """
 import os, sys
 from pathlib import Path
-from mesh.engines.confine import confine
-from mesh.engines.places import libraries
+from mesh.system.linux.sandbox import confine
+from mesh.engines.sandbox_paths import libraries
 confine(libraries(), [])
 card = os.open(sys.argv[1], os.O_RDWR)
 os.write(card, b"render this")

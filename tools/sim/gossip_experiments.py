@@ -1,4 +1,4 @@
-"""The measurements behind `tools.bench.__main__ gossip`, in virtual time. Each returns plain figures, and takes the
+"""The measurements behind `tools.bench gossip`, in virtual time. Each returns plain figures, and takes the
 protocol's configuration, so that plain SWIM can be its own control."""
 
 from __future__ import annotations

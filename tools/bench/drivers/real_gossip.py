@@ -1,5 +1,5 @@
 """Fifteen real nodes, and fifteen serf agents, on loopback: how soon a newcomer and a death are known everywhere, and
-what an idle process costs. The measurements behind the second half of `tools.bench.__main__ gossip`."""
+what an idle process costs. The measurements behind the second half of `tools.bench gossip`."""
 
 from __future__ import annotations
 
