@@ -1,4 +1,4 @@
-"""The rooms of ARCHITECTURE.md and the scheduler's own map, enforced: who may import whom, what each process may load.
+"""The layers of ARCHITECTURE.md and the scheduler's own map, enforced: who may import whom, what each process may load.
 
 Read from the documents themselves, so that the lists and the test cannot drift apart: a line of a list is a
 floor, `|` is a wall between rooms of one floor, and a comma joins packages into one room.
@@ -44,7 +44,7 @@ def read_rooms(section: str) -> Rooms:
     return rooms
 
 
-ROOMS = read_rooms((ROOT / "ARCHITECTURE.md").read_text().split("## The rooms", 1)[1].split("\n## ", 1)[0])
+ROOMS = read_rooms((ROOT / "ARCHITECTURE.md").read_text().split("## Layers", 1)[1].split("\n## ", 1)[0])
 MAPPED = ("sched", "node", "net")
 """Packages whose `__init__.py` lists their folders as layers."""
 ROOF = (-1, 0)
@@ -99,7 +99,7 @@ def test_imports_point_only_downward(path: Path) -> None:
     for line, name in imports(path):
         there = name.split(".")
         if there[0] == "mesh" and len(there) > 1 and there[1] in ROOMS:
-            assert here[1] in ROOMS, f"{path}: {here[1]} has no room in ARCHITECTURE.md"
+            assert here[1] in ROOMS, f"{path}: {here[1]} has no layer in ARCHITECTURE.md"
             assert may_import(here[1], there[1]), f"{path}:{line}: {here[1]} may not import {there[1]}"
 
 
@@ -188,7 +188,7 @@ def test_the_node_process_never_loads_a_compiler_or_image_library() -> None:
 
 
 def test_no_module_asks_lapack_or_blas() -> None:
-    """What they give has other bits on other processors, and pixels must not (ARCHITECTURE.md, Pixels)."""
+    """What they give has other bits on other processors, and pixels must not (docs/design/renderer.md)."""
     asking = [
         path.name for path in MODULES if re.search(r"\blinalg\b|\bmatmul\b|\beinsum\b", path.read_text())
     ]

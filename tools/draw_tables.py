@@ -1,6 +1,6 @@
-"""Draws the machines' transition tables into ARCHITECTURE.md: `python -m tools.draw_tables`.
+"""Draws the machines' transition tables into the design pages: `python -m tools.draw_tables`.
 
-Each table stands between two comments that name it; a test fails where the document is not current.
+Each table stands between two comments that name it; a test fails if a page is stale.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from mesh.gossip import states
 from mesh.model.status import NodeState
 from mesh.sched.state import end
 
-DOCUMENT = Path(__file__).parent.parent / "ARCHITECTURE.md"
+DESIGN = Path(__file__).parent.parent / "docs" / "design"
 
 
 def membership() -> str:
@@ -43,22 +43,25 @@ def _name(state: Enum | None) -> str:
     return "unknown" if state is None else str(state.value)
 
 
-TABLES: dict[str, Callable[[], str]] = {"membership": membership, "end": end_of_a_job}
+TABLES: dict[str, tuple[Path, Callable[[], str]]] = {
+    "membership": (DESIGN / "gossip.md", membership),
+    "end": (DESIGN / "scheduler.md", end_of_a_job),
+}
 
 
-def drawn(document: str) -> str:
-    """The document with every table as it is in the code. Raises ValueError where a place is missing."""
-    for name, draw in TABLES.items():
-        begin, end = f"<!-- table: {name} -->\n", "\n<!-- end of table -->"
-        head, found, rest = document.partition(begin)
-        if not found or end not in rest:
-            raise ValueError(f"ARCHITECTURE.md has no place for the table {name!r}")
-        document = head + begin + draw() + rest[rest.index(end) :]
-    return document
+def drawn(name: str, text: str) -> str:
+    """The text with the named table as it is in the code. Raises ValueError if the text has no place for it."""
+    page, draw = TABLES[name]
+    begin, end = f"<!-- table: {name} -->\n", "\n<!-- end of table -->"
+    head, found, rest = text.partition(begin)
+    if not found or end not in rest:
+        raise ValueError(f"{page.name} has no place for the table {name!r}")
+    return head + begin + draw() + rest[rest.index(end) :]
 
 
 def main() -> int:
-    DOCUMENT.write_text(drawn(DOCUMENT.read_text()))
+    for name, (page, _) in TABLES.items():
+        page.write_text(drawn(name, page.read_text()))
     return 0
 
 

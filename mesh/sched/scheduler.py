@@ -1,7 +1,7 @@
 """The scheduler of one node: one machine made of small components, each in its own file.
 
 `handle` hands an event to those whom it concerns, and then settles what follows. See the map in `__init__.py`,
-ARCHITECTURE.md for the protocol, `mesh/wire/sched.py` for its messages and `events.py` for its own events.
+docs/design/scheduler.md for the protocol, `mesh/wire/sched.py` for its messages and `events.py` for its own events.
 """
 
 from __future__ import annotations
