@@ -213,7 +213,7 @@ class EventFormatter:
             case EditName.KEEPERS:
                 return f"the ledger of {what} moved to other nodes"
             case _:
-                return f"{who} changed {what} in a way that needs a newer release ({edit.name})"
+                return f"{who} changed {what} in a way that needs a newer release ({edit.name})"  # type: ignore[unreachable]
 
     def done(self, one: Statement) -> str:
         """Describe an admin action."""
@@ -239,7 +239,7 @@ class EventFormatter:
             case Deed.ROTATED:
                 return f"{who} replaced the mesh key; this is number {one.uses}"
             case _:
-                return f"{who} changed the mesh in a way that needs a newer release ({one.deed})"
+                return f"{who} changed the mesh in a way that needs a newer release ({one.deed})"  # type: ignore[unreachable]
 
     def warn(self, job: JobId, sentence: str) -> None:
         """Log a warning about a job's scene for its submitter."""
