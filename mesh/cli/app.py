@@ -70,6 +70,11 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "replay": ("mesh.cli.replay", "replay_command", "Trace one sample of a pixel again and print its path."),
     "addon": ("mesh.cli.addon", "addon", "Write the Blender add-on to a zip file."),
     "demo": ("mesh.cli.demo", "demo", "Render on three local nodes and kill one of them midway."),
+    "completion": (
+        "mesh.cli.completion",
+        "completion",
+        "Print the tab completion script for bash, zsh or fish.",
+    ),
 }
 
 _SECTIONS = {
@@ -90,6 +95,7 @@ _SECTIONS = {
         "include",
         "replay",
     ),
+    "Shell": ("completion",),
 }
 """The groups in which `mesh --help` lists the commands. A test checks that they cover the table above."""
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import shlex
+import subprocess
+import sys
 import threading
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
@@ -123,3 +127,29 @@ def test_completing_a_command_imports_no_command(complete: Complete, monkeypatch
         "mesh.cli.app.LazyGroup.get_command", lambda *_: pytest.fail("a command was imported")
     )
     assert "submit" in complete("")
+
+
+@pytest.mark.parametrize(("shell", "needs"), [("zsh", "#compdef mesh"), ("fish", 'string split --max 1 ","')])
+def test_each_shell_gets_its_own_script(mesh: Mesh, shell: str, needs: str) -> None:
+    script = mesh("completion", shell).out
+    assert f"_MESH_COMPLETE={shell}_complete" in script
+    assert needs in script
+
+
+def test_tab_completes_in_a_real_bash(node: FakeService) -> None:
+    # Each line is completed with Tab. Ctrl-A then puts `echo` in front of it, which prints the result.
+    lines = ("mesh sho\t bea\t", "mesh submit triangle.gl\t", "mesh show x\t")
+    keys = 'eval "$(mesh completion bash)"\n' + "".join(f"{line}\x01echo \n" for line in lines)
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    done = subprocess.run(
+        ["bash", "--norc", "-i"],
+        input=keys,
+        env={**os.environ, "PATH": path, "HISTFILE": "", "INPUTRC": os.devnull, "TERM": "dumb"},
+        capture_output=True,
+        text=True,
+        check=True,
+        start_new_session=True,
+        timeout=120,
+    )
+    assert done.stdout.splitlines() == ["mesh show beach", "mesh submit triangle.gltf", "mesh show x"]
+    assert not Path("owned").exists()
