@@ -25,7 +25,7 @@ from tests.support.manual_pages import MANUAL, ROOT, page
 
 WRITTEN = [name for name in MANUAL if not re.match(r"docs/reference/(commands|settings|api)", name)]
 RUN_ELSEWHERE = "docs/writing-an-engine.md"
-"""Its commands need its example engine. test_docs_renderers.py installs that and runs them."""
+"""Its commands need its example engine. test_renderers.py installs that and runs them."""
 MESH = re.compile(r"(?:^|^MESH_\w+=\S+ |^\.venv/bin/)mesh (.+)")
 OPTION = re.compile(r"(?<!\S)--?[a-z][a-z-]*")
 
@@ -80,7 +80,8 @@ def test_example_commands_are_accepted_as_printed(name: str) -> None:
 
 @pytest.mark.parametrize("name", MANUAL)
 def test_commands_in_the_text_exist_and_have_the_options_shown(name: str) -> None:
-    for words in mesh_commands(page(name).inline_code()):
+    spans = (span.replace("--engine NAME", "--engine builtin") for span in page(name).inline_code())
+    for words in mesh_commands(spans):
         if not words[0].isupper():
             assert set(OPTION.findall(" ".join(words))) <= options_of(*words), words
 

@@ -12,7 +12,7 @@ from tests.support.manual_pages import ALL_PAGES, MANUAL, ROOT, page
 
 PACKAGES = sorted(folder.name for folder in (ROOT / "mesh").iterdir() if (folder / "__init__.py").exists())
 FILE = re.compile(rf"(?<![\w/.])(?:(?:mesh|tools|tests)/|(?:{'|'.join(PACKAGES)})/)[a-z_/0-9]+\.(?:py|sh)\b")
-PAGE = re.compile(r"(?<![\w/.])docs/(?!design/)[a-z/-]+\.md\b")
+PAGE = re.compile(r"(?<![\w/.])docs/[a-z/-]+\.md\b")
 
 
 def test_the_readme_links_to_every_page_of_the_manual() -> None:
