@@ -50,9 +50,14 @@ async def serve_control(
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_serve, listener, app)
             _withdraw(paths)  # a node that was killed leaves them behind
-            if config.control.port or migrated_from_format1(paths.home):
+            if serves_loopback(config, paths):
                 await nursery.start(_serve_loopback, app, paths, config.control.port)
             task_status.started()
+
+
+def serves_loopback(config: NodeConfig, paths: Paths) -> bool:
+    """Whether the loopback port is on. Scripts written for b57ee70 expect it, so a migrated data folder keeps it."""
+    return config.control.tcp and bool(config.control.port or migrated_from_format1(paths.home))
 
 
 async def _serve_loopback(app: ASGIApp, paths: Paths, port: int, task_status: trio.TaskStatus[None]) -> None:

@@ -1,4 +1,4 @@
-"""A node that is to listen on one address of its machine, which is not there yet."""
+"""Where a node listens: on an address that does not exist yet, and on the loopback port."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ import pytest
 import trio
 import trio.testing
 
-from mesh.config.settings import ListenConfig, NodeConfig
+from mesh.config.paths import Paths
+from mesh.config.settings import ControlConfig, ListenConfig, NodeConfig
 from mesh.control import daemon
 from mesh.control.daemon import listening
+from mesh.control.server import serves_loopback
+from mesh.migration.formats import declare
 from mesh.net.errors import NoSuchAddress
 from mesh.net.transport.endpoint import Endpoint, open_endpoint
 
@@ -40,3 +43,18 @@ def test_a_service_waits_for_its_address_and_says_so_once(
         trio.run(test, clock=trio.testing.MockClock(autojump_threshold=0))
     assert len(tries) == 4
     assert [record.getMessage().split()[0] for record in caplog.records] == [NOT_YET.host]
+
+
+@pytest.mark.parametrize(
+    ("control", "migrated_from", "expected"),
+    [
+        (ControlConfig(), None, False),
+        (ControlConfig(port=7480), None, True),
+        (ControlConfig(), 1, True),
+        (ControlConfig(tcp=False), 1, False),
+        (ControlConfig(port=7480, tcp=False), None, False),
+    ],
+)
+def test_the_loopback_port_is_on_only_by_request_or_after_b57ee70(control, migrated_from, expected, tmp_path):
+    declare(tmp_path, {}, migrated_from)
+    assert serves_loopback(NodeConfig(control=control), Paths(tmp_path, tmp_path)) is expected
