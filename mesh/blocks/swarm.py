@@ -13,7 +13,7 @@ from mesh.blocks.co_fetchers import regroup, rivals
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR, Neighbours
 from mesh.blocks.recipe import Part
-from mesh.blocks.wants import Blob, BlobState, Lot, PeerState, WantedBlock, WantState
+from mesh.blocks.wants import Blob, BlobState, BlockQueue, PeerState, WantedBlock, WantState
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import BlockData
 
@@ -88,7 +88,7 @@ class Swarm:
             self.peer(node).offers[digest] = None
         for root in want.blobs:
             blob = self.blobs[root]
-            lot = blob.lots.setdefault(want.distance, Lot())
+            lot = blob.lots.setdefault(want.distance, BlockQueue())
             if want.part.is_recipe:
                 lot.recipes[digest] = None
             elif known:

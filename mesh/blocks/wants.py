@@ -54,8 +54,8 @@ class IllegalMove(Exception):
 
 
 @dataclass(slots=True)
-class Lot:
-    """Blocks of a blob that wait to be asked of those who have all of it, in the order in which they are."""
+class BlockQueue:
+    """The blocks of a blob that are waiting to be requested from its holders, in blob order."""
 
     recipes: dict[Digest, None] = field(default_factory=dict)
     """They tell what else is needed."""
@@ -98,7 +98,7 @@ class Blob:
     """Every block that is wanted for it."""
     for_others: set[Digest] = field(default_factory=set)
     """Those of them that only somebody's word makes a part of it. It neither waits for them nor fails with them."""
-    lots: dict[int, Lot] = field(default_factory=dict)
+    lots: dict[int, BlockQueue] = field(default_factory=dict)
     """By the distance of those who may be asked."""
     held: dict[Digest, None] = field(default_factory=dict)
     """What has come of it."""

@@ -1,7 +1,8 @@
-"""Starts the renderers of one engine: `python -m mesh.engines.starter ENGINE`.
+"""The fork server for one engine's renderers: `python -m mesh.engines.starter ENGINE`.
 
-It has loaded the engine, which takes up to a second, and each renderer is a fork of it: that takes some milliseconds, and what is
-loaded is in memory once. It hears of no job and reads no scene, so there is nothing of one that another could inherit.
+Loading an engine takes up to a second, so the starter does it once. Forking a renderer then takes
+milliseconds, and all renderers share the loaded code. The starter never sees a job or a scene, so no job's
+data can leak to another.
 """
 
 from __future__ import annotations

@@ -123,9 +123,9 @@ class Command(Engine[Options]):
         return Traits()
 
     def open(self, scene: Scene[Options]) -> Session:
-        from mesh.engines.command.session import Running
+        from mesh.engines.command.session import CommandSession
 
-        return Running(scene)
+        return CommandSession(scene)
 
 
 def _reads(template: Template) -> tuple[str, ...]:

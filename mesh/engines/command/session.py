@@ -22,7 +22,7 @@ class NothingWritten(FailedHere):
     """{program} exited without an error but wrote no {ending} file. Its command must write to {{output}}."""
 
 
-class Running(Session):
+class CommandSession(Session):
     def __init__(self, scene: Scene[Options]) -> None:
         """Raises BadArguments where this machine's template is not as the job takes it to be."""
         self._scene = scene

@@ -55,9 +55,13 @@ class AdminEndpoint:
         is_admitted: Callable[[bytes], bool],
         clock: Callable[[], datetime] = utc_now,
     ) -> None:
-        """`identity` is asked at each use, for it is renewed itself; `admit` decides on joiners. `is_admitted`
-        takes a certificate (DER). Only nodes in the roster are renewed, so that none that an admin certified in secret
-        outlasts that admin."""
+        """`identity` returns the current identity, which changes on renewal. `admit` decides on join
+        requests.
+
+        `is_admitted` checks a certificate (DER) against the roster, and only those nodes are renewed.
+        Otherwise a node that an admin certified in secret would stay a member after that admin was
+        removed.
+        """
         self._identity = identity
         self._admit = admit
         self._is_admitted = is_admitted

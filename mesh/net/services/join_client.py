@@ -80,12 +80,12 @@ async def join_mesh(
     NoIssuerInReach, and leaves the folder unchanged. Retrying after an error does not use the invite
     twice.
     """
-    doors = await _doors(code, at, discovery, site)
+    members = await _members_to_try(code, at, discovery, site)
     try:
-        return await _join_somewhere(folder, code, own_key(folder), node_name, doors)
+        return await _join_somewhere(folder, code, own_key(folder), node_name, members)
     except KeyRemoved:
         # A removed key stays removed, so a machine that is invited again joins as a new node.
-        return await _join_somewhere(folder, code, Ed25519PrivateKey.generate(), node_name, doors)
+        return await _join_somewhere(folder, code, Ed25519PrivateKey.generate(), node_name, members)
 
 
 async def _join_somewhere(
@@ -93,19 +93,19 @@ async def _join_somewhere(
     code: InviteCode,
     key: Ed25519PrivateKey,
     node_name: str,
-    doors: Mapping[Address, Proxies],
+    members: Mapping[Address, Proxies],
 ) -> Joined:
     failures: dict[Address, MeshError] = {}
-    for door, proxies in doors.items():
+    for member, proxies in members.items():
         for proxy in proxies:
             try:
-                return await _join_at(folder, code, key, node_name, door, proxy)
+                return await _join_at(folder, code, key, node_name, member, proxy)
             except (CannotReach, DoorBusy, NoIssuerInReach) as error:
-                failures.setdefault(door, error)
+                failures.setdefault(member, error)
     raise failures.popitem()[1]  # the last member's error on its preferred route
 
 
-async def _doors(
+async def _members_to_try(
     code: InviteCode, at: Address | None, discovery: DiscoveryConfig, site: SiteConfig
 ) -> dict[Address, Proxies]:
     """Return the addresses to try, each with its proxies. Raises NoMeshHeard."""
@@ -113,14 +113,14 @@ async def _doors(
     if at is not None:  # an address that no link names may be on the local network
         return {at: links.get(at) or tuple(dict.fromkeys((*site.proxies_to(at), None)))}
     try:
-        return dict.fromkeys(await _hear_doors(code, discovery), NO_PROXY)
+        return dict.fromkeys(await _discover_members(code, discovery), NO_PROXY)
     except NoMeshHeard:
         if not links:
             raise
         return links
 
 
-async def _hear_doors(code: InviteCode, discovery: DiscoveryConfig) -> list[Address]:
+async def _discover_members(code: InviteCode, discovery: DiscoveryConfig) -> list[Address]:
     def is_ours(heard: ReceivedBeacon) -> bool:
         return heard.beacon.mesh == code.fingerprint[:FINGERPRINT_SIZE]
 
@@ -128,27 +128,32 @@ async def _hear_doors(code: InviteCode, discovery: DiscoveryConfig) -> list[Addr
         return is_ours(heard) and heard.beacon.admits
 
     everyone = await listen_for_meshes(discovery, LISTEN_SECONDS, enough=is_best)
-    doors = [heard.address for heard in sorted(everyone, key=is_best, reverse=True) if is_ours(heard)]
-    if not doors:
+    members = [heard.address for heard in sorted(everyone, key=is_best, reverse=True) if is_ours(heard)]
+    if not members:
         others = sorted({heard.beacon.mesh_name for heard in everyone})
         heard_instead = f"; found only {', '.join(others)}" if others else ""
         raise NoMeshHeard(
             seconds=LISTEN_SECONDS, tried=describe_search(discovery) + heard_instead, port=discovery.port
         )
-    return doors
+    return members
 
 
 async def _join_at(
-    folder: Path, code: InviteCode, key: Ed25519PrivateKey, node_name: str, door: Address, proxy: Proxy | None
+    folder: Path,
+    code: InviteCode,
+    key: Ed25519PrivateKey,
+    node_name: str,
+    member: Address,
+    proxy: Proxy | None,
 ) -> Joined:
-    where = write_endpoint(door)
+    where = write_endpoint(member)
     try:
         with trio.fail_after(JOIN_SECONDS):
             async with (
-                connected(door, joiner_context(), proxy) as (stream, door_certificate),
+                connected(member, joiner_context(), proxy) as (stream, member_certificate),
                 dialled(stream, JOIN_PATH) as websocket,
             ):
-                welcome = await _talk(websocket, code, key, node_name, door_certificate, where)
+                welcome = await _talk(websocket, code, key, node_name, member_certificate, where)
     except trio.TooSlowError:
         raise CannotReach(where=where, reason=f"no answer for {JOIN_SECONDS:g} s") from None
     except Broken as error:
@@ -164,15 +169,15 @@ async def _talk(
     code: InviteCode,
     key: Ed25519PrivateKey,
     node_name: str,
-    door_certificate: bytes,
+    member_certificate: bytes,
     where: str,
 ) -> JoinWelcome:
     invite_key = code.key()
     invite, joiner = raw_public(invite_key.public_key()), raw_public(key.public_key())
     await send_message(websocket, JoinHello(invite, joiner, node_name))
     challenge = await _hear(websocket, JoinChallenge, where)
-    fingerprint = _check_door(code, door_certificate, challenge, where)
-    statement = proof_statement(challenge.nonce, invite, joiner, node_name, door_certificate, fingerprint)
+    fingerprint = _check_member(code, member_certificate, challenge, where)
+    statement = proof_statement(challenge.nonce, invite, joiner, node_name, member_certificate, fingerprint)
     await send_message(websocket, JoinProof(invite_key.sign(statement), key.sign(statement)))
     return await _hear(websocket, JoinWelcome, where)
 
@@ -187,14 +192,14 @@ async def _hear(websocket: WebSocket, expected: type[Expected], where: str) -> E
     return cast("Expected", answer)
 
 
-def _check_door(code: InviteCode, door_certificate: bytes, challenge: JoinChallenge, where: str) -> bytes:
+def _check_member(code: InviteCode, member_certificate: bytes, challenge: JoinChallenge, where: str) -> bytes:
     """Verify the member's chain and return its root's fingerprint. Raises WrongMesh or CannotReach."""
     try:
         root = parse_der(challenge.root)
         fingerprint = fingerprint_of(root)
         if not matches(code, fingerprint):
             raise WrongMesh(where=where)
-        check_chain(parse_der(door_certificate), parse_der(challenge.issuer), root, utc_now())
+        check_chain(parse_der(member_certificate), parse_der(challenge.issuer), root, utc_now())
     except Untrusted as error:
         raise CannotReach(where=where, reason=error) from None
     return fingerprint

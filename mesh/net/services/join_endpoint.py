@@ -78,12 +78,12 @@ class JoinEndpoint:
         return answer
 
 
-def judge(identity: Identity, door: bytes, asked: AdmitRequest, admit: Admit) -> Message:
-    """Verify a join request's proofs, then decide with `admit`. `door` is the certificate (DER) of the
+def judge(identity: Identity, member_certificate: bytes, asked: AdmitRequest, admit: Admit) -> Message:
+    """Verify a join request's proofs, then decide with `admit`. `member_certificate` (DER) identifies the
     member that received the request."""
     hello, proof = asked.hello, asked.proof
     statement = proof_statement(
-        asked.nonce, hello.invite, hello.joiner, hello.name, door, identity.fingerprint
+        asked.nonce, hello.invite, hello.joiner, hello.name, member_certificate, identity.fingerprint
     )
     proven = is_signed(hello.invite, statement, proof.by_invite)
     if not proven or not is_signed(hello.joiner, statement, proof.by_joiner):

@@ -1,4 +1,5 @@
-"""Streams through an HTTP proxy (CONNECT, RFC 9110, section 9.3.6), for sites that have no other way out."""
+"""Tunnels connections through an HTTP proxy (CONNECT, RFC 9110, section 9.3.6), for sites that require
+one."""
 
 from __future__ import annotations
 
@@ -24,7 +25,7 @@ async def tunnel(plain: trio.SocketStream, proxy: Proxy, to: Address) -> None:
         headers.append(("Proxy-Authorization", "Basic " + base64.b64encode(proxy.login.encode()).decode()))
     try:
         asked = connection.send(h11.Request(method="CONNECT", target=target, headers=headers))
-    except (h11.LocalProtocolError, UnicodeError):  # any member may name an address
+    except (h11.LocalProtocolError, UnicodeError):  # a member can advertise any address
         raise Broken(f"{target!r} is not a valid address to request from a proxy") from None
     assert asked is not None, "a request is bytes"
     try:

@@ -99,9 +99,9 @@ class NetworkMonitor:
         members.sort(key=lambda one: one.state in (NodeState.DEAD, NodeState.LEFT))
         self._others = tuple((one.state, one.address) for one in members)
         # Save public addresses first, because members' private addresses are unreachable from other sites.
-        doors = [*filter(self._found_at, self._known), *(one.meta.outside for one in members)]
-        doors = [door for door in dict.fromkeys(doors) if door != NOWHERE][: MAX_REMEMBERED // 2]
-        addresses = [*doors, *(one.address for one in members)]
+        public = [*filter(self._found_at, self._known), *(one.meta.outside for one in members)]
+        public = [address for address in dict.fromkeys(public) if address != NOWHERE][: MAX_REMEMBERED // 2]
+        addresses = [*public, *(one.address for one in members)]
         await trio.to_thread.run_sync(remember_peers, self._identity, addresses)  # writing may block
 
     def _search(self) -> None:

@@ -36,7 +36,7 @@ from mesh.node.storage.blob_writer import BlobNotStored, Outcome
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import DiskDamaged
-from mesh.system import files as system_files
+from mesh.system import files
 from mesh.wire.effects import (
     Attempt,
     Render,
@@ -109,7 +109,7 @@ class RenderExecutor:
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. First removes any files that a previous run left in the spool."""
         for folder in (self._scenes, self._pixels):
-            await trio.to_thread.run_sync(system_files.remove_tree, folder)
+            await trio.to_thread.run_sync(files.remove_tree, folder)
             make_folder(folder)
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
@@ -197,17 +197,17 @@ class RenderExecutor:
         disk is full, the attempt fails so that the step is rescheduled.
         """
         most = effect.manifest.picture.payload_bytes
-        files: list[Path] = []
+        inputs: list[Path] = []
         for number, pixels in enumerate(effect.pieces):
             file = self._pixels / f"{effect.attempt}-{number}.piece"
-            files.append(file)
+            inputs.append(file)
             try:
                 await self._disk.get_file(pixels, file, most)
             except BadRecipe:
-                _remove(files.pop())
+                _remove(inputs.pop())
             except (BlockAbsent, BlockCorrupt, DiskFault, OSError) as error:
                 if isinstance(error, OSError) and error.errno == EFBIG:
-                    _remove(files.pop())
+                    _remove(inputs.pop())
                     continue
                 if self._running.pop(effect.attempt, None) is not None:
                     self._answer(
@@ -218,7 +218,7 @@ class RenderExecutor:
                 else:
                     self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
                 break
-        return files
+        return inputs
 
     def _hear_all(self, news: Sequence[EngineEvent]) -> None:
         events = [event for each in news if (event := self._hear(each)) is not None]
