@@ -52,7 +52,7 @@ def nothing() -> None:
             nothing,
             ["triangle.bin"],
             ExitCode.USAGE,
-            "No installed engine recognises triangle.bin as a scene file",
+            "triangle.bin is not a supported scene file",
         ),
         (nothing, ["triangle.gltf", "--frames", "9-1"], ExitCode.USAGE, "'9-1' runs backwards"),
         (nothing, ["triangle.gltf", "--frames", ""], ExitCode.USAGE, "it is empty"),

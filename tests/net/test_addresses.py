@@ -187,7 +187,7 @@ def test_an_address_survives_being_written_and_read(address: Address) -> None:
 
 
 def test_an_advertised_host_that_fits_no_datagram_is_refused() -> None:
-    with pytest.raises(BadConfig, match="at most 64 letters"):
+    with pytest.raises(BadConfig, match="at most 64 characters"):
         load_config(None, {"listen.advertise": "x" * 65})
 
 
