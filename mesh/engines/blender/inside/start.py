@@ -7,6 +7,6 @@ from importlib import import_module
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import_module("inside.threads").limit_threads()
-talk = import_module("inside.talk")
+rpc = import_module("inside.rpc")
 sys.path.pop()
-talk.serve(*sys.argv[-3:])
+rpc.serve(*sys.argv[-3:])
