@@ -100,7 +100,7 @@ class EventFormatter:
                 self._event_log.say("job-submitted", text, job=job, at_ms=manifest.submitted_ms)
             case sched.JobDurable(job=job, nodes=nodes):
                 names = listed(self._node(node) for node in nodes)
-                text = f"{self._job(job)} is safe on {names}" if names else f"{self._job(job)} is stored here"
+                text = f"{self._job(job)} is " + (f"also stored on {names}" if names else "stored here")
                 self._event_log.say("job-durable", text, job=job)
             case sched.JobFinished(job=job, failed=failed):
                 text = f"{self._job(job)} is done"
