@@ -38,10 +38,11 @@ def _table(kind: Any, prefix: str, title: str) -> Iterator[str]:
     )
     for one in fields(kind):
         name = prefix + one.name
+        factory: object = one.default_factory
         if "each" in one.metadata:
             yield from _table(one.metadata["each"], f"{name}.", f"`[[{name}]]`")
-        elif is_dataclass(one.default_factory):
-            yield from _table(one.default_factory, f"{name}.", f"`[{name}]`")
+        elif is_dataclass(factory):
+            yield from _table(factory, f"{name}.", f"`[{name}]`")
 
 
 def _docstrings(kind: type) -> dict[str, str]:
