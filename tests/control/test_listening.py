@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import logging
 
 import pytest
@@ -13,7 +14,7 @@ from mesh.config.settings import ControlConfig, ListenConfig, NodeConfig
 from mesh.control import daemon
 from mesh.control.daemon import listening
 from mesh.control.server import serves_loopback
-from mesh.migration.formats import declare
+from mesh.migration.formats import FORMATS_FILE
 from mesh.net.errors import NoSuchAddress
 from mesh.net.transport.endpoint import Endpoint, open_endpoint
 
@@ -56,5 +57,5 @@ def test_a_service_waits_for_its_address_and_says_so_once(
     ],
 )
 def test_the_loopback_port_is_on_only_by_request_or_after_b57ee70(control, migrated_from, expected, tmp_path):
-    declare(tmp_path, {}, migrated_from)
+    (tmp_path / FORMATS_FILE).write_text(json.dumps({"formats": {}, "migrated_from": migrated_from}))
     assert serves_loopback(NodeConfig(control=control), Paths(tmp_path, tmp_path)) is expected
