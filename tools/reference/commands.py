@@ -57,8 +57,11 @@ def page() -> Iterator[str]:
     yield "# Commands"
     yield from overview.text
     for heading, rows in overview.lists.items():
-        named = (lambda name: f"`{name}`") if heading == "Options" else (lambda name: link_to(f"mesh {name}"))
-        yield table((heading, "Description"), ((named(name), prose(about)) for name, about in rows))
+        cells = (
+            (f"`{name}`" if name.startswith("-") else link_to(f"mesh {name}"), prose(about))
+            for name, about in rows
+        )
+        yield table((heading, "Description"), cells)
     for context in _commands(root):
         yield f"## {context.command_path}"
         yield from _submit(context) if context.info_name == "submit" else _blocks(_help(context))
