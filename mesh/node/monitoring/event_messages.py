@@ -88,7 +88,7 @@ class EventFormatter:
                     deed = f"mesh-{statement.deed.value}"
                     self._event_log.say(deed, self.done(statement), at_ms=statement.at_ms)
             case KeyInUse(number=number):
-                self._event_log.say("key-rotated", f"gossip is now encrypted with mesh key {number}")
+                self._event_log.say("key-rotated", f"mesh key {number} now encrypts gossip")
             case gossip.IdentityClash(address=address):
                 where = write_endpoint(address)
                 text = f"another process at {where} uses this node's key, so the data folder was copied. Stop one of the two nodes, remove identity and identity.key from its data folder, and join it with a new invite"
