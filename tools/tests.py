@@ -21,6 +21,12 @@ from tools.releases.install import install_all
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
 _OF_BLENDER = ("addon", "blender")
+REAL_NODES = ("journeys", "integration", "security", "migration", "releases")
+"""The folders that the run with a network starts with.
+
+Their files take longest. Their renderers also compile the kernels once under a lock, whereas tests that render in their
+own process would each compile them at the same time.
+"""
 COMPUTE = (
     "gossip",
     "sim",
@@ -60,8 +66,9 @@ def apart() -> tuple[str, ...]:
 
 def groups() -> tuple[list[str], list[str]]:
     """pytest's arguments for the tests that use the network and for those that compute. Every file is in one group."""
-    alone = [str(TESTS / name) for name in COMPUTE]
-    return [str(TESTS), *(f"--ignore={file}" for file in alone)], alone
+    everything = {path.relative_to(TESTS).parts[0] for path in TESTS.rglob("test_*.py")}
+    others = sorted(everything - {*REAL_NODES, *COMPUTE, SYSTEM.name})
+    return [str(TESTS / name) for name in (*REAL_NODES, *others)], [str(TESTS / name) for name in COMPUTE]
 
 
 def system_groups() -> tuple[list[str], list[str]]:
