@@ -174,7 +174,7 @@ def test_a_damaged_blob_is_refused_or_other_bytes_and_never_more_than_it_has(
 def test_a_blob_that_says_it_is_a_blender_file_and_is_none_is_refused(tmp_path: Path) -> None:
     with BlockStore(tmp_path, ROOMY) as store:
         root, _ = store.put_blob([noise(9_000)], BlobKind.BLEND)
-        with pytest.raises(BadRecipe, match="not the Blender file"):
+        with pytest.raises(BadRecipe, match="not a valid Blender file"):
             list(store.read_blob(root))
 
 

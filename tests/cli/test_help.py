@@ -13,7 +13,9 @@ from mesh.cli.submit import submit
 
 
 def help_of(command: click.Command) -> list[str]:
-    return command.get_help(click.Context(command, info_name=command.name)).splitlines()
+    return command.get_help(
+        click.Context(command, info_name=command.name, **program.context_settings)
+    ).splitlines()
 
 
 def test_every_command_is_listed_in_one_group() -> None:

@@ -123,7 +123,10 @@ def test_who_stops_reading_ends_a_command_without_a_traceback_and_a_job_goes_on(
 
     assert done.returncode == code
     assert done.stderr.strip().endswith(words)
-    assert len(done.stderr.splitlines()) == (1 if words else 0)
+    lines = [
+        line for line in done.stderr.splitlines() if line != "Scanning triangle.gltf."
+    ]  # only if that is slow
+    assert len(lines) == (1 if words else 0)
     assert node.acts == []
 
 

@@ -73,7 +73,7 @@ def test_no_help_speaks_of_types(name: str) -> None:
     """RANGE, INTEGER and FLOAT are a programmer's words."""
     command = program.get_command(click.Context(program), name)
     assert command is not None
-    text = command.get_help(click.Context(command, info_name=name))
+    text = command.get_help(click.Context(command, info_name=name, **program.context_settings))
     assert not {"RANGE", "INTEGER", "FLOAT"} & set(text.replace("[", " ").replace("]", " ").split())
 
 

@@ -50,7 +50,7 @@ def test_a_scene_that_pushes_itself_out_of_the_cache_is_refused_by_size(tmp_path
                 root, size = await disk.put_stream(chunks(random.randbytes(FILE_BYTES)))
                 files.append(SceneFile(f"{number}.bin", root, size))
             # when it is submitted, then it is refused
-            with pytest.raises(SceneNotKept, match=r"The scene's 1\.6 MB .* room for 0\.8 MB\."):
+            with pytest.raises(SceneNotKept, match=r"The scene \(1\.6 MB\) .* space for 0\.8 MB\."):
                 await opening.open(
                     SubmitRequest(
                         "shot", "ada", tuple(files), "0.bin", (1,), **traced_parts(RenderSettings())

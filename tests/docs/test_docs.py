@@ -44,7 +44,7 @@ def mesh_commands(lines: Iterable[str]) -> Iterator[list[str]]:
 
 def resolve(words: list[str]) -> tuple[click.Context, list[str]]:
     """The context of the command or subcommand that `words` name, and its arguments."""
-    context = click.Context(program, info_name="mesh")
+    context = click.Context(program, info_name="mesh", **program.context_settings)
     while isinstance(context.command, click.Group) and words and not words[0].startswith("-"):
         command = context.command.get_command(context, words[0])
         assert command is not None, f"there is no command {words[0]!r}"

@@ -213,7 +213,7 @@ def test_a_port_in_use_is_one_sentence(tmp_path: Path) -> None:
         port = taken.getsockname()[1]
         done = mesh_command(tmp_path, "join", "--found", "--loopback", "--headless", "--port", str(port))
     assert done.returncode == ExitCode.REFUSED
-    assert done.stderr.strip().splitlines()[-1].startswith(f"mesh: Port {port} of 127.0.0.1 is taken")
+    assert done.stderr.strip().splitlines()[-1].startswith(f"mesh: Port {port} on 127.0.0.1 is in use")
     assert "Traceback" not in done.stderr
 
 

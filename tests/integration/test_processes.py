@@ -121,7 +121,7 @@ def test_a_cancelled_job_frees_every_node(tmp_path: Path) -> None:
         # when it is cancelled from a node that did not submit it, and may not
         with (
             nodes["linus"].connect() as other,
-            pytest.raises(RefusedByNode, match="submitted on grace: only"),
+            pytest.raises(RefusedByNode, match=r"submitted on grace\. Only"),
         ):
             other.act(job, JobAction.CANCEL)
         # and from one that may, for it can invite others

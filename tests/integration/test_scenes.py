@@ -50,7 +50,9 @@ def test_lamps_in_lux_give_a_picture_and_whoever_has_it_white_is_told_the_way_ba
     done = submit(home, lamp_over_floor(2048.0), tmp_path, "--exposure", "0", "--overwrite")
     assert tones(tmp_path) == (255, 255)
     assert (tmp_path / "out" / "scene.0001.exr").read_bytes() == exr
-    command = re.search(r"frame 1 is white at this exposure; .* comes with: mesh (collect .*)", done.stdout)
+    command = re.search(
+        r"frame 1 is white at this exposure; .* automatically with: mesh (collect .*)", done.stdout
+    )
     assert command is not None, done.stdout
     assert mesh_command(home, *shlex.split(command[1])).returncode == 0
     assert tones(tmp_path) == shown

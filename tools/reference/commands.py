@@ -52,7 +52,7 @@ class _Recorder(click.HelpFormatter):
 
 
 def page() -> Iterator[str]:
-    root = click.Context(program, info_name="mesh")
+    root = click.Context(program, info_name="mesh", **program.context_settings)
     overview = _help(root)
     yield "# Commands"
     yield from overview.text
