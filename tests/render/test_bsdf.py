@@ -11,6 +11,7 @@ from mesh.render.kernel import kernel
 from mesh.render.lobes import Surface, make_lobes
 from mesh.render.sampler import mix
 from mesh.render.vec3 import BLACK, WHITE, Color, Vec3
+from tests.support.soak import scaled
 
 f32 = np.float32
 RINGS, SECTORS, FINE = 16, 16, 24
@@ -156,7 +157,7 @@ def test_a_white_surface_gives_back_all_light_in_each_colour(name: str) -> None:
     # More where light goes through, since what is chosen by chance bends more than what is drawn; most, and fewer
     # views, where the brightness itself is told by chance.
     points = evenly(1 << (18 if estimated else 16 if "transmission" in lobe else 14))
-    rough_step, view_step, turn_step = (5, 8, 3) if estimated else (1, 1, 1)
+    rough_step, view_step, turn_step = (scaled(10, 5), 8, 3) if estimated else scaled((2, 2, 2), (1, 1, 1))
     for roughness in (0.0, 0.047, 0.06, 0.08, 0.105, 0.14, 0.3, 0.5, 0.75, 0.956, 1.0)[::rough_step]:
         rough = dict.fromkeys(("roughness", "coat_roughness", "sheen_roughness"), roughness)
         white = surface(**({"color": WHITE} | rough | lobe))

@@ -32,6 +32,7 @@ from mesh.wire.stealing import StealGrant, StealRequest, Want
 from mesh.wire.trust import Conviction, Convictions, Finding
 from tests.support.audit_bench import OTHER, PIECE, PIXELS, Auditor, C, renders, result, vote
 from tests.support.sched_bench import ME, A, B, Bench, sent, told
+from tests.support.soak import scaled
 from tools.sim.audit_scenarios import ENGINE, INEXACT_ENGINE
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
@@ -248,7 +249,7 @@ def test_a_node_that_is_convicted_tells_its_owner() -> None:
     ],
 )
 def test_audit_story(name: str) -> None:
-    play(name, 1, check_every=20)
+    play(name, 1, check_every=scaled(100, 20))
 
 
 def test_two_nodes_alone_cannot_tell_who_lies() -> None:

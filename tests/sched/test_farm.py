@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.soak import few
+from tests.support.soak import few, scaled
 from tools.sim.farm_scenarios import STORIES
 from tools.sim.scenarios import play
 
 
 @pytest.mark.parametrize("name", STORIES)
 def test_story(name: str) -> None:
-    play(name, 1, check_every=10)
+    play(name, 1, check_every=scaled(100, 10))
 
 
 def test_the_same_seed_gives_the_same_log() -> None:

@@ -19,6 +19,7 @@ from mesh.wire.effects import Render
 from mesh.wire.jobs import JobBrief, JobOffer, JobsKnown
 from mesh.wire.ledger import Activity, ClaimSet, Entry, LedgerDelta, ResultFact
 from tests.support.sched_bench import ME, Bench, log_run, sent
+from tests.support.soak import scaled
 from tools.sim.farm import job_id, manifest
 
 A = NodeId(b"a" * 32)
@@ -162,7 +163,7 @@ def waiting_jobs(count: int, policy: JobPolicy) -> Bench:
 
 @pytest.mark.parametrize("policy", [JobPolicy(paused=True), JobPolicy()], ids=["paused", "queued"])
 def test_a_node_does_as_much_for_each_of_many_jobs_as_for_each_of_few(policy: JobPolicy) -> None:
-    few, many = 50, 400
+    few, many = 50, scaled(200, 400)
     benches = [waiting_jobs(count, policy) for count in (few, many)]
     of_few, of_many = (lines_of(lambda bench=bench: bench.wait(2.0)) for bench in benches)  # type: ignore[misc]
     assert of_many / many <= MORE * of_few / few
