@@ -21,7 +21,9 @@ from tools.releases.install import install_all
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
 _OF_BLENDER = ("addon", "blender")
-REAL_NODES = ("journeys", "integration", "security", "migration", "releases")
+END_TO_END = ("journeys", "security")
+"""These run with the system tests. They start about a hundred real nodes, and some need root."""
+REAL_NODES = ("integration", "migration", "releases")
 """The folders that the run with a network starts with.
 
 Their files take longest. Their renderers also compile the kernels once under a lock, whereas tests that render in their
@@ -67,7 +69,7 @@ def apart() -> tuple[str, ...]:
 def groups() -> tuple[list[str], list[str]]:
     """pytest's arguments for the tests that use the network and for those that compute. Every file is in one group."""
     everything = {path.relative_to(TESTS).parts[0] for path in TESTS.rglob("test_*.py")}
-    others = sorted(everything - {*REAL_NODES, *COMPUTE, SYSTEM.name})
+    others = sorted(everything - {*END_TO_END, *REAL_NODES, *COMPUTE, SYSTEM.name})
     return [str(TESTS / name) for name in (*REAL_NODES, *others)], [str(TESTS / name) for name in COMPUTE]
 
 
@@ -103,9 +105,11 @@ def main(arguments: Sequence[str]) -> int:
         install_all()
         wheelhouse.prepare()
         blender, others = system_groups()
+        folders = (str(TESTS / name) for name in END_TO_END)
+        status = subprocess.run([*apart(), *run, *_workers(3), *folders], check=False).returncode
         if not apart():
-            return subprocess.run([*run, str(SYSTEM)], check=False).returncode
-        return side_by_side([*apart(), *run, *blender], [*apart(), *run, *others])
+            return subprocess.run([*run, str(SYSTEM)], check=False).returncode or status
+        return side_by_side([*apart(), *run, *blender], [*apart(), *run, *others]) or status
     talking, computing = groups()
     return side_by_side([*apart(), *run, *_workers(3), *talking], ["nice", *run, *_workers(2), *computing])
 
