@@ -24,10 +24,10 @@ reference: $(READY) ## regenerate the pages on commands, settings and the API in
 screenshots: $(READY) ## take the manual's screenshots again; needs Debian's blender, xvfb and ffmpeg
 	$(PYTHON) -m tools.screenshots
 
-test: $(READY)   ## all tests, with a sample of their seeds
+test: $(READY)   ## the test suite, with a sample of its seeds
 	$(PYTHON) -m tools.tests
 
-test-system: $(READY)  ## tests that need Debian packages or root, which it installs where it may
+test-system: $(READY)  ## journeys, attacks, and tests that need root or Debian packages, which it installs
 	sh tools/system_packages.sh
 	$(PYTHON) -m tools.tests system
 
