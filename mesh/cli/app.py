@@ -180,7 +180,7 @@ def program(debug: bool) -> None:
 
     \b
     Start a node on every machine:   mesh join
-    Submit from any of them:         mesh submit scene.glb --frames 1-240
+    Submit from any of them:         mesh submit shot.blend
     Watch the progress:              mesh status
     Download frames elsewhere:       mesh collect JOB
     """

@@ -20,7 +20,7 @@ def leave() -> None:
     """
     with connect() as client:
         client.leave()
-    click.echo("This machine has left the mesh. Run `mesh join` to rejoin.")
+    click.echo("The node has stopped. This machine is still a member: run `mesh join` to start it again.")
 
 
 @click.command(cls=MeshCommand)

@@ -222,6 +222,8 @@ def submit(
     Ctrl-C asks whether to detach from the job or cancel it. If no node is running on this machine, the command starts a
     temporary one, so it works without any setup.
 
+    Each renderer has its own options. To list them, name a scene: `mesh submit shot.blend --help`.
+
     With --wait-for-files, you can submit a job before its scene exists. The node on this machine watches for the missing
     files, even after this command exits, and starts the job when they are complete. On this machine, `mesh jobs` shows what
     the job is waiting for, and `mesh cancel` cancels it.

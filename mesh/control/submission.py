@@ -46,7 +46,7 @@ class BadJobName(MeshError):
 
 
 class NoSceneFile(MeshError):
-    """There is no scene file {file}. Check the path. If the file does not exist yet, submit it with --wait-for-files."""
+    """There is no scene file {file}. Check the path and the file extension. If the file does not exist yet, submit it with --wait-for-files and --frames."""
 
     kind = "NoSceneFile"
     exit_code = ExitCode.USAGE
@@ -140,9 +140,11 @@ def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str)
 
 
 def engine_of(scene: Path) -> Engine[Any]:
-    """The engine for this type of scene file. Raises SceneIsFolder, NoEngineFor."""
+    """The engine for this type of scene file. Raises SceneIsFolder, NoSceneFile, NoEngineFor."""
     if scene.is_dir():
         raise SceneIsFolder(file=scene)
+    if not scene.suffix and not scene.exists():
+        raise NoSceneFile(file=scene)
     return engine_for(scene)
 
 

@@ -79,8 +79,9 @@ def migrate_jobs(paths: Paths, cache: CacheConfig, me: NodeId, backup: Path) -> 
     rename_compressed_blocks(blocks)
     with BlockStore(blocks, _NO_CAP, damaged=logger.warning) as store:
         if found is not None:
-            logger.warning(
-                "Migrating %s and their frames from an earlier release.", plural(len(found), "job")
+            level = logging.WARNING if found else logging.INFO  # the user is told only if it may take a while
+            logger.log(
+                level, "Migrating %s and their frames from an earlier release.", plural(len(found), "job")
             )
             rows = list(_converted(found, me, store))
             store.flush()

@@ -55,15 +55,16 @@ def first_roster(founder: Founder, new_issuer: x509.Certificate, invites: Path) 
         return Statement(Deed.ADMITTED, node_id_of(key), me, now_ms, name, key, invite, role)
 
     grant = Statement(Deed.GRANTED, node_id_of(me), root, now_ms, founder.name, behind=me)
+    issuers = {f"{founder.name}'s old signing key": founder.old_issuer, founder.name: new_issuer}
     grants = [
-        replace(grant, key=key_in(one), certificate=der(one)) for one in (founder.old_issuer, new_issuer)
+        replace(grant, name=name, key=key_in(one), certificate=der(one)) for name, one in issuers.items()
     ]
     own = [admission(me, founder.name, b"")]
     for invite in _invites(invites, key_in(founder.old_issuer)):
         if invite.expires_ms > now_ms:
             invitation = Statement(Deed.INVITED, invite.key, me, now_ms, role=role)
             own.append(replace(invitation, uses=invite.uses, until_ms=invite.expires_ms))
-        # A member's name becomes known when its certificate is renewed (`Admitting.may_renew`).
+        # A member's name becomes known when its certificate is renewed (`Admission.may_renew`).
         own += [admission(key, short(node_id_of(key)), invite.key) for key in invite.used_by]
     signed = (
         *(_signed(one, founder.root_key) for one in grants),

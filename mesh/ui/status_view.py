@@ -253,6 +253,8 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0) -> Render
         cells: list[RenderableType] = [Text(job.short, QUIET), Text(job.name)]
         if wide:
             safe = Text("yes", "green") if job.durable else Text("not yet", "yellow")
+            if job.state in ENDED and not job.durable:  # only the scenes of unfinished jobs are copied
+                safe = Text("–", QUIET)
             cells += [Text(job.submitter), ", ".join(picture(job.width, job.height, job.samples)), safe]
         if width >= _WIDEST:
             cells.append(f"{job.usage:.1f}" if job.usage > 0 else "")

@@ -50,6 +50,12 @@ def nothing() -> None:
         (nothing, ["nowhere.glb"], ExitCode.USAGE, "There is no scene file nowhere.glb."),
         (
             nothing,
+            ["triangle"],
+            ExitCode.USAGE,
+            "There is no scene file triangle. Check the path and the file extension.",
+        ),
+        (
+            nothing,
             ["triangle.bin"],
             ExitCode.USAGE,
             "triangle.bin is not a supported scene file",

@@ -101,7 +101,9 @@ def test_without_being_told_to_wait_submit_says_how_to(mesh: Mesh, node: FakeSer
         "If the files are still being written, submit it with --wait-for-files."
     )
     outcome = mesh("submit", "nothing.gltf")
-    assert one_sentence(outcome).endswith("If the file does not exist yet, submit it with --wait-for-files.")
+    assert one_sentence(outcome).endswith(
+        "If the file does not exist yet, submit it with --wait-for-files and --frames."
+    )
     assert not node.requests
 
 

@@ -101,6 +101,17 @@ def test_a_finished_job_collects_with_the_same_bytes(farm, name, job, tmp_path):
     assert digests(tmp_path) == farm.facts["files"][job]
 
 
+def test_the_log_names_only_real_nodes_and_has_no_line_twice(farm):
+    with farm.nodes["founder"].connect() as founder:
+        lines = [
+            entry.what for entry in founder.log() if "admitted" in entry.what or "an admin" in entry.what
+        ]
+    assert len(set(lines)) == len(lines) >= 3
+    assert all(
+        "founder's invite" in line or "with the invite" in line for line in lines if "admitted" in line
+    )
+
+
 def test_members_hold_certificates_of_the_current_format(farm):
     for name in NODES:
         farm.wait_until(name, lambda name=name: load(farm.nodes[name].paths.identity).format1_issuer is None)

@@ -310,3 +310,9 @@ def test_names_are_shown_as_they_are_whatever_rich_could_read_in_them() -> None:
     assert all(name in status for name in (job.name, job.submitter, node.name, node.site, "e [u]"))
     for view in (render_progress(job, mesh, (), 0, "out", 100), shares_table(job)):
         assert node.name in "".join(text(view, 100))
+
+
+@pytest.mark.parametrize(("done", "awaited"), [(3, True), (24, False)])
+def test_copies_of_a_scene_are_awaited_only_while_its_job_is_unfinished(done: int, awaited: bool) -> None:
+    status = replace(busy_mesh(), jobs=(job_status(done=done, durable=False),))
+    assert ("not yet" in "\n".join(text(render_status(status, 160, 60), 160))) is awaited

@@ -233,6 +233,8 @@ class EventFormatter:
                 return f"{who} withdrew the invite {short(NodeId(one.subject))}"
             case Deed.ADMITTED if not one.invite:
                 return f"{one.name} created the mesh"
+            case Deed.ADMITTED if not one.behind:  # migrated from b57ee70, which did not record the inviter
+                return f"{who} admitted {one.name} with the invite {short(NodeId(one.invite))}"
             case Deed.ADMITTED:
                 inviter = self._node(node_id_of(one.behind))
                 return f"{who} admitted {one.name} with {inviter}'s invite {short(NodeId(one.invite))}"

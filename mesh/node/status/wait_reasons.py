@@ -105,9 +105,7 @@ class WaitReasons:
     def steered_on(self, submitter: NodeId) -> str:
         """Name the nodes that can manage the jobs of `submitter`. Returns an empty string if this node
         can."""
-        return (
-            "" if self.steers(submitter) else f"{self.node_name(submitter)}, or a node that can invite others"
-        )
+        return "" if self.steers(submitter) else f"{self.node_name(submitter)} or an admin node"
 
     def _behind(self, view: JobView, behind: QueueView) -> str:
         """Explain which jobs occupy the nodes, how far they are, and which rule puts them first."""
