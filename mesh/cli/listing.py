@@ -97,7 +97,7 @@ def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int |
                 f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
             )
     elif choice == JobChoice():
-        click.echo("No jobs yet. Submit one: mesh submit scene.glb --frames 1-24")
+        click.echo("No jobs yet. Submit one: mesh submit shot.blend")
     else:
         click.echo("No job matches. `mesh jobs` lists all jobs.")
 

@@ -42,7 +42,7 @@ def warrant_in(certificate: x509.Certificate) -> bytes:
     try:
         found = certificate.extensions.get_extension_for_oid(WARRANT_OID).value
     except x509.ExtensionNotFound:
-        raise Untrusted("the certificate carries no warrant; an earlier version made it") from None
+        raise Untrusted("the certificate carries no warrant; an earlier release issued it") from None
     if not isinstance(found, x509.UnrecognizedExtension) or len(found.value) not in (SIZE, SIZE - 1):
         raise Untrusted("the certificate's warrant is not one this version reads")
     return found.value if len(found.value) == SIZE else from_format1(found.value)

@@ -142,7 +142,7 @@ def from_numbers(numbers: Sequence[int]) -> FrameSet:
         end = start + (length - 1) * step + 1
         count += length
         if gap < 0 or length < 1 or step < 1 or end > MAX_FRAME + 1 or count > MAX_FRAMES:
-            raise ValueError("a frame set beyond its bounds")
+            raise ValueError("a frame set that is out of range")
         ranges.append(range(start, end, step))
     return FrameSet(ranges)
 

@@ -20,7 +20,7 @@ _AT_ONCE = 1 << 22
 
 
 class OcioUnusable(MeshError):
-    """The colour configuration {config} cannot be used: {reason}. Give --ocio another, or leave it away."""
+    """The colour configuration {config} cannot be used: {reason}. Choose another file with --ocio, or omit that option."""
 
     exit_code = ExitCode.USAGE
 
@@ -30,17 +30,18 @@ def checked(wanted: OcioView) -> tuple[str, str, str]:
     config = OpenImageIO.ColorConfig(wanted.config)
     displays = list(config.getDisplayNames())
     if config.geterror() or not displays:
-        raise OcioUnusable(config=wanted.config, reason="it cannot be read, or shows nothing")
+        raise OcioUnusable(config=wanted.config, reason="it cannot be read, or defines no display")
     display = wanted.display or config.getDefaultDisplayName()
     if display not in displays:
         raise OcioUnusable(
-            config=wanted.config, reason=f"it has no display {display!r}, but {', '.join(displays)}"
+            config=wanted.config,
+            reason=f"it has no display {display!r}; its displays are {', '.join(displays)}",
         )
     views = list(config.getViewNames(display))
     view = wanted.view or config.getDefaultViewName(display)
     if view not in views:
         raise OcioUnusable(
-            config=wanted.config, reason=f"{display} has no view {view!r}, but {', '.join(views)}"
+            config=wanted.config, reason=f"{display} has no view {view!r}; its views are {', '.join(views)}"
         )
     return display, view, _rec709_of(config, wanted.config)
 

@@ -54,7 +54,7 @@ class FrameIncomplete(MeshError):
 
 
 class FormatUnknown(MeshError):
-    """{path} has an ending that no image format here has. Use .exr or .png."""
+    """{path} has an unsupported file extension. Use .exr or .png."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -104,7 +104,7 @@ def render_status(status: MeshStatus, width: int, height: int | None = None) -> 
             Text(),
         ]
     else:
-        parts += [Text(" No jobs yet. Submit one: mesh submit scene.glb --frames 1-24", QUIET), Text()]
+        parts += [Text(" No jobs yet. Submit one: mesh submit shot.blend", QUIET), Text()]
     if events:
         parts.append(Padding(Group(*(event_line(event) for event in events)), (0, 1)))
     return Group(*parts)

@@ -255,8 +255,8 @@ def test_a_view_of_ocio_is_the_same_however_many_rows_are_shown_at_once(
     ("wanted", "hint"),
     [
         (OcioView("none.ocio"), "cannot be read"),
-        (OcioView("ocio://default", "Screen"), "no display 'Screen', but sRGB - Display"),
-        (OcioView("ocio://default", "", "Pretty"), "no view 'Pretty', but ACES"),
+        (OcioView("ocio://default", "Screen"), "no display 'Screen'; its displays are sRGB - Display"),
+        (OcioView("ocio://default", "", "Pretty"), "no view 'Pretty'; its views are ACES"),
     ],
 )
 def test_what_an_ocio_configuration_lacks_is_said_with_what_it_has(wanted: OcioView, hint: str) -> None:

@@ -23,7 +23,7 @@ _HOW_DOWN = {
     gossip.DownReason.DEAD: "died: it stopped answering",
     gossip.DownReason.LEFT: "left the mesh",
     gossip.DownReason.REPLACED: "restarted",
-    gossip.DownReason.REMOVED: "is gone: an admin removed it",
+    gossip.DownReason.REMOVED: "was removed by an admin",
     gossip.DownReason.LOST: "was forgotten: it has been unreachable for too long",
 }
 
@@ -162,7 +162,7 @@ class EventFormatter:
                 text = f"{self._node(node)} sent conflicting records of {self._job(job)} to different nodes; its further records of that job are ignored"
                 self._event_log.say("log-contradicted", text, node=node, job=job)
             case sched.PixelsLost(job=job, results=results):
-                text = f"{count(results, 'result')} of {self._job(job)} can no longer be read from this disk; others hold copies, or render them again"
+                text = f"{count(results, 'result')} of {self._job(job)} can no longer be read from this disk; other nodes have copies or will render them again"
                 self._event_log.say("pixels-lost", text, job=job)
             case sched.ResultsAway(job=job, frames=frames, nodes=nodes, seconds=seconds):
                 names = listed(map(self._node, nodes))
@@ -239,7 +239,7 @@ class EventFormatter:
                 inviter = self._node(node_id_of(one.behind))
                 return f"{who} admitted {one.name} with {inviter}'s invite {short(NodeId(one.invite))}"
             case Deed.ROTATED:
-                return f"{who} replaced the mesh key; this is number {one.uses}"
+                return f"{who} replaced the mesh key with key number {one.uses}"
             case _:
                 return f"{who} changed the mesh in a way that needs a newer release ({one.deed})"  # type: ignore[unreachable]
 

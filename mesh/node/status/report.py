@@ -252,7 +252,7 @@ def job_status(node: Node, view: JobView, told: WaitReasons | None = None) -> Jo
         distrusted=tuple(map(node.directory.node_name, view.distrusted)),
         verdicts=tuple(verdict for one in view.distrusted for verdict in verdicts(node, one)),
         left_out=tuple(
-            f"{site_words(site)}: the scene would take {duration(seconds)} more to get there, longer than the job"
+            f"{site_words(site)}: the scene would take {duration(seconds)} more to arrive, which is longer than the job needs"
             for site, seconds in view.too_far
         ),
         checked=view.checked,
