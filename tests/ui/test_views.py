@@ -192,7 +192,7 @@ def test_what_does_not_fit_is_counted() -> None:
 
 
 def test_a_mesh_without_jobs_says_how_to_submit_one() -> None:
-    assert any("mesh submit scene.glb" in line for line in text(render_status(mesh_status(), 80, 24), 80))
+    assert any("mesh submit shot.blend" in line for line in text(render_status(mesh_status(), 80, 24), 80))
 
 
 def test_the_progress_of_a_job_names_who_renders_what() -> None:
