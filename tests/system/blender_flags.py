@@ -74,7 +74,7 @@ with saved("folders") as scene:
         tree.links.new(tree.nodes["Render Layers"].outputs[0], files.inputs[0])
 
 with saved("strips") as shot:
-    for name in ("plain", "speed", "camera", "size", "exactly one"):
+    for name in ("plain", "speed", "camera", "resolution", "exactly one"):
         edit = shot.copy()
         edit.name, edit.use_fake_user = name, True
         strips = edit.sequence_editor_create().strips
@@ -83,7 +83,7 @@ with saved("strips") as shot:
             strips.new_effect("slowly", "SPEED", 2, 1, frame_end=2, input1=shown)
         elif name == "camera":
             shown.scene_camera = shot.camera
-        elif name == "size":
+        elif name == "resolution":
             edit.render.resolution_percentage = 50
         elif name == "exactly one":
             strips.new_scene("again", shot, 2, 1)

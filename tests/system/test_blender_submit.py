@@ -144,7 +144,7 @@ def test_strips_that_ask_for_another_picture_of_the_scene_keep_it_whole(
 ) -> None:
     """Each scene is called by words of its reason."""
     with Program(str(blender), "inspect", tmp_path) as program:
-        for scene in ("plain", "speed", "camera", "size", "exactly one"):
+        for scene in ("plain", "speed", "camera", "resolution", "exactly one"):
             facts = program.ask("look", file=str(scenes / "strips.blend"), wishes={"scene": scene})
 
             assert [scene in why for why in facts["whole"]] == ([] if scene == "plain" else [True])

@@ -102,7 +102,7 @@ def test_a_version_is_blamed_for_whole_frames_only_where_another_would_cut_them(
     debians: Path, tmp_path: Path
 ) -> None:
     with Program(str(debians), "inspect", tmp_path) as program:
-        for name, why in (("eevee", "a renderer other than Cycles"), ("stamped", "from 4.2 on")):
+        for name, why in (("eevee", "a renderer other than Cycles"), ("stamped", "needs at least 4.2")):
             assert why in program.ask("look", file=str(tmp_path / f"{name}.blend"), wishes={})["whole"][0]
 
 
