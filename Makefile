@@ -27,7 +27,7 @@ screenshots: $(READY) ## take the manual's screenshots again; needs Debian's ble
 test: $(READY)   ## the test suite, with a sample of its seeds
 	$(PYTHON) -m tools.tests
 
-test-system: $(READY)  ## journeys, attacks, and tests that need root or Debian packages, which it installs
+test-system: $(READY)  ## end-to-end tests, and those that need root or Debian packages, which it installs
 	sh tools/system_packages.sh
 	$(PYTHON) -m tools.tests system
 
@@ -43,6 +43,7 @@ format: $(READY) ## what ruff can mend by itself
 soak: soak-tests soak-simulated soak-real  ## many seeds, every planted bug, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY)
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
+	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests end-to-end
 soak-simulated: $(READY)
 	$(PYTHON) -m tools.seeds --last $(or $(SEEDS),10000)
 	$(PYTHON) -m tools.simulate all --seeds 1-20 --jobs 2

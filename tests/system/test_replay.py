@@ -1,4 +1,7 @@
-"""One sample traced again: the very path that was rendered, told so that its numbers add up."""
+"""A replayed sample is the path that was rendered, and its numbers add up.
+
+Replaying compiles a second variant of the path tracer, which takes too long for `make test`.
+"""
 
 from __future__ import annotations
 
