@@ -215,6 +215,10 @@ class Computer:
         (folder / "sitecustomize.py").write_text(program)
         self.environment = {**self.environment, "PYTHONPATH": str(folder)}
 
+    def has_new_pixel_version(self) -> None:
+        """From now on it runs a release whose built-in renderer produces other pixels."""
+        self._pretends("from mesh.engines.builtin import pins\npins.PIXEL_VERSION += 1\n")
+
     def has_upgraded(self, library: str) -> None:
         """From now on its commands find a newer version of `library` installed, which is the same in all but number."""
         folder = self.folder / "upgraded"

@@ -50,14 +50,26 @@ def test_a_job_goes_on_whatever_becomes_of_its_machine(tmp_path: Path) -> None:
         assert ada.files("alone").items() <= frames.items()
 
 
+def test_a_job_continues_after_the_upgrade_of_a_library_that_changes_no_pixel(tmp_path: Path) -> None:
+    with computers(tmp_path, "ada") as (ada,):
+        ada.joins("mesh join --found")
+        ada.does("mesh submit scene.glb --frames 1-2 --resolution 96x64 --samples 4 --paused --detach")
+        ada.dies()
+        ada.has_upgraded("DracoPy")
+        ada.joins()
+        ada.does("mesh resume scene")
+        ada.does("mesh collect scene")
+        assert len(ada.files("renders")) == 4
+
+
 def test_after_an_upgrade_of_the_renderer_a_job_says_how_it_is_rendered_anew(tmp_path: Path) -> None:
     with computers(tmp_path, "ada") as (ada,):
         # given a job that waits
         ada.joins("mesh join --found")
         ada.does("mesh submit scene.glb --frames 1-2 --resolution 96x64 --samples 4 --paused --detach")
-        # when its machine comes back with another version of a library that pixels depend on
+        # when its machine comes back with a renderer that produces other pixels
         ada.dies()
-        ada.has_upgraded("DracoPy")
+        ada.has_new_pixel_version()
         ada.joins()
         ada.does("mesh resume scene")
         # then it says so, and with what it proposes the frames come
