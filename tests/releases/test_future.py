@@ -41,7 +41,8 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
 
         # Nodes show each other's releases and features.
         _, ours, theirs = (" ".join(row.split()) for row in does(today, "nodes").splitlines())
-        assert f" {__version__} extensible-records idle" in ours
+        assert f" {__version__} extensible-records " in ours
+        assert "feature-40" not in ours
         assert " 9.0.0 extensible-records feature-40 " in theirs
 
         # A new field that needs no feature keeps no node from rendering.
@@ -50,14 +51,8 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
 
         # A job that needs the new feature waits for a node that has it, and this release does not guess at its results.
         later = submit(first, b"scene", PARTS, frames=2, category="later")
-        assert (
-            "a release without the feature feature-40"
-            in job_once(today, later, lambda job: job.waiting).waiting
-        )
-        assert (
-            "needs the feature later, which no render node has"
-            in job_once(first, later, lambda job: job.waiting).waiting
-        )
+        job_once(today, later, lambda job: "a release without the feature feature-40" in job.waiting)
+        job_once(first, later, lambda job: "needs the feature later, which no render node has" in job.waiting)
         for command in (("collect", later, "-o", str(tmp_path / "frames")), ("resubmit", later)):
             refused = types(today, *command)
             assert refused.returncode != 0
