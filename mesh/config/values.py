@@ -20,6 +20,11 @@ DEFAULT_PORT = 7401
 Reader = Callable[[object], Any]
 
 
+def setting(default: Any, read: Reader) -> Any:
+    """Declare a field of a settings table, with its default and its reader."""
+    return field(default=default, metadata={"read": read})
+
+
 def text(pattern: str, allowed: str) -> Reader:
     compiled = re.compile(pattern)
 

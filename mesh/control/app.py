@@ -28,7 +28,8 @@ from mesh.control.convert import BadValue, from_json, to_json
 from mesh.control.errors import BadRequest, TooLarge
 from mesh.control.handlers import Call
 from mesh.control.openapi import document
-from mesh.control.routes import BYTES, DOCUMENT_PATH, EVENTS_PATH, PATH_PATTERNS, ROUTES, Query, Route
+from mesh.control.route import BYTES, Query, Route
+from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, PATH_PATTERNS, ROUTES
 from mesh.control.service import MeshService
 from mesh.errors import ExitCode, MeshError
 

@@ -8,15 +8,13 @@ from enum import Enum
 import mesh
 from mesh.control.bodies import ErrorAnswer
 from mesh.control.convert import Json, schema
+from mesh.control.route import BYTES, Query, Route
 from mesh.control.routes import (
-    BYTES,
     EVENTS_ABOUT,
     EVENTS_ANSWER,
     EVENTS_PATH,
     PATH_PATTERNS,
     ROUTES,
-    Query,
-    Route,
 )
 
 _DESCRIPTION = (

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable
-from dataclasses import dataclass
-from typing import Any
-
 from mesh.control import handlers
 from mesh.control.bodies import (
     LONG_WAIT,
@@ -39,43 +35,11 @@ from mesh.control.bodies import (
     Withdrawal,
     Withdrawn,
 )
-from mesh.control.handlers import Call
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
+from mesh.control.route import BYTES, Query, Route
 from mesh.control.terms import JobChange
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import EventStatus, JobState, JobStatus, MeshStatus, NodeStatus
-
-Handler = Callable[[Call], Awaitable[object]]
-BYTES = AsyncIterator[bytes]
-"""As a route's body or answer: application/octet-stream, not JSON."""
-
-
-@dataclass(frozen=True, slots=True)
-class Query:
-    """A query parameter. A number must be from `low` to `high`. An enum takes a comma-separated list of its values."""
-
-    name: str
-    kind: type
-    default: Any
-    about: str
-    low: float = 0
-    high: float = float(2**53)
-
-
-@dataclass(frozen=True, slots=True)
-class Route:
-    operation: str
-    """The OpenAPI `operationId`. Generated clients name their methods after it, so a released one never changes."""
-    method: str
-    path: str
-    about: str
-    handler: Handler
-    answer: Any
-    query: tuple[Query, ...] = ()
-    body: Any = None
-    legacy_body: Any = None
-    """The body's form in release b57ee70, which has `settings` in place of `options`."""
-
 
 _JOB = "a job's ID, a prefix of it, or the job's name"
 _WAIT = Query("wait", float, LONG_WAIT, "How long to wait for the data, in seconds.", high=LONG_WAIT)

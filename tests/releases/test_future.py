@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from mesh import __version__
 from mesh.control.bodies import JobAction
 from mesh.engines.sleep import Options, Sleep
+from mesh.model.features import SUPPORTED, feature_names
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from tests.security.people import does, ended, is_over, job_once, log_of, make_admin, submit, told, types
@@ -41,9 +42,9 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
 
         # Nodes show each other's releases and features.
         _, ours, theirs = (" ".join(row.split()) for row in does(today, "nodes").splitlines())
-        assert f" {__version__} extensible-records " in ours
+        assert f" {__version__} {' '.join(feature_names(SUPPORTED))} " in ours
         assert "feature-40" not in ours
-        assert " 9.0.0 extensible-records feature-40 " in theirs
+        assert f" 9.0.0 {' '.join(feature_names(SUPPORTED))} feature-40 " in theirs
 
         # A new field that needs no feature keeps no node from rendering.
         noted = submit(first, b"scene", PARTS, frames=2, category="noted")

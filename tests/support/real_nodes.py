@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable
 
 from mesh.control.client import Client
 from mesh.model.status import JobState, JobStatus, MeshStatus
 
-PATIENCE = 150.0
-"""Seconds after which a wait is given up: a mistake, never a matter of speed."""
+PATIENCE = float(os.environ.get("MESH_TEST_PATIENCE", "150"))
+"""Seconds after which a wait fails. It is long enough for any machine; lower it to see a failure sooner while debugging."""
 
 
 def wait_for(client: Client, wanted: Callable[[MeshStatus], bool]) -> MeshStatus:

@@ -1,0 +1,40 @@
+"""How one endpoint of the control API is described. `routes.py` lists them all."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass
+from typing import Any
+
+from mesh.control.handlers import Call
+
+Handler = Callable[[Call], Awaitable[object]]
+BYTES = AsyncIterator[bytes]
+"""As a route's body or answer: application/octet-stream, not JSON."""
+
+
+@dataclass(frozen=True, slots=True)
+class Query:
+    """A query parameter. A number must be from `low` to `high`. An enum takes a comma-separated list of its values."""
+
+    name: str
+    kind: type
+    default: Any
+    about: str
+    low: float = 0
+    high: float = float(2**53)
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    operation: str
+    """The OpenAPI `operationId`. Generated clients name their methods after it, so a released one never changes."""
+    method: str
+    path: str
+    about: str
+    handler: Handler
+    answer: Any
+    query: tuple[Query, ...] = ()
+    body: Any = None
+    legacy_body: Any = None
+    """The body's form in release b57ee70, which has `settings` in place of `options`."""
