@@ -1,0 +1,7 @@
+"""The steps of `mesh submit`. The command and its options are declared in `mesh/cli/submit.py`.
+
+command    adds the renderer's own options to the command, and reports what Ctrl-C left behind
+flags      the parsed options, which apply to every scene
+planning   inspects one scene and checks its output, before anything is uploaded
+sending    uploads and submits the planned jobs, then detaches from them or follows them
+"""

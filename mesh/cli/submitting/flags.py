@@ -1,0 +1,67 @@
+"""The parsed options of submit."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from mesh.cli.collect import existing_policy
+from mesh.cli.look import read_look
+from mesh.cli.terms import read_terms
+from mesh.control.outputs import Format
+from mesh.control.terms import JobTerms
+from mesh.engines.protocol import Existing
+from mesh.errors import Mistakes
+from mesh.model.frames import parse_frames
+from mesh.model.look import Look
+
+
+@dataclass(frozen=True, slots=True)
+class SubmitFlags:
+    """The options of one command, which apply to each of its scenes."""
+
+    frames: tuple[int, ...] | None
+    resolution: tuple[int, int] | None
+    engine: str | None
+    name: str
+    wait_for_files: bool
+    allow_missing: bool
+    allow_outside: bool
+    detach: bool
+    terms: JobTerms
+    output: str | None
+    formats: tuple[Format, ...]
+    look: Look
+    existing: Existing
+    as_json: bool
+    given: Mapping[str, Any]
+    """All parameters as click parsed them, including the renderer's own options."""
+
+
+def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
+    """Parse the options. An invalid one is added to `mistakes` and replaced by a default, so that checking can continue."""
+    frames, look, existing = None, Look(), Existing.SKIP
+    with mistakes:
+        frames = None if given["frames"] is None else parse_frames(given["frames"])
+    with mistakes:
+        look = read_look(given)
+    with mistakes:
+        existing = existing_policy(given["overwrite"], given["skip_existing"])
+    return SubmitFlags(
+        frames=frames,
+        resolution=given["resolution"],
+        engine=given["engine"],
+        name=given["name"],
+        wait_for_files=given["wait_for_files"],
+        allow_missing=given["allow_missing"],
+        allow_outside=given["allow_outside"],
+        detach=given["detach"],
+        terms=read_terms(given),
+        output=given["output"],
+        formats=given["formats"],
+        look=look,
+        existing=existing,
+        as_json=given["as_json"],
+        given=given,
+    )
