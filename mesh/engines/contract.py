@@ -268,6 +268,10 @@ class Engine(ABC, Generic[Options]):
     """False only if its scenes are pure data. An engine that runs programs is disabled on machines without a sandbox,
     unless their owner allows it.
     """
+    renders_in_child: ClassVar[bool] = False
+    """True if only child programs, and never the renderer process itself, run a scene's code. Programs started by
+    `mesh.engines.programs.run` can then read their own `/proc/self`, which Blender and GPU drivers need.
+    """
     retraces: ClassVar[bool] = False
     """It can report the path of one sample: see `retrace`."""
 

@@ -50,11 +50,11 @@ def run(
     """
     name = Path(command[0]).name
     try:
-        process = subprocess.Popen(
+        process = processes.start(
             command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
         )
     except OSError as error:
-        raise ProgramMissing(program=name, reason=error.strerror) from error
+        raise ProgramMissing(program=name, reason=error.strerror or error) from error
     said: list[str] = [""]
 
     def hear(line: str) -> None:

@@ -202,10 +202,13 @@ class Sandbox(Protocol):
     def confinement(self) -> Confined:
         """Return the protections that `confine` would apply on this machine."""
 
-    def confine(self, read: Iterable[Path], write: Iterable[Path]) -> Confined:
+    def confine(self, read: Iterable[Path], write: Iterable[Path], *, programs: bool = False) -> Confined:
         """Restrict this process and its descendants to these paths and the usual system files, without a network.
 
         The process must have a single thread. If this raises, the caller must not render.
+
+        Set `programs` if scenes are opened only by programs that `processes.start` starts, never by this process.
+        Each of those programs can then inspect itself, for example to read its own memory map.
         """
 
     def can_wrap(self) -> bool:

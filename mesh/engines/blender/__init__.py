@@ -31,6 +31,7 @@ class Blender(Engine[Options]):
     )
     knows_frames = True
     writes_files = True
+    renders_in_child = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
         from mesh.engines.blender.builds import known

@@ -64,6 +64,7 @@ class Command(Engine[Options]):
         "room.pov --engine command --template povray --set quality=11 --with textures --frames 1-240",
     )
     writes_files = True
+    renders_in_child = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
         found = []

@@ -8,14 +8,23 @@ import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from mesh.system.interface import Redirect
+    from mesh.system.linux.launcher import Launcher
 
 STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGTERM)
+
+_launchers: list[Launcher] = []
+"""The launcher of this process, once it is sandboxed with one."""
+
+
+def start_through(launcher: Launcher) -> None:
+    _launchers.append(launcher)
 
 
 def start(
@@ -29,7 +38,8 @@ def start(
     detached: bool = False,
     inherit: Sequence[int] = (),
 ) -> subprocess.Popen[bytes]:
-    return subprocess.Popen(
+    popen = partial(
+        subprocess.Popen,
         command,
         stdin=stdin,
         stdout=stdout,
@@ -37,8 +47,8 @@ def start(
         env=env,
         cwd=cwd,
         start_new_session=detached,
-        pass_fds=inherit,
     )
+    return _launchers[-1].start(popen, inherit) if _launchers else popen(pass_fds=inherit)
 
 
 def kill(process: subprocess.Popen[bytes]) -> None:

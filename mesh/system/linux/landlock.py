@@ -1,0 +1,95 @@
+"""The Landlock system calls, which limit the files that a thread and its descendants can open.
+
+Each ruleset that a thread enforces adds a layer, and an access needs the permission of every layer.
+
+    https://docs.kernel.org/userspace-api/landlock.html
+"""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import stat
+import struct
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.system.linux.seccomp import checked, libc
+
+_CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
+_VERSION = 1  # LANDLOCK_CREATE_RULESET_VERSION
+_BENEATH = 1  # LANDLOCK_RULE_PATH_BENEATH
+
+_EXECUTE, _WRITE_FILE, _READ_FILE, _TRUNCATE, _IOCTL = 1 << 0, 1 << 1, 1 << 2, 1 << 14, 1 << 15
+_MAKE_DEVICES = 1 << 6 | 1 << 11
+_OF_FILES = _EXECUTE | _WRITE_FILE | _READ_FILE | _TRUNCATE | _IOCTL
+"""The rights that a rule for a single file may have."""
+
+LIST = 1 << 3
+READ = _EXECUTE | _READ_FILE | LIST
+OVERWRITE = _WRITE_FILE | _TRUNCATE
+"""Writing to files that already exist."""
+WRITE = 0xFFFF & ~_MAKE_DEVICES
+"""Everything except creating device files. A renderer running as root could create one for the whole disk."""
+
+_TCP = 0b11
+_SCOPES = 0b11
+"""Limits abstract sockets and signals to the confined process and its descendants."""
+
+
+@dataclass(frozen=True, slots=True)
+class Rule:
+    """Rights to an open file, or to everything below an open folder.
+
+    The descriptor must stay open. A rule belongs to an inode, and /proc creates a new inode for a path
+    whenever Linux has dropped the old one from its cache.
+    """
+
+    descriptor: int
+    rights: int
+
+
+def version() -> int:
+    """Return the ABI version, or 0 if Landlock is unavailable."""
+    return max(0, int(libc().syscall(_CREATE_RULESET, None, ctypes.c_size_t(0), ctypes.c_uint(_VERSION))))
+
+
+def rules(paths: Iterable[Path | str], rights: int) -> Iterator[Rule]:
+    """Yield a rule for each path. Paths that do not exist here, or that the user cannot reach, are skipped."""
+    for path in paths:
+        try:
+            opened = os.open(path, os.O_PATH | os.O_CLOEXEC)
+        except (FileNotFoundError, NotADirectoryError, PermissionError):
+            continue
+        yield Rule(opened, rights if stat.S_ISDIR(os.fstat(opened).st_mode) else rights & _OF_FILES)
+
+
+class Ruleset:
+    """One layer that is being put together. All methods raise OSError."""
+
+    def __init__(self, allowed: Iterable[Rule], *, isolate: bool) -> None:
+        """If `isolate` is set, the layer also denies TCP, and signals to processes that are outside it."""
+        abi = version()
+        self._known = (1 << {1: 13, 2: 14, 3: 15, 4: 15}.get(abi, 16)) - 1
+        self._syscall = libc().syscall
+        # struct landlock_ruleset_attr grew with the versions.
+        size = 8 if abi < 4 or not isolate else 16 if abi < 6 else 24
+        attributes = struct.pack("QQQ", self._known, _TCP, _SCOPES)[:size]
+        self._descriptor = self._call(_CREATE_RULESET, attributes, ctypes.c_size_t(size), ctypes.c_uint(0))
+        for rule in allowed:
+            self.add(rule)
+
+    def add(self, rule: Rule) -> None:
+        packed = struct.pack("=Qi", rule.rights & self._known, rule.descriptor)  # landlock_path_beneath_attr
+        self._call(_ADD_RULE, ctypes.c_int(self._descriptor), _BENEATH, packed, ctypes.c_uint(0))
+
+    def enforce(self) -> None:
+        """Restrict the calling thread, and the threads and processes that it starts from now on."""
+        self._call(_RESTRICT_SELF, ctypes.c_int(self._descriptor), ctypes.c_uint(0))
+
+    def close(self) -> None:
+        os.close(self._descriptor)
+
+    def _call(self, number: int, *arguments: object) -> int:
+        return checked(self._syscall(number, *arguments), "Landlock")

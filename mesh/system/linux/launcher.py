@@ -1,0 +1,64 @@
+"""Starts the programs of a sandboxed renderer so that each can read its own entry in /proc, and no other.
+
+A Landlock rule can only name a folder that exists, and rights can never be added later. So the rule for a
+program's `/proc/PID` cannot be made when the renderer confines itself. The sandbox has two layers instead:
+
+1. The outer layer applies to the whole renderer. It has all of the sandbox's rules, and also allows /proc.
+2. The inner layer has the same rules, but allows only the process's own entry in /proc.
+
+Landlock applies to single threads. The launcher is the only thread without the inner layer. It handles no
+scene data, and each program that it starts gets an inner layer of its own before it is executed.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from typing import Any
+
+from mesh.system.linux.landlock import READ, Rule, Ruleset, rules
+
+
+def allow_own_process(ruleset: Ruleset, thread_rights: int) -> int:
+    """Allow reading /proc/self, and `thread_rights` below /proc/self/task.
+
+    Returns a descriptor that keeps both rules valid for as long as it is open.
+    """
+    process, threads = (*rules(["/proc/self"], READ), *rules(["/proc/self/task"], READ | thread_rights))
+    ruleset.add(process)
+    ruleset.add(threads)
+    os.close(process.descriptor)  # an open folder also keeps its parent in the cache
+    return threads.descriptor
+
+
+class Launcher:
+    def __init__(self, allowed: Sequence[Rule], thread_rights: int) -> None:
+        """Enforce both layers on the calling thread, which must be the only one. Raises OSError."""
+        self._allowed, self._thread_rights = allowed, thread_rights
+        with closing(Ruleset([*allowed, *rules(["/proc"], READ | thread_rights)], isolate=True)) as outer:
+            outer.enforce()
+        self._thread = ThreadPoolExecutor(1, "launcher")
+        self._thread.submit(int).result()  # creates the thread now, before the inner layer
+        with closing(Ruleset(allowed, isolate=False)) as inner:
+            allow_own_process(inner, thread_rights)
+            inner.enforce()
+
+    def start(
+        self, popen: Callable[..., subprocess.Popen[Any]], inherit: Sequence[int]
+    ) -> subprocess.Popen[Any]:
+        """Call `popen` with the arguments `pass_fds` and `preexec_fn` that confine the program. Raises OSError."""
+        # `Popen` closes unknown descriptors after `preexec_fn`, so reserve a number for the one that must stay open.
+        with closing(Ruleset(self._allowed, isolate=False)) as inner, open(os.devnull, "rb") as reserved:
+
+            def confine_child() -> None:
+                os.dup2(allow_own_process(inner, self._thread_rights), reserved.fileno())
+                inner.enforce()
+
+            kept = (*inherit, reserved.fileno())
+            try:
+                return self._thread.submit(popen, pass_fds=kept, preexec_fn=confine_child).result()
+            except subprocess.SubprocessError as error:
+                raise OSError("it could not be sandboxed") from error
