@@ -42,6 +42,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "Replace the mesh key, which encrypts gossip between nodes.",
     ),
     "leave": ("mesh.cli.members", "leave", "Stop this machine's node and hand its work to other nodes."),
+    "service": ("mesh.cli.service", "service", "Start this machine's node at boot, as a systemd service."),
     "status": ("mesh.cli.status", "status", "Show a live view of nodes, jobs and events."),
     "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show the details of one."),
     "sites": (
@@ -78,7 +79,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
 }
 
 _SECTIONS = {
-    "Nodes": ("join", "leave", "nodes", "sites", "engines"),
+    "Nodes": ("join", "leave", "service", "nodes", "sites", "engines"),
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
     "Rendering": ("submit", "collect", "status", "addon", "demo"),
     "Jobs": (

@@ -12,6 +12,7 @@ import secrets
 import time
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, ExitStack
+from functools import partial
 from itertools import count
 
 import trio
@@ -67,6 +68,7 @@ from mesh.node.presence.suspend import SuspendDetector
 from mesh.node.rendering.engine_discovery import EngineDiscovery
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.installed import Installed, why_withheld, withheld
+from mesh.node.rendering.keep_awake import keep_awake
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.data_folder import remembered_peers
 from mesh.node.storage.stores import Stores
@@ -343,6 +345,10 @@ class Node:
             nursery.start_soon(self._renewer.run)
             nursery.start_soon(self._engine_discovery.run)
             nursery.start_soon(self.prober.run)
+            if self.config.keep_awake:
+                nursery.start_soon(
+                    keep_awake, self.rendering.is_working, partial(self.event_log.warn, "may-sleep")
+                )
             task_status.started()
             await self.stopping.wait()
             nursery.cancel_scope.cancel()

@@ -13,9 +13,11 @@ Import an area and call it, without knowing the platform:
     locations    where programs and shared files are installed
     locks        file locks that end with their process
     pipes        waiting for data on a pipe
+    power        keeping the machine awake
     processes    starting and killing processes, process groups, signals
     resources    limits on memory, cores and open files; the C heap
     sandbox      confining renderers (`confined.py` describes the result, also for other nodes)
+    services     starting the node at boot (`service_types.py` describes a service)
     sockets      the local control socket, and TCP and UDP options
 
 An area is loaded when it is first imported, so a command pays only for the areas that it uses. To support another
@@ -37,9 +39,11 @@ __all__ = [
     "locations",
     "locks",
     "pipes",
+    "power",
     "processes",
     "resources",
     "sandbox",
+    "services",
     "sockets",
 ]
 
@@ -53,9 +57,11 @@ if TYPE_CHECKING:
     import mesh.system.linux.locations
     import mesh.system.linux.locks
     import mesh.system.linux.pipes
+    import mesh.system.linux.power
     import mesh.system.linux.processes
     import mesh.system.linux.resources
     import mesh.system.linux.sandbox
+    import mesh.system.linux.services
     import mesh.system.linux.sockets
     from mesh.system import interface
 
@@ -65,9 +71,11 @@ if TYPE_CHECKING:
     locations: interface.Locations = mesh.system.linux.locations
     locks: interface.Locks = mesh.system.linux.locks
     pipes: interface.Pipes = mesh.system.linux.pipes
+    power: interface.Power = mesh.system.linux.power
     processes: interface.Processes = mesh.system.linux.processes
     resources: interface.Resources = mesh.system.linux.resources
     sandbox: interface.Sandbox = mesh.system.linux.sandbox
+    services: interface.Services = mesh.system.linux.services
     sockets: interface.Sockets = mesh.system.linux.sockets
 else:
 

@@ -9,13 +9,14 @@ import signal
 import socket
 import subprocess
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from pathlib import Path
 from typing import IO, Any, BinaryIO, Protocol
 
 import trio
 
 from mesh.system.confined import Confined
+from mesh.system.service_types import ServiceDefinition, ServiceState
 
 Redirect = int | IO[Any] | None
 """A standard stream of a child process, as `subprocess.Popen` takes it."""
@@ -132,6 +133,14 @@ class Pipes(Protocol):
         """Discard standard input until it is closed."""
 
 
+class Power(Protocol):
+    def can_stay_awake(self) -> bool:
+        """Return whether this system has a way to prevent sleep."""
+
+    def awake(self, reason: str, refused: Callable[[str], None]) -> AbstractAsyncContextManager[None]:
+        """Prevent sleep within the block. If the system refuses, `refused` gets its error message."""
+
+
 class Processes(Protocol):
     STOP_SIGNALS: tuple[signal.Signals, ...]
     """The signals that ask a program to stop."""
@@ -216,6 +225,27 @@ class Sandbox(Protocol):
 
     def wrapping(self, writable: Path) -> tuple[str, ...]:
         """Return a command prefix that allows writing only under `writable`. It may be empty."""
+
+
+class Services(Protocol):
+    """Background services that run as the current user. The text of an OSError is the service manager's message."""
+
+    def available(self) -> bool:
+        """Return whether a supported service manager is running."""
+
+    def state(self, name: str) -> ServiceState | None:
+        """Return the state of this user's service of that name, or None if it is not installed."""
+
+    def install(self, service: ServiceDefinition, *, system: bool) -> None:
+        """Create or replace a service and enable it, without starting it. `system` may ask for an administrator's password."""
+
+    def start(self, service: ServiceState) -> None: ...
+
+    def stop(self, service: ServiceState) -> None:
+        """Ask the service to stop, and wait until it has."""
+
+    def remove(self, service: ServiceState) -> None:
+        """Remove a service without stopping it."""
 
 
 class Sockets(Protocol):

@@ -133,6 +133,9 @@ class RenderExecutor:
             return Stage.OPENING
         return self.host.stage
 
+    def is_working(self) -> bool:
+        return bool(self._running)
+
     def stop(self, effect: StopRender) -> None:
         running = self._running.pop(effect.attempt, None)
         if running is not None and running.started:
