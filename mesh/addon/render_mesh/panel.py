@@ -8,7 +8,7 @@ from itertools import zip_longest
 
 import bpy
 
-from . import edits, session
+from . import autostart_switch, edits, session
 from .settings import checkbox
 from .words import (
     SETTINGS,
@@ -154,6 +154,7 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
             column.label(text=settings.bl_rna.properties[name].name)
             column.prop(settings, name, text="")
         if session.session.farm.status:
+            autostart_switch.draw(self.layout)
             column = self.layout.column(align=True)
             column.operator("render_mesh.invite", icon="ADD")
             column.operator("render_mesh.leave", icon="QUIT")

@@ -161,9 +161,13 @@ class Session:
         asking = Asking(self.farm, name, path, body).begin()
         self._then(asking, lambda: then(asking.answer))
 
+    def wait_for(self, errand):
+        """Begin an errand, and show its error in the panel if it fails."""
+        self._then(errand.begin(), lambda: None)
+
     def start_node(self):
         self.word = "Starting the farm on this machine."
-        self._then(Starting(self.farm, "start").begin(), lambda: None)
+        self.wait_for(Starting(self.farm, "start"))
 
     def cancel(self, sending):
         if sending.job:

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The checkbox "Start with This Computer"."""
+
+import bpy
+
+from . import session
+from .autostart import Autostart, AutostartErrand
+
+_known = {}
+"""The setting of each installation that the panel has shown."""
+
+
+def _autostart():
+    """Return the current installation's setting, and start to read it the first time."""
+    farm = session.session.farm
+    if farm.installation not in _known:
+        _known[farm.installation] = Autostart(farm.installation)
+        session.session.wait_for(AutostartErrand(farm, _known[farm.installation]))
+    return _known[farm.installation]
+
+
+def draw(layout):
+    is_on = _autostart().is_on
+    row = layout.row()
+    row.enabled, row.alignment = is_on is not None, "LEFT"
+    row.operator("render_mesh.autostart", icon="CHECKBOX_HLT" if is_on else "CHECKBOX_DEHLT", emboss=False)
+
+
+class RENDER_MESH_OT_autostart(bpy.types.Operator):
+    """Start the farm on this machine whenever the computer starts, so that frames are rendered and delivered without Blender"""
+
+    bl_idname = "render_mesh.autostart"
+    bl_label = "Start with This Computer"
+
+    def execute(self, _context):
+        autostart = _autostart()
+        session.session.wait_for(AutostartErrand(session.session.farm, autostart, not autostart.is_on))
+        return {"FINISHED"}
+
+
+def register():
+    bpy.utils.register_class(RENDER_MESH_OT_autostart)
+
+
+def unregister():
+    bpy.utils.unregister_class(RENDER_MESH_OT_autostart)
