@@ -43,7 +43,8 @@ format: $(READY) ## what ruff can mend by itself
 soak: soak-tests soak-simulated soak-real  ## many seeds, every planted bug, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY)
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
-	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests end-to-end
+	sh tools/system_packages.sh
+	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
 soak-simulated: $(READY)
 	$(PYTHON) -m tools.seeds --last $(or $(SEEDS),10000)
 	$(PYTHON) -m tools.simulate all --seeds 1-20 --jobs 2

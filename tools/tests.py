@@ -10,6 +10,7 @@ that only compute run at a lower priority and use the remaining processor time. 
 from __future__ import annotations
 
 import os
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -23,7 +24,7 @@ from tools.releases.install import install_all
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
-_OF_BLENDER = ("addon", "blender")
+SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_submit", "test_blender_upgrade")
 END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
 LONGEST = ("migration", "releases", "engines")
@@ -48,16 +49,11 @@ kernels have been compiled by then.
 """
 
 
-_APART = (
-    *("unshare", "--net", "sh", "-c"),
-    'ip link set lo up && ip link set lo multicast on && ip route add 224.0.0.0/4 dev lo && exec "$@"',
-    "sh",
-)
-"""Before a command: runs it in a network that is its own loopback and nothing else."""
+_APART = ("sh", str(Path(__file__).with_name("apart.sh")))
 
 
 def apart() -> tuple[str, ...]:
-    """Empty where this system does not let us."""
+    """A command prefix that gives a command its own network. It is empty if the system does not allow that."""
     try:
         tried = os.geteuid() == 0 and subprocess.run([*_APART, "true"], capture_output=True, check=False)
     except FileNotFoundError:
@@ -72,10 +68,10 @@ def groups() -> tuple[list[str], list[str]]:
     return [str(TESTS / name) for name in (*LONGEST, *others)], [str(TESTS / name) for name in COMPUTE]
 
 
-def system_groups() -> tuple[list[str], list[str]]:
-    """Those that are about Blender, and all others."""
-    blender = [str(file) for kind in _OF_BLENDER for file in sorted(SYSTEM.glob(f"test_{kind}*.py"))]
-    return blender, [str(SYSTEM), *(f"--ignore={file}" for file in blender)]
+def system_files() -> list[str]:
+    """The files of the system tests, the slowest first, so that the workers finish at about the same time."""
+    files = [file for name in (SYSTEM.name, *END_TO_END) for file in sorted((TESTS / name).glob("test_*.py"))]
+    return [str(file) for file in sorted(files, key=lambda file: file.stem not in SLOWEST)]
 
 
 def compile_kernels() -> None:
@@ -104,8 +100,14 @@ def side_by_side(
 
 
 def _workers(count: int) -> tuple[str, ...]:
-    """A file stays with one of them, since its tests may share nodes."""
+    """Each file stays with one worker, because its tests may share nodes."""
     return ("--numprocesses", str(count), "--dist", "loadfile", "--no-loadscope-reorder")
+
+
+def _separate_workers(count: int) -> tuple[str, ...]:
+    """Like `_workers`, but each has its own network, because some system tests use the default ports."""
+    python = shlex.join([*_APART, sys.executable])
+    return ("--tx", f"{count}*popen//python={python}", "--dist", "loadfile", "--no-loadscope-reorder")
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -120,11 +122,9 @@ def main(arguments: Sequence[str]) -> int:
             set_up(version)  # which a network of their own would not allow
         install_all()
         wheelhouse.prepare()
-        blender, others = system_groups()
-        status = subprocess.run(end_to_end, check=False).returncode
-        if not apart():
-            return subprocess.run([*run, str(SYSTEM)], check=False).returncode or status
-        return side_by_side([*apart(), *run, *blender], [*apart(), *run, *others]) or status
+        compile_kernels()
+        workers = _separate_workers(3) if apart() else ()
+        return subprocess.run([*run, *workers, *system_files()], check=False).returncode
     talking, computing = groups()
     return side_by_side(
         [*apart(), *run, *_workers(3), *talking], ["nice", *run, *_workers(2), *computing], compile_kernels

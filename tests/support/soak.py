@@ -1,6 +1,6 @@
 """How much of a repetitive test runs: a sample in `make test`, and all of it in `make soak`.
 
-Only seeds, repetitions and sizes differ between the two. Every behaviour has a test in both. To run a file in full, set
+Only seeds, repetitions, sizes and versions differ between the two. Every behaviour has a test in both. To run a file in full, set
 the environment variable: `MESH_TEST_SOAK=1 .venv/bin/pytest FILE`.
 """
 
@@ -10,9 +10,14 @@ import os
 from collections.abc import Iterable
 from typing import TypeVar
 
+import pytest
+
 T = TypeVar("T")
 
 IS_SOAK = os.environ.get("MESH_TEST_SOAK") == "1"
+
+only_in_soak = pytest.mark.skipif(not IS_SOAK, reason="runs in `make soak`, or with MESH_TEST_SOAK=1")
+"""For a test that repeats a behaviour on another Blender, processor or set of libraries."""
 
 
 def scaled(quick: T, soak: T) -> T:
