@@ -24,6 +24,12 @@ class Feature(IntEnum):
 
     EXTENSIBLE_RECORDS = 1 << 0
     """The node keeps unknown fields and enum values of signed records (`mesh/model/extensible.py`)."""
+    RERENDER = 1 << 1
+    """The node stops counting results of frames that are to be rendered again (`mesh/model/rerenders.py`)."""
+    DELETE = 1 << 2
+    """The node drops a deleted job and keeps its tombstone."""
+    SUCCESSORS = 1 << 3
+    """The node makes the dependents of a resubmitted job wait for the new job."""
 
 
 SUPPORTED: int = sum(Feature)

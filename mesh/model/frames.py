@@ -204,6 +204,15 @@ def are_few(ranges: Iterable[range]) -> bool:
     return sum(len(each) for each in ranges if each.step > 1) <= MAX_APART
 
 
+def few_ranges(text: str) -> list[range]:
+    """Return the ranges of a frame set that another node wrote, or none if it is invalid or too costly to scan."""
+    try:
+        ranges = parse_ranges(text)
+    except BadFrameSet:
+        return []
+    return ranges if are_few(ranges) else []
+
+
 def format_frames(frames: Iterable[int]) -> str:
     """The shortest frame set naming `frames`; `parse_frames` reads it back."""
     return ",".join(map(_format_range, FrameSet.of(frames).ranges()))

@@ -49,12 +49,12 @@ class Components:
         self.audits = Audits(core, self.recorder, self.convictions, rights)
         self.scrub = Scrub(core, self.recorder, self.copies)
         self.availability = Availability(core, self.recorder)
-        self.recorder.listener = Consequences(core, self.copies, self.availability, self.audits)
         self.convictions.on_change = self.audits.apply_distrust
         self.ranking = Ranking(core)
         self.slots = Slots(core)
         self.failing = Failing(core, self.recorder)
         self.runner = Runner(core, self.slots, self.failing, self.ranking, self.copies.on_stored)
+        self.recorder.listener = Consequences(core, self.copies, self.availability, self.audits, self.runner)
         self.gathering = Gathering(core)
         self.last_steps = LastSteps(core, self.gathering)
         self.speculation = Speculation(core, self.recorder, self.work_hints)

@@ -6,8 +6,10 @@ at later, when all is settled (`lifecycle.py`).
 from __future__ import annotations
 
 from mesh.model.ids import NodeId
+from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.facts import Change
 from mesh.sched.notifications import FrameGivenUp, ResultKnown, UnitFailed
+from mesh.sched.running.runner import Runner
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -20,8 +22,11 @@ from mesh.wire.ledger import Entry, FailureFact, ResultFact
 
 
 class Consequences:
-    def __init__(self, core: Core, copies: Copies, availability: Availability, audits: Audits) -> None:
+    def __init__(
+        self, core: Core, copies: Copies, availability: Availability, audits: Audits, runner: Runner
+    ) -> None:
         self._core = core
+        self._runner = runner
         self._copies = copies
         self._availability = availability
         self._audits = audits
@@ -79,3 +84,10 @@ class Consequences:
         reconsider_blocked(self._core, job)
         if retry:
             self._availability.insist(job)
+
+    def rerendered(self, job: Job, before: Rerenders) -> None:
+        """Some frames have a new epoch. Only work that starts from now on counts for them."""
+        now = job.facts.rerenders
+        self._runner.restart(job, lambda frame: now.epoch(frame) != before.epoch(frame))
+        for alarm in (Alarm.APPOINT, Alarm.AWAY):
+            self._core.wake((alarm, job.id), self._core.now + self._core.config.rescue_seconds)

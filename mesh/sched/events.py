@@ -162,6 +162,21 @@ class RetryJob:
 
 
 @dataclass(frozen=True, slots=True)
+class RerenderFrames:
+    """Render these frames again. The node has checked that it has the right."""
+
+    job: JobId
+    frames: str
+
+
+@dataclass(frozen=True, slots=True)
+class DeleteJob:
+    """Have every node drop the job. The node has checked that it has the right."""
+
+    job: JobId
+
+
+@dataclass(frozen=True, slots=True)
 class GoOnWithout:
     """People here say that the job is not to wait for nodes that are away. Everybody may, since pixels that exist twice
     harm nobody."""

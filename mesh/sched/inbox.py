@@ -99,6 +99,8 @@ class Inbox:
                 self._components.replication.on_vector(job, sender, message)
             case JobSummary() if sender not in job.keepers:
                 pass  # it ends work here, on the sender's word alone
+            case JobSummary() if message.rerenders != job.facts.rerenders.stamp:
+                pass  # one of the two has not heard of a rerender, so they disagree on what is done
             case JobSummary():
                 elsewhere = self._components.replication.on_summary(job, sender, message)
                 self._components.runner.withdraw(job, elsewhere)

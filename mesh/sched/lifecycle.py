@@ -4,6 +4,8 @@ Of a forgotten job its nodes remember when it was over. So a node that was away 
 is told, and does not begin anew (`sync/dissemination.py`). Since one node may be wrong, or lie, it believes that only of two,
 where there are so many, and not where it sees others at work on the job. It deletes nothing at their word, and people who say
 retry have the job rendered.
+
+A deleted job is forgotten at once, and leaves a tombstone (`sync/tombstones.py`).
 """
 
 from __future__ import annotations
@@ -19,11 +21,12 @@ from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
 from mesh.sched.sync.replication import Replication
+from mesh.sched.sync.tombstones import tombstone_of
 from mesh.sched.trust.audits import Audits
 from mesh.sched.view_types import Obstacle
 from mesh.wire.effects import Unpin
-from mesh.wire.jobs import EditName
-from mesh.wire.records import EndedRecord
+from mesh.wire.jobs import REVIVING
+from mesh.wire.records import EndedRecord, Tombstone
 
 _OVER = (EndState.COMPLETE, EndState.CANCELLED)
 _MAX_DROPPED = 10_000
@@ -63,6 +66,8 @@ class Lifecycle:
             self._let_go(job)
         elif after is EndState.OPEN:
             self._step_aside(job)
+        if job.deleted:
+            self._core.wake((Alarm.RETAIN, job.id), self._core.now)
         if after is before:
             return
         if after in _OVER:
@@ -106,7 +111,7 @@ class Lifecycle:
     def retain(self, job: Job) -> None:
         """Forgets a job that has been over for long enough, or looks again when it will have been."""
         if job.end.state in _OVER:
-            left = self._left(job)
+            left = 0.0 if job.deleted else self._left(job)
             if left > 0:
                 self._core.wake((Alarm.RETAIN, job.id), self._core.now + left)
             else:
@@ -122,7 +127,7 @@ class Lifecycle:
     def on_forgotten(self, job: Job, by: NodeId) -> None:
         """`by` knew that the job was over, and has forgotten it."""
         core = self._core
-        if job.ended or by not in core.peers or _others_at_work(job):
+        if job.ended or by not in core.peers or _others_at_work(job) or not core.is_current(job, by):
             return
         job.end.forgotten_by[by] = None
         witnesses = sum(node in core.peers for node in job.end.forgotten_by)
@@ -142,13 +147,16 @@ class Lifecycle:
         core.out.append(Unpin(job.id))
         core.persist(job.id, (), None)
         core.notify(JobDropped(job.id))
-        self._remember(job.id, core.unix_ms() if job.end.unix_ms is None else job.end.unix_ms)
+        over = core.unix_ms() if job.end.unix_ms is None or job.deleted else job.end.unix_ms
+        self._remember(job.id, over, tombstone_of(job))
 
-    def _remember(self, job_id: JobId, over: int) -> None:
+    def _remember(self, job_id: JobId, over: int, tombstone: Tombstone | None) -> None:
         """Notes since when a forgotten job was over, and lets the oldest of these notes go."""
         core = self._core
         core.dropped[job_id] = over
-        core.persist(job_id, ("ended",), EndedRecord(over))
+        if tombstone is not None:
+            core.tombstones[job_id] = tombstone
+        core.persist(job_id, ("ended",), EndedRecord(over, tombstone=tombstone))
         most = core.config.retain_seconds + _REMEMBERED_SECONDS
         while core.dropped:
             oldest, since = next(iter(core.dropped.items()))
@@ -156,6 +164,7 @@ class Lifecycle:
             if not late and len(core.dropped) <= _MAX_DROPPED:
                 return
             del core.dropped[oldest]
+            core.tombstones.pop(oldest, None)
             core.persist(oldest, (), None)
 
     def _let_go(self, job: Job) -> None:
@@ -187,6 +196,7 @@ def _others_at_work(job: Job) -> bool:
 
 
 def _goes_on(job: Job) -> bool:
-    """Whether others have a part in it after all, or people have said retry since it was over."""
-    retry, over = job.edits.get(EditName.RETRY), job.end.unix_ms
-    return _others_at_work(job) or (retry is not None and over is not None and retry.counter >= over)
+    """Whether others have a part in it after all, or a user has asked for a retry or rerender since it was over."""
+    over = job.end.unix_ms
+    asked = (edit.counter for edit in job.edits.all() if edit.name in REVIVING)
+    return _others_at_work(job) or (over is not None and any(counter >= over for counter in asked))

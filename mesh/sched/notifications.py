@@ -75,7 +75,7 @@ class JobDurable:
 
 @dataclass(frozen=True, slots=True)
 class JobDropped:
-    """Kept for the configured time after its end, and now forgotten."""
+    """The job was deleted, or has been kept for the configured time after its end. It is now forgotten."""
 
     job: JobId
 
@@ -100,6 +100,8 @@ class JobResult:
     seconds: float
     holders: tuple[NodeId, ...]
     """The renderer among them; newest knowledge at the time of asking."""
+    epoch: int = 0
+    """As in `ResultFact`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from mesh.model.ids import NodeId
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.sync.dissemination import Dissemination
+from mesh.sched.sync.tombstones import send_tombstone
 from mesh.sched.trust.convictions import ConvictionBook
 from mesh.wire.jobs import JobBrief, JobEdits, JobsKnown
 
@@ -46,7 +47,11 @@ class RollCall:
                     self._dissemination.offer(sender, job)
             elif theirs[job.id] != job.edits.brief(extensions=extensions):
                 core.send(sender, JobEdits(job.id, job.edits.all()))
-        unknown = [job_id for job_id in theirs if job_id not in core.jobs]
+        unknown = [
+            job_id
+            for job_id in theirs
+            if job_id not in core.jobs and not send_tombstone(core, sender, job_id)
+        ]
         for job_id in unknown:
             self._dissemination.ask_for(sender, job_id)
         other_convictions = known.convictions != self._convictions.brief(extensions=extensions)

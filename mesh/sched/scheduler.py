@@ -71,6 +71,8 @@ SchedEvent = (
     | ev.SetCapacity
     | ev.ActOnJob
     | ev.RetryJob
+    | ev.RerenderFrames
+    | ev.DeleteJob
     | ev.GoOnWithout
     | ev.Watch
     | ev.DiskDamaged
@@ -286,6 +288,8 @@ class Scheduler:
                 for job in core.jobs.values():
                     core.touch(job)
             case ev.ActOnJob() | ev.RetryJob() | ev.GoOnWithout() | ev.Watch():
+                self._wishes.hear(event)
+            case ev.RerenderFrames() | ev.DeleteJob():
                 self._wishes.hear(event)
             case ev.DiskDamaged():
                 core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)

@@ -202,3 +202,5 @@ class JobView:
     """Bytes that a node must have, as it was asked for, or as it turned out."""
     too_far: tuple[tuple[str, float], ...] = ()
     """Sites that are left out, and the seconds that the scene would take to get there."""
+    rerendered: bool = False
+    """Whether a user has asked to render frames again. Only nodes with that feature render the job from then on."""

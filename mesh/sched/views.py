@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
+from mesh.model.rerenders import Rerender
 from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import waits_for
 from mesh.sched.frame_views import frame_views
 from mesh.sched.notifications import JobResult
 from mesh.sched.state.constraints import (
-    after_of,
     may_have,
     memory_of,
     nodes_of,
@@ -21,6 +21,7 @@ from mesh.sched.state.constraints import (
     tags_of,
 )
 from mesh.sched.state.core import Core
+from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
@@ -36,6 +37,7 @@ from mesh.sched.view_types import (
     WaitView,
 )
 from mesh.wire.jobs import Edit, EditName, Participation
+from mesh.wire.records import Tombstone
 
 _FAILURES = 20
 
@@ -104,7 +106,20 @@ class Views:
     def after(self, job_id: JobId) -> tuple[JobId, ...]:
         """What a job comes after; nothing where it is not known."""
         job = self._core.jobs.get(job_id)
-        return () if job is None else after_of(job)
+        return () if job is None else dependencies(self._core, job)
+
+    def dependents(self, job_id: JobId) -> tuple[JobId, ...]:
+        """The unfinished jobs that come after a job."""
+        return tuple(job.id for job in dependents(self._core, job_id))
+
+    def rerenders(self, job_id: JobId) -> tuple[Rerender, ...]:
+        """The requests to render frames of a job again, oldest first."""
+        job = self._core.jobs.get(job_id)
+        return () if job is None else job.facts.rerenders.requests
+
+    def tombstones(self) -> Mapping[JobId, Tombstone]:
+        """What this node remembers of deleted jobs."""
+        return self._core.tombstones
 
     def frames(self, job_id: JobId, after: int, most: int) -> tuple[tuple[FrameView, ...], int]:
         """As `frame_views` has it, with what is being rendered now as `under_way`."""
@@ -265,9 +280,10 @@ class Views:
             checked=facts.verdicts.checked,
             distrusted=tuple(sorted(node for node in job.barred.distrusted if node not in core.removed)),
             usage=0.0 if job.ended else job.replica.usage.mean(core.now),
-            after=after_of(job),
+            after=dependencies(core, job),
             memory=memory_of(job),
             too_far=self._too_far(job),
+            rerendered=bool(facts.rerenders),
         )
 
     def _waits(self, job: Job) -> WaitView:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from mesh.sched import events as ev
 from mesh.sched.components import Components
+from mesh.sched.ledger.edits import rerender_subject
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.effects import Pin
 from mesh.wire.jobs import EditName
 from mesh.wire.records import JobRecord
 
-Wish = ev.ActOnJob | ev.RetryJob | ev.GoOnWithout | ev.Watch
+Wish = ev.ActOnJob | ev.RetryJob | ev.RerenderFrames | ev.DeleteJob | ev.GoOnWithout | ev.Watch
 """About a job that there is."""
 
 
@@ -47,6 +48,12 @@ class Wishes:
         elif isinstance(event, ev.RetryJob):
             self._components.dissemination.write(job, EditName.RETRY)
             self._components.thief.look_again()
+        elif isinstance(event, ev.RerenderFrames):
+            subject = rerender_subject(event.frames)
+            self._components.dissemination.write(job, EditName.RERENDER, subject, words=(event.frames,))
+            self._components.thief.look_again()
+        elif isinstance(event, ev.DeleteJob):
+            self._components.dissemination.delete(job)
         else:
             self._components.dissemination.write(
                 job, event.name, event.subject, event.number, event.words, event.nodes

@@ -8,6 +8,7 @@ from typing import Annotated
 
 from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import Extensible, OpenEnum
+from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -35,6 +36,16 @@ class EditName(OpenEnum):
     LIMIT = "limit"  # words: one frame set, outside of which nothing new is begun; none for no limit
     AFTER = "after"  # words: the jobs that must be done first, in hex; none for no wait
     KEEPERS = "keepers"  # nodes: who keeps the whole ledger
+    RERENDER = (
+        "rerender",
+        Feature.RERENDER,
+    )  # words: one frame set; subject: its digest, so that requests add up
+    DELETED = "deleted", Feature.DELETE  # nothing: it cannot be undone
+    SUCCESSOR = "successor", Feature.SUCCESSORS  # words: the job that replaces this one, in hex
+
+
+REVIVING = (EditName.RETRY, EditName.RERENDER)
+"""Edits that bring back a job that some nodes have forgotten, if they were written after it ended."""
 
 
 class Participation(Enum):

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Annotated, ClassVar
 
 from mesh.model.bounds import AtMost, Range
-from mesh.model.extensible import Extensible
+from mesh.model.extensible import Extensible, added
+from mesh.model.features import Feature
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.units import Unit
 from mesh.wire.base import Message
@@ -55,6 +56,8 @@ class ResultFact:
     holders: Annotated[tuple[NodeId, ...], AtMost(8)] = ()
     pieces: PieceNames = b""
     """Of a last step that was done by itself: what it was made of."""
+    epoch: Counter = added(0, Feature.RERENDER)
+    """The frame's epoch as the author knew it while rendering (`mesh/model/rerenders.py`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +69,7 @@ class FailureFact:
     log: Digest | None
     retryable: bool
     epoch: Counter
-    """The counter of the RETRY register when it failed."""
+    """The counter of the RETRY register when it failed, or the frame's epoch if that is later."""
     memory: Size = 0
     """Bytes that the scene takes at least, where that is why: it fails alike on every node that has fewer."""
     no_room: bool = False
@@ -269,3 +272,5 @@ class JobSummary(Message):
     """Whom the receiver might ask for work."""
     seconds_left: Seconds | None = None
     """Until the job is done, for a receiver that lacks its scene; None where nobody can tell."""
+    rerenders: Counter = added(0, Feature.RERENDER)
+    """The `Rerenders.stamp` of the sender. A receiver with another stamp ignores the summary."""

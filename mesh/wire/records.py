@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from mesh.model.bounds import AtMost
+from mesh.model.extensible import added
+from mesh.model.features import Feature
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -34,6 +36,15 @@ class EditsRecord:
 
 
 @dataclass(frozen=True, slots=True)
+class Tombstone:
+    """What is kept of a deleted job: its name for the log, and the signed edits for nodes that still have it."""
+
+    name: str
+    deletion: Edit
+    cancel: Edit | None
+
+
+@dataclass(frozen=True, slots=True)
 class EndedRecord:
     """When the job had ended, as this node knew it; deleted where it goes on after all. Without the job's other records, it
     is what is left of one that was forgotten."""
@@ -41,6 +52,7 @@ class EndedRecord:
     unix_ms: Counter
     forgotten: bool = False
     """Others said so, who have forgotten it."""
+    tombstone: Tombstone | None = added(None, Feature.DELETE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +64,8 @@ class StoredRecord:
     size: Size
     seconds: Seconds
     pieces: PieceNames = b""
+    """As in `ResultFact`."""
+    epoch: Counter = added(0, Feature.RERENDER)
     """As in `ResultFact`."""
 
 

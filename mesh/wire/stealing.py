@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from mesh.model.bounds import AtMost, Range
+from mesh.model.extensible import added
+from mesh.model.features import Feature
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.traits import MAX_PIECES
 from mesh.wire.base import Message
@@ -105,6 +107,8 @@ class FinishFrame(Message):
     """That after it can be named as well, where the step is sent back."""
     pieces: Annotated[tuple[Piece, ...], AtMost(MAX_PIECES)]
     """They have the frame between them, in order."""
+    epoch: Counter = added(0, Feature.RERENDER)
+    """The frame's epoch as the sender knows it. A receiver that knows another sends the step back."""
 
 
 @dataclass(frozen=True, slots=True)

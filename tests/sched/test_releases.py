@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from mesh.model.extensible import features_of
-from mesh.model.features import SUPPORTED
+from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.node.status.wait_reasons import WaitReasons
@@ -25,7 +25,7 @@ from tools.sim.farm import ENGINE, manifest
 OLD, SAME, NEW = (NodeId(bytes([letter]) * 32) for letter in b"osn")
 LATER = SUPPORTED | 1 << 40
 FEATURES = {OLD: 0, SAME: SUPPORTED, NEW: LATER}
-NEW_REGISTER = Edit(EditName.unknown("rerender"), b"", 5, NEW, words=("5-7",))
+NEW_REGISTER = Edit(EditName.unknown("encode"), b"", 5, NEW, words=("5-7",))
 NEW_FIELD = Edit(EditName.PRIORITY, b"", 6, NEW, number=4, unknown=dumps(["why"]))
 CANCEL = Edit(EditName.CANCELLED, b"", 7, NEW, number=1)
 
@@ -78,7 +78,7 @@ def test_a_node_passes_on_a_job_of_a_later_release_and_takes_no_part_in_it():
 
 def test_a_job_says_which_feature_no_node_has_and_no_such_node_keeps_its_ledger():
     bench = among(OLD, SAME)
-    job = bench.offered(needing(LATER), by=NEW)
+    job = bench.offered(needing(Feature.EXTENSIBLE_RECORDS | 1 << 40), by=NEW)
     bench.peer(NodeId(bytes(32)))
     bench.wait(30)
     views = bench.machine.views

@@ -174,7 +174,7 @@ MUTANTS = (
     Mutant(
         "all-keepers-give-up-at-once",
         "sched/state/core",
-        "not any(map(self.here, job.keepers[: job.keepers.index(self.me)]))",
+        "not any(self.here(node) and self.is_current(job, node) for node in before)",
         "True",
         _REACH,
     ),

@@ -358,7 +358,7 @@ MUTANTS = (
     Mutant(
         "forgotten-with-its-end",
         "sched/lifecycle",
-        'core.persist(job_id, ("ended",), EndedRecord(over))',
+        'core.persist(job_id, ("ended",), EndedRecord(over, tombstone=tombstone))',
         "pass",
         _FORGOTTEN,
     ),

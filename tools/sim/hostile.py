@@ -17,7 +17,7 @@ from mesh.model.ids import Boot, JobId
 from mesh.net.links.connection import ConnectionKind
 from mesh.node.machines.core import NodeCore
 from mesh.node.network.transport import MAX_DATAGRAM
-from mesh.sched.ledger.edits import makes_sense
+from mesh.sched.ledger.edits import makes_sense, rerender_subject
 from mesh.sched.ledger.logs import digests_of, last_of, read
 from mesh.wire.base import Message
 from mesh.wire.blocks import BlockData
@@ -33,7 +33,7 @@ from mesh.wire.effects import (
     TimerFired,
 )
 from mesh.wire.gossip import GOSSIP_MESSAGES, Accusation, Claim, Record, handle_of
-from mesh.wire.jobs import Edit, JobOffer
+from mesh.wire.jobs import Edit, EditName, JobOffer
 from mesh.wire.ledger import AuditFact, Entry, LedgerDelta, LogHead, LogRun
 from mesh.wire.messages import MESSAGES, decode, encode
 from mesh.wire.records import EditsRecord
@@ -213,6 +213,9 @@ class HostileNode(WholeNode):
 
     def _fitting(self, edit: Edit) -> Edit:
         """The same with less in it, until its register can hold that: mostly."""
+        if edit.name is EditName.RERENDER:
+            frames = self._rng.choice(("1", "1-1000000", "2-9x3", *edit.words[:1]))
+            edit = replace(edit, subject=rerender_subject(frames), number=0, words=(frames,), nodes=())
         for _ in range(20):
             if makes_sense(edit):
                 break

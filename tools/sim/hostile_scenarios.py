@@ -118,6 +118,8 @@ def _have_the_last_word(mesh: Whole, job: JobId) -> None:
         for index in mesh.running():
             views = mesh.core(index).scheduler.views
             for each in (job, *others):
+                if each != job and each in views.tombstones():
+                    continue  # the enemy may delete its own jobs
                 view = views.job(each)
                 if view is None or view.priority != PRIORITY or views.cancelled(each) == (each == job):
                     return False

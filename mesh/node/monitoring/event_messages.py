@@ -16,6 +16,7 @@ from mesh.model.words import listed
 from mesh.node.monitoring.event_log import EventLog
 from mesh.roster.roster import RosterChanged
 from mesh.sched import notifications as sched
+from mesh.sched.state.constraints import jobs_in
 from mesh.wire.jobs import Edit, EditName, Participation
 from mesh.wire.roster import Deed, Statement
 
@@ -208,8 +209,14 @@ class EventFormatter:
                     else f"{who} removed the frame limit of {what}"
                 )
             case EditName.AFTER:
-                names = listed(self._job(JobId(bytes.fromhex(word))) for word in edit.words)
+                names = listed(map(self._job, jobs_in(edit)))
                 return f"{who} set {what} to start {f'when {names} is done' if names else 'at once'}"
+            case EditName.RERENDER:
+                return f"{who} asked to render {what} again (frames {edit.words[0]})"
+            case EditName.DELETED:
+                return f"{who} deleted {what}"
+            case EditName.SUCCESSOR:
+                return f"{who} resubmitted {what} as {listed(map(short, jobs_in(edit)))}"
             case EditName.KEEPERS:
                 return f"the ledger of {what} moved to other nodes"
             case _:

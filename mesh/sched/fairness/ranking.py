@@ -14,8 +14,8 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.status import JobState
 from mesh.sched.fairness.quotas import Quotas
 from mesh.sched.fairness.shares import Demand, due, whole
-from mesh.sched.state.constraints import after_of
 from mesh.sched.state.core import Core
+from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 
@@ -30,7 +30,8 @@ def waits_for(core: Core, job: Job) -> tuple[JobId, ...]:
     """The jobs that `job` waits for, until every frame of theirs is rendered: whoever comes after a job needs all of
     it, so one that is cancelled or has failed frames is waited for until people say what they want. One that was
     forgotten here is waited for no more; one never heard of may come."""
-    return tuple(other for other in after_of(job) if other not in core.dropped and not _done(core, other))
+    others = dependencies(core, job)
+    return tuple(other for other in others if other not in core.dropped and not _done(core, other))
 
 
 def _done(core: Core, job_id: JobId) -> bool:

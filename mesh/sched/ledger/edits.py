@@ -14,6 +14,7 @@ from hashlib import blake2b
 from mesh.model.extensible import features_of
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
+from mesh.model.rerenders import Rerender, Rerenders
 from mesh.wire.codec import encode_record
 from mesh.wire.jobs import MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
 
@@ -26,9 +27,17 @@ _NUMBERS = {
     EditName.PRIORITY: range(1, MOST_PRIORITY + 1),
     EditName.EXCLUDED: range(3),
 }
-_WORDS = {EditName.CATEGORY: 1, EditName.TAGS: MOST_TAGS, EditName.LIMIT: 1, EditName.AFTER: MOST_JOBS}
+_WORDS = {
+    EditName.CATEGORY: 1,
+    EditName.TAGS: MOST_TAGS,
+    EditName.LIMIT: 1,
+    EditName.AFTER: MOST_JOBS,
+    EditName.RERENDER: 1,
+    EditName.SUCCESSOR: 1,
+}
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""
+_WITH_SUBJECT = (EditName.EXCLUDED, EditName.RERENDER)
 _KNOWN = frozenset(EditName)
 _MAX_EXTENDED_BYTES = 256 << 10
 
@@ -57,6 +66,10 @@ class Edits:
     def subjects(self, name: EditName) -> list[bytes]:
         """The subjects of all registers of that name whose number is not 0."""
         return [subject for (key, subject), edit in self._registers.items() if key is name and edit.number]
+
+    def rerenders(self) -> Rerenders:
+        edits = (edit for edit in self._registers.values() if edit.name is EditName.RERENDER)
+        return Rerenders(Rerender(edit.words[0], edit.counter) for edit in edits)
 
     def draft(
         self,
@@ -123,11 +136,18 @@ class Edits:
         return int.from_bytes(digest.digest(), "big")
 
 
+def rerender_subject(frames: str) -> bytes:
+    """The register for a request to render `frames` again. A request replaces only an older one for the same frames."""
+    return blake2b(frames.encode(), digest_size=DIGEST_SIZE).digest()
+
+
 def makes_sense(edit: Edit) -> bool:
     """Whether the register can hold what is written to it. A register of a later release can hold anything."""
     name = edit.name
+    if name is EditName.RERENDER and not (edit.words and edit.subject == rerender_subject(edit.words[0])):
+        return False
     return name not in _KNOWN or (
-        len(edit.subject) == (DIGEST_SIZE if name is EditName.EXCLUDED else 0)
+        len(edit.subject) == (DIGEST_SIZE if name in _WITH_SUBJECT else 0)
         and edit.number in _NUMBERS.get(name, range(1))
         and len(edit.words) <= _WORDS.get(name, 0)
         and len(edit.nodes) <= _NODES.get(name, 0)

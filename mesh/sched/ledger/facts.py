@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
 from mesh.model.ids import Boot, Digest, NodeId
+from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.effort import Effort
 from mesh.sched.ledger.failures import Failures
 from mesh.sched.ledger.holders import Holders
@@ -82,6 +83,10 @@ class Facts:
         return not self.missing
 
     @property
+    def rerenders(self) -> Rerenders:
+        return self.failures.rerenders
+
+    @property
     def frames_failed(self) -> int:
         size = self._layout.buckets
         return len({place for start, stop in self.failed for place in range(start // size, -(-stop // size))})
@@ -126,17 +131,30 @@ class Facts:
                 self._give_up(*self._layout.bounds(place))
                 self._see_to_last_step(place)
 
+    def rerender(self, rerenders: Rerenders) -> None:
+        """Discount the results and forgive the failures that are older than the requests for their frames."""
+        self.failures.rerenders = rerenders
+        self.failures.forgive(self.failures.epoch)
+        for place in dict.fromkeys((*self._by_frame, *self.failures.places())):
+            self._add_up(place)
+
+    def is_replaced(self, fact: ResultFact) -> bool:
+        """Whether its frame was asked for again after it was rendered. That says nothing about its pixels."""
+        return fact.epoch < self.rerenders.epoch(fact.unit.frame)
+
     def pardon(self, nodes: frozenset[NodeId]) -> None:
         """People let these nodes in again, whatever they published before."""
         if self.verdicts.pardon(nodes):
             self._add_up_all()
 
     def counts(self, index: int) -> bool:
-        """Whether a result is to be believed, and can be had."""
+        """Whether a result is to be believed, can be had, and has not been replaced."""
         author, fact = self.results[index]
         return self._counts(author, fact)
 
     def _counts(self, author: NodeId, fact: ResultFact) -> bool:
+        if self.is_replaced(fact):
+            return False
         return self.is_true(author, fact) and self.holders.anybody(author, fact)
 
     def is_true(self, author: NodeId, fact: ResultFact) -> bool:
@@ -161,7 +179,9 @@ class Facts:
         for pixels in self.holders.ever_lost:
             results = [self.results[index] for index in self._by_pixels.of(pixels)]
             true = [(author, fact) for author, fact in results if self.is_true(author, fact)]
-            if true and not any(self.holders.anybody(author, fact) for author, fact in true):
+            if all(self.is_replaced(fact) for _, fact in true):
+                continue
+            if not any(self.holders.anybody(author, fact) for author, fact in true):
                 yield pixels
 
     def out_of_reach(self, here: Callable[[NodeId], bool]) -> Iterator[int]:
@@ -193,7 +213,7 @@ class Facts:
     def result(self, index: int) -> JobResult:
         author, fact = self.results[index]
         holders = self.holders.of(author, fact)
-        return JobResult(fact.unit, fact.pixels, fact.size, author, fact.seconds, holders)
+        return JobResult(fact.unit, fact.pixels, fact.size, author, fact.seconds, holders, fact.epoch)
 
     def results_of(self, place: int) -> tuple[int, ...]:
         """Indices into `results` of one frame."""

@@ -1,6 +1,6 @@
 """Who has failed at which units of a job, and what was tried so often that nobody tries it again.
 
-A retry begins a new epoch: failures of earlier ones are remembered, and forgiven.
+A retry begins a new epoch: failures of earlier ones are remembered, and forgiven. A rerender does the same for its frames.
 
 Where a scene does not fit into a node's memory, or its files onto the disk, no unit has failed: that node alone does not
 try again. How much memory the scene takes counts for all other nodes once two of them have said so, since one that lies
@@ -13,6 +13,7 @@ from heapq import nlargest
 from itertools import pairwise
 
 from mesh.model.ids import NodeId
+from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.layout import Layout
 from mesh.wire.ledger import FailureFact
@@ -25,6 +26,7 @@ class Failures:
         self._attempts = attempts
         self.epoch = 0
         """Only failures of this epoch count: when people last said retry, by the counter of that edit."""
+        self.rerenders = Rerenders()
         self.all: list[tuple[NodeId, FailureFact]] = []
         """In the order in which this node learned of them, forgiven ones too."""
         self.by_node: dict[NodeId, int] = {}
@@ -74,7 +76,11 @@ class Failures:
 
     def forgives(self, fact: FailureFact) -> bool:
         """Whether it is of another epoch: of an earlier one, or of none that there ever was."""
-        return fact.epoch != self.epoch
+        return fact.epoch != self.epoch_of(fact.unit.frame)
+
+    def epoch_of(self, frame: int) -> int:
+        """The epoch in which failures of this frame count."""
+        return max(self.epoch, self.rerenders.epoch(frame))
 
     def places(self) -> list[int]:
         """Of frames at which anybody ever failed."""

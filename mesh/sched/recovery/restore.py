@@ -85,6 +85,8 @@ class Recovery:
             match records:
                 case [EndedRecord() as ended]:
                     self._core.dropped[job_id] = ended.unix_ms
+                    if ended.tombstone is not None:
+                        self._core.tombstones[job_id] = ended.tombstone
                 case _:
                     self._core.persist(job_id, (), None)
         elif not self._migration.is_of_this_mesh(job_id, own):

@@ -54,7 +54,8 @@ class Failing:
         reason = event.reason.encode()[:1000].decode(errors="ignore")
         if event.log is not None:
             core.out.append(Pin(job.id, event.log))
-        fact = FailureFact(unit, reason, event.log, retryable, failures.epoch, needs, event.no_room)
+        epoch = failures.epoch_of(unit.frame)
+        fact = FailureFact(unit, reason, event.log, retryable, epoch, needs, event.no_room)
         self._recorder.append(job, Entry(failure=fact))
 
     def _others(self, job: Job, span: Interval, memory: int) -> list[NodeId]:

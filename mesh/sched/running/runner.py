@@ -313,6 +313,16 @@ class Runner:
             if run.start < run.stop and done.covers(*job.layout.without_last_step(run.start, run.stop)):
                 self._stop(job, run, keep=False)
 
+    def restart(self, job: Job, is_outdated: Callable[[int], bool]) -> None:
+        """Abandon the units and post-processing steps of outdated frames. The units stay owned, and start again."""
+        for run in list(job.work.runs.values()):
+            if is_outdated(job.layout.unit(run.start, run.begun_stop).frame):
+                self._stop(job, run, keep=True)
+        steps = [(at, at + 1) for at in job.work.last_steps if is_outdated(job.layout.unit(at, at + 1).frame)]
+        if steps:
+            job.work.release(steps)
+            self._core.claims_changed(job)
+
     def take_back(self, job: Job, run: Run) -> None:
         """Takes a unit from the engine that may well not have begun it."""
         self._stop(job, run, keep=True)

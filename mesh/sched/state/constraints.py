@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
+from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.sites import is_in
@@ -12,7 +13,7 @@ from mesh.sched.events import PeerInfo
 from mesh.sched.state.job import Job
 from mesh.sched.view_types import Obstacle
 from mesh.wire.gossip import EngineBuild
-from mesh.wire.jobs import EditName, Participation
+from mesh.wire.jobs import Edit, EditName, Participation
 
 _HEX = re.compile("([0-9a-f]{2}){1,32}")
 
@@ -34,6 +35,11 @@ def after_of(job: Job) -> tuple[JobId, ...]:
     edit = job.edits.get(EditName.AFTER)
     if edit is None:
         return job.policy.after
+    return jobs_in(edit)
+
+
+def jobs_in(edit: Edit) -> tuple[JobId, ...]:
+    """The jobs that an edit names. Words that are not job IDs are ignored."""
     return tuple(JobId(bytes.fromhex(word)) for word in edit.words if _HEX.fullmatch(word))
 
 
@@ -52,6 +58,11 @@ def participation(job: Job, node: NodeId) -> Participation:
 def understands(job: Job, peer: PeerInfo) -> bool:
     """Whether the node has every feature that the job needs."""
     return not job.features & ~peer.features
+
+
+def is_current(job: Job, peer: PeerInfo) -> bool:
+    """Whether the node can know which frames are missing. A node of 0.1.0 never hears of a rerender."""
+    return not job.facts.rerenders or bool(peer.features & Feature.RERENDER)
 
 
 def may_have(job: Job, peer: PeerInfo) -> bool:
@@ -83,7 +94,7 @@ def _renderer(manifest: Manifest, engines: Iterable[EngineBuild]) -> Obstacle | 
 
 def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
     """What keeps `peer` from taking part; None where nothing does."""
-    if not understands(job, peer):
+    if not understands(job, peer) or not is_current(job, peer):
         return Obstacle.FEATURES
     manifest = job.manifest
     lacking = _renderer(manifest, peer.engines)

@@ -14,7 +14,7 @@ from mesh.sched.ledger.edits import AHEAD_MS
 from mesh.sched.ledger.logs import LogName
 from mesh.sched.state.alarm import AlarmKey
 from mesh.sched.state.allowance import Allowance
-from mesh.sched.state.constraints import may_have, obstacle, understands
+from mesh.sched.state.constraints import is_current, may_have, obstacle, understands
 from mesh.sched.state.costs import Costs
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
@@ -23,6 +23,7 @@ from mesh.sched.state.releases import without_extensions, without_unsigned
 from mesh.wire.base import Message
 from mesh.wire.effects import Attempt, Effect, Notify, Persist, Send, SetTimer
 from mesh.wire.jobs import EditName
+from mesh.wire.records import Tombstone
 
 
 class Core:
@@ -62,6 +63,8 @@ class Core:
         self.dropped: dict[JobId, int | None] = {}
         """Jobs that are not to be taken up again: since when each was over, by the time of day in milliseconds, before it was
         forgotten; None where it was set aside."""
+        self.tombstones: dict[JobId, Tombstone] = {}
+        """For those of the dropped jobs that were deleted."""
         self.left_out: dict[tuple[JobId, LogName], None] = {}
         """Logs that nothing more is taken from: this scheduler fails at them (`recovery/sifting.py`), or their author has
         told others something else (`sync/recorder.py`)."""
@@ -83,6 +86,7 @@ class Core:
         core.now, core.unix_offset_ms, core.numbers = self.now, self.unix_offset_ms, self.numbers
         core.names, core.gone, core.out_of_reach = dict(self.names), dict(self.gone), dict(self.out_of_reach)
         core.dropped, core.left_out = dict(self.dropped), dict(self.left_out)
+        core.tombstones = dict(self.tombstones)
         core.heard, core.unread_until, core.knows_others = self.heard, self.unread_until, self.knows_others
         core.capacity, core.leaving, core.removed = self.capacity, self.leaving, self.removed
         return core
@@ -207,7 +211,17 @@ class Core:
     def leads(self, job: Job) -> bool:
         """Whether this node is the first of those that keep the job's ledger and are here: what one of them is to do for
         all, it does."""
-        return self.keeps(job) and not any(map(self.here, job.keepers[: job.keepers.index(self.me)]))
+        before = job.keepers[: job.keepers.index(self.me)] if self.keeps(job) else ()
+        return self.keeps(job) and not any(self.here(node) and self.is_current(job, node) for node in before)
+
+    def is_current(self, job: Job, node: NodeId) -> bool:
+        """Whether the node can know which frames of the job are missing."""
+        peer = self.peers.get(node)
+        return peer is None or is_current(job, peer)
+
+    def current_keepers(self, job: Job) -> list[NodeId]:
+        """The live keepers that can know which frames are missing. The others still store and pass on the ledger."""
+        return [node for node in self.live_keepers(job) if self.is_current(job, node)]
 
     def live_keepers(self, job: Job) -> list[NodeId]:
         """The other keepers that are there."""

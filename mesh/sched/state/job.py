@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from mesh.errors import BadFrameSet
-from mesh.model.frames import are_few, parse_ranges
+from mesh.model.frames import few_ranges
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -24,15 +23,6 @@ from mesh.sched.state.tree import Tree
 from mesh.sched.state.work import Run, Work
 from mesh.wire.jobs import EditName
 from mesh.wire.records import JobRecord
-
-
-def _frames_of(text: str) -> list[range]:
-    """The frames of a set that somebody else wrote; none where it makes no sense."""
-    try:
-        ranges = parse_ranges(text)
-    except BadFrameSet:
-        return []
-    return ranges if are_few(ranges) else []
 
 
 @dataclass(slots=True)
@@ -79,7 +69,12 @@ class Job:
     @property
     def cancelled(self) -> bool:
         """Nobody wants anything of it any more."""
-        return self.end.forgotten or self.edits.number(EditName.CANCELLED) == 1
+        return self.end.forgotten or self.deleted or self.edits.number(EditName.CANCELLED) == 1
+
+    @property
+    def deleted(self) -> bool:
+        """Whether the job is about to be dropped because a user deleted it."""
+        return self.edits.get(EditName.DELETED) is not None
 
     @property
     def paused(self) -> bool:
@@ -91,7 +86,7 @@ class Job:
         if not text:
             return None
         if self.limit is None or self.limit[0] != text:
-            self.limit = (text, self.layout.positions(_frames_of(text)))
+            self.limit = (text, self.layout.positions(few_ranges(text)))
         return self.limit[1]
 
     def nodes_at_work(self) -> int:

@@ -64,7 +64,7 @@ class LastSteps:
 
     def on_told(self, job: Job, sender: NodeId, told: FinishFrame) -> None:
         """This node is to do one."""
-        trusted = sender in job.keepers
+        trusted = sender in job.keepers and _is_of_this_epoch(job, told)
         if not trusted or not self._gathering.take(job, told.position, told.pieces, sender):
             self.give_back(job, told.position, sender)
 
@@ -119,7 +119,9 @@ class LastSteps:
         self._told[job.id][position] = Told(node, core.now + core.config.settle_seconds, unable)
         told = tuple(Piece(one.pixels, tuple(filter(core.here, one.holders))[:4]) for one in pieces)
         if node != core.me:
-            core.send(node, FinishFrame(job.id, position, told))
+            core.send(
+                node, FinishFrame(job.id, position, told, job.facts.rerenders.epoch(job.layout.frame(place)))
+            )
         elif not self._gathering.take(job, position, told, core.me):
             self.give_back(job, position, core.me)
 
@@ -163,3 +165,10 @@ class LastSteps:
             elif node in job.replica.claims:
                 left += [seconds for _, seconds in under_way(job, job.replica.claims[node], core.now)]
         return max(left)
+
+
+def _is_of_this_epoch(job: Job, told: FinishFrame) -> bool:
+    """Whether the sender chose the pieces in the epoch that this node would give the result."""
+    if told.position >= job.layout.total:
+        return False
+    return told.epoch == job.facts.rerenders.epoch(job.layout.frame(told.position // job.layout.buckets))

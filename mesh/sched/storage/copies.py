@@ -69,7 +69,8 @@ class Copies:
     def on_stored(self, job: Job, done: RenderDone, pieces: tuple[Digest, ...] = ()) -> None:
         """A unit's pixels are on this disk: have them copied, then publish. A last step was made of `pieces`."""
         core = self._core
-        record = StoredRecord(done.unit, done.pixels, done.size, done.seconds, names_of(pieces))
+        epoch = job.facts.rerenders.epoch(done.unit.frame)  # a new epoch would have stopped the unit
+        record = StoredRecord(done.unit, done.pixels, done.size, done.seconds, names_of(pieces), epoch)
         core.persist(job.id, ("stored", _unit_key(record)), record)
         core.out.append(Pin(job.id, done.pixels))
         self.copy_then_publish(job, record, done.block)
@@ -144,7 +145,7 @@ class Copies:
     def _publish(self, job: Job, record: StoredRecord, holders: tuple[NodeId, ...]) -> None:
         core = self._core
         fact = ResultFact(
-            record.unit, record.pixels, record.size, record.seconds, holders[:8], pieces=record.pieces
+            record.unit, record.pixels, record.size, record.seconds, holders[:8], record.pieces, record.epoch
         )
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))

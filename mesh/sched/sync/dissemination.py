@@ -18,11 +18,12 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.peers import node_of, rendezvous
 from mesh.sched.sync.broadcast_tree import Subtree, alone, subtrees_of
 from mesh.sched.sync.recorder import Recorder
-from mesh.wire.jobs import UNSIGNED, Edit, EditName, JobEdits, JobForgotten, JobOffer, JobWanted
+from mesh.sched.sync.tombstones import send_tombstone
+from mesh.wire.jobs import REVIVING, UNSIGNED, Edit, EditName, JobEdits, JobForgotten, JobOffer, JobWanted
 from mesh.wire.records import JobRecord
 
 _MAX_REFUSED = 256
-_URGENT = (EditName.CANCELLED, EditName.PAUSED)
+_URGENT = (EditName.CANCELLED, EditName.PAUSED, EditName.DELETED)
 """What is to stop all nodes at once."""
 _MAX_SUBTREES = 8
 """That a node tells of one job: its own, and those of nodes that could not be reached."""
@@ -111,9 +112,9 @@ class Dissemination:
         `sender` was away meanwhile, and is told that it was over."""
         core, job = self._core, offer.job
         over = core.dropped[job]
-        if over is None:
+        if over is None or send_tombstone(core, sender, job):
             return False
-        retries = (edit for edit in offer.edits if edit.name is EditName.RETRY and edit.counter > over)
+        retries = (edit for edit in offer.edits if edit.name in REVIVING and edit.counter > over)
         if any(self._may(job, offer.submitter, sender, edit) for edit in retries):
             del core.dropped[job]
             core.persist(job, ("ended",), None)
@@ -180,6 +181,15 @@ class Dissemination:
         edit = job.edits.draft(self._core.me, name, subject, number, words, nodes, self._core.unix_ms())
         self._tell(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]))
 
+    def delete(self, job: Job) -> None:
+        """Have every node drop the job. The cancel stops the nodes that do not know deletions."""
+        names = (EditName.CANCELLED, 1), (EditName.DELETED, 0)
+        now = self._core.unix_ms()
+        drafts = [job.edits.draft(self._core.me, name, number=number, unix_ms=now) for name, number in names]
+        self._tell(
+            job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, one) for one in drafts])
+        )
+
     def on_edits(self, job: Job, sender: NodeId, edits: tuple[Edit, ...]) -> None:
         self._tell(
             job, sender, self._recorder.edit(job, edits, partial(self._may, job.id, job.submitter, sender))
@@ -209,7 +219,7 @@ class Dissemination:
             if edit.name is EditName.KEEPERS:
                 # Any member may write it, also such that nobody is left who keeps the ledger.
                 core.wake((Alarm.APPOINT, job.id), core.now + core.config.rescue_seconds)
-            else:
+            elif edit.name is EditName.DELETED or not job.deleted:
                 core.notify(JobEdited(job.id, edit))
                 core.notify(JobChanged(job.id))
         message = JobEdits(job.id, job.edits.all())
@@ -221,23 +231,29 @@ class Dissemination:
 
     def appoint(self, job: Job) -> None:
         """Sees to it that enough live nodes keep the ledger. The first live keeper does that; where none
-        is left, everybody who notices, and the newest word wins. A submitter who was left out puts itself back."""
+        is left, everybody who notices, and the newest word wins. A submitter who was left out puts itself back,
+        and any node steps in if no keeper can know of a rerender."""
         core = self._core
         if job.end.forgotten or not core.may_keep(job, core.me):
             return
         old = job.keepers
         first = next((node for node in old if core.may_keep(job, node)), None)
-        left_out = job.submitter == core.me and not core.keeps(job)
+        left_out = (job.submitter == core.me or self._is_needed(job)) and not core.keeps(job)
         if first not in (None, core.me) and not left_out:
             return
         best = self._best_keepers(job)
         if set(best) != set(old):
             self.write(job, EditName.KEEPERS, nodes=tuple(best))
 
+    def _is_needed(self, job: Job) -> bool:
+        return bool(job.facts.rerenders) and not self._core.current_keepers(job)
+
     def _best_keepers(self, job: Job) -> list[NodeId]:
         core = self._core
         count = core.config.keepers
         chosen = [node for node in job.keepers if core.may_keep(job, node)]
+        if self._is_needed(job) and core.me not in chosen[:count]:
+            chosen.insert(1, core.me)
         if core.may_keep(job, job.submitter) and job.submitter not in chosen:
             chosen.insert(0, job.submitter)
         if not chosen:

@@ -15,6 +15,7 @@ from typing import Protocol
 
 from mesh.model.extensible import features_of
 from mesh.model.ids import Boot, Digest, JobId, NodeId
+from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.facts import Change, Facts
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.logs import MAX_RUN_BYTES, LogName, digests_of, last_of, length_of, read
@@ -45,6 +46,8 @@ class Listener(Protocol):
     def entered(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None: ...
 
     def edited(self, job: Job, *, retry: bool) -> None: ...
+
+    def rerendered(self, job: Job, before: Rerenders) -> None: ...
 
 
 class Recorder:
@@ -82,6 +85,7 @@ class Recorder:
         core.notify(JobKnown(job.id, job.manifest, job.submitter))
         job.edits.join(edits)
         core.allowance.weigh(job)
+        job.facts.rerender(job.edits.rerenders())
         self._forgive(job)
         return job
 
@@ -110,8 +114,16 @@ class Recorder:
         if news:
             self._core.allowance.weigh(job)
             self._write_edits(job)
+            if any(edit.name is EditName.RERENDER for edit in news):
+                self._rerender(job)
             self.listener.edited(job, retry=self._forgive(job))
         return news
+
+    def _rerender(self, job: Job) -> None:
+        before = job.facts.rerenders
+        job.facts.rerender(job.edits.rerenders())
+        job.replica.doubt()
+        self.listener.rerendered(job, before)
 
     def _forgive(self, job: Job) -> bool:
         """Whether people have said retry since this node last looked."""

@@ -105,7 +105,7 @@ class Replication:
     def find_home(self, job: Job) -> NodeId | None:
         """The keeper that this node reports to; a new one is first told what this node has."""
         core = self._core
-        keepers = core.live_keepers(job)
+        keepers = core.current_keepers(job) or core.live_keepers(job)
         if job.replica.home in keepers:
             return job.replica.home
         chosen = rendezvous(core.me, keepers, 1)
@@ -184,7 +184,10 @@ class Replication:
         done, failed = facts.done.size, facts.failed.size
         left = None if worker in facts.scene_holders else self._core.seconds_left(job)
         left = left and min(left, MAX_SECONDS)
-        self._core.send(worker, JobSummary(job.id, done, failed, facts.complete, redundant, hints, left))
+        stamp = facts.rerenders.stamp
+        self._core.send(
+            worker, JobSummary(job.id, done, failed, facts.complete, redundant, hints, left, stamp)
+        )
 
     # --- comparing ----------------------------------------------------------------------------------
 

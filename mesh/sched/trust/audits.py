@@ -140,6 +140,8 @@ class Audits:
     def _comparable(self, job: Job, author: NodeId, fact: ResultFact) -> bool:
         """Whether it counts, and is of pixels: what a last step makes are files."""
         finished = job.layout.is_last_step(fact.unit.stop - 1)
+        if job.facts.is_replaced(fact):
+            return False
         return not finished and job.facts.verdicts.counts(author, fact.pixels)
 
     def _throw(self, job: Job, author: NodeId, fact: ResultFact) -> Check:

@@ -6,7 +6,8 @@ Whoever puts a frame together goes from its first bucket to its last, and takes 
 (`mesh/model/units.py`). So a result can take another's place only where the two share buckets and it reaches at least as
 far. Which of them was published first does not matter, since nobody can tell who was not there.
 
-Honest nodes seldom render anything twice, and where their engine is exact, the same unit has the same pixels.
+Honest nodes seldom render anything twice, and where their engine is exact, the same unit has the same pixels. A
+result that a user asked to render again is no rival of its replacement.
 """
 
 from __future__ import annotations
@@ -37,7 +38,8 @@ class Rivals:
     __slots__ = ("_published", "_repeats")
 
     def __init__(self) -> None:
-        self._published = IntervalSet()
+        self._published: dict[int, IntervalSet] = {}
+        """By the epoch that the frame had when the result arrived."""
         self._repeats: dict[NodeId, int] = {}
         """How many results of each node shared buckets with earlier ones."""
 
@@ -45,7 +47,8 @@ class Rivals:
         """Indices of results to be looked at, now that there is this one; each result is asked about once."""
         author, fact = facts.results[index]
         start, stop = layout.span(fact.unit)
-        if self._published.add(start, stop) == stop - start:
+        published = self._published.setdefault(facts.rerenders.epoch(fact.unit.frame), IntervalSet())
+        if published.add(start, stop) == stop - start:
             return
         number = self._repeats[author] = self._repeats.get(author, 0) + 1
         if number > ALWAYS and rng.random() * number >= ALWAYS:
@@ -54,6 +57,7 @@ class Rivals:
             other
             for other in facts.results_of(layout.place(fact.unit.frame))
             if facts.results[other][1].pixels != fact.pixels
+            and not facts.is_replaced(facts.results[other][1])
             and facts.verdicts.counts(facts.results[other][0], facts.results[other][1].pixels)
         ]
         if any(may_replace(fact.unit, facts.results[other][1].unit) for other in others):

@@ -1,0 +1,34 @@
+"""Which jobs a job depends on, after resubmitted jobs have been replaced by their successors."""
+
+from __future__ import annotations
+
+from mesh.model.ids import JobId
+from mesh.sched.state.constraints import after_of, jobs_in
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.wire.jobs import EditName
+
+
+def dependencies(core: Core, job: Job) -> tuple[JobId, ...]:
+    """The jobs that must be done before `job` starts."""
+    return tuple(dict.fromkeys(_lineage(core, other)[-1] for other in after_of(job)))
+
+
+def dependents(core: Core, job_id: JobId) -> list[Job]:
+    """The unfinished jobs that depend on a job, directly or because it replaced one that they name."""
+    return [
+        job
+        for job in core.jobs.values()
+        if not job.ended and any(job_id in _lineage(core, other) for other in after_of(job))
+    ]
+
+
+def _lineage(core: Core, job_id: JobId) -> list[JobId]:
+    """A job, followed by each job that replaced the one before it. A cycle ends the list."""
+    lineage = [job_id]
+    while (job := core.jobs.get(lineage[-1])) and (edit := job.edits.get(EditName.SUCCESSOR)):
+        successors = [one for one in jobs_in(edit) if one not in lineage]
+        if not successors:
+            break
+        lineage += successors
+    return lineage
