@@ -30,6 +30,8 @@ class Feature(IntEnum):
     """The node drops a deleted job and keeps its tombstone."""
     SUCCESSORS = 1 << 3
     """The node makes the dependents of a resubmitted job wait for the new job."""
+    ADDED_FILES = 1 << 4
+    """The node reads a job's file map, and renders with files that are added later (docs/design/missing-files.md)."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from mesh.model.features import SUPPORTED
-from mesh.model.ids import Boot, JobId, NodeId
+from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.lanes import Lanes
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -167,6 +167,24 @@ class RerenderFrames:
 
     job: JobId
     frames: str
+
+
+@dataclass(frozen=True, slots=True)
+class ReplaceScene:
+    """Continue a job with the tree `root`, which is on this disk. The node has checked that it has the right."""
+
+    job: JobId
+    root: Digest
+    adds_files: bool
+    """False if only the file map differs."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReportWarning:
+    """Add a warning to the job's ledger, so that it reaches the submitter."""
+
+    job: JobId
+    text: str
 
 
 @dataclass(frozen=True, slots=True)

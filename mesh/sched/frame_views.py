@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 from mesh.model.frames import FrameSet
 from mesh.model.ids import NodeId
+from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.state.job import Job
 from mesh.sched.view_types import FrameView
 
@@ -22,12 +23,12 @@ def frame_views(
     frames, layout = FrameSet.of(job.manifest.frames), job.layout
     alone = [*sorted(frames.place(frame) for frame in set(under_way) if frame in frames), len(frames)]
     runs: list[tuple[int, int, _State]] = []
-    at, joins = after, False
+    at, joins, failed = after, False, job.facts.failed_for_good
     for _ in range(most):
         if at >= len(frames):
             break
         place, next_alone = layout.turn(at), alone[bisect_left(alone, at)]
-        found = _state(job, place)
+        found = _state(job, place, failed)
         if next_alone == at:
             runs.append((at, at + 1, found))
             at, joins = at + 1, False
@@ -41,7 +42,7 @@ def frame_views(
     return tuple(FrameView(FrameSet(frames.part(start, stop)), *found) for start, stop, found in runs), at
 
 
-def _state(job: Job, place: int) -> _State:
+def _state(job: Job, place: int, failed: IntervalSet) -> _State:
     facts = job.facts
     start, stop = job.layout.bounds(place)
     indices = facts.results_of(place)
@@ -49,4 +50,4 @@ def _state(job: Job, place: int) -> _State:
         return True, False, 1.0, (facts.results[indices[0]][0],)
     done = sum(b - a for a, b in facts.done.within(start, stop))
     nodes = dict.fromkeys(facts.results[index][0] for index in indices if facts.counts(index))
-    return done == stop - start, facts.failed.meets(start, stop), done / (stop - start), tuple(nodes)
+    return done == stop - start, failed.meets(start, stop), done / (stop - start), tuple(nodes)

@@ -72,6 +72,8 @@ SchedEvent = (
     | ev.ActOnJob
     | ev.RetryJob
     | ev.RerenderFrames
+    | ev.ReplaceScene
+    | ev.ReportWarning
     | ev.DeleteJob
     | ev.GoOnWithout
     | ev.Watch
@@ -289,7 +291,7 @@ class Scheduler:
                     core.touch(job)
             case ev.ActOnJob() | ev.RetryJob() | ev.GoOnWithout() | ev.Watch():
                 self._wishes.hear(event)
-            case ev.RerenderFrames() | ev.DeleteJob():
+            case ev.RerenderFrames() | ev.DeleteJob() | ev.ReplaceScene() | ev.ReportWarning():
                 self._wishes.hear(event)
             case ev.DiskDamaged():
                 core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)

@@ -44,6 +44,17 @@ class FailureView:
 
 
 @dataclass(frozen=True, slots=True)
+class MissingView:
+    """A node's report that a frame needs files that were not uploaded."""
+
+    node: NodeId
+    frame: int
+    paths: tuple[str, ...]
+    is_current: bool
+    """False if the node rendered with an earlier tree of the job."""
+
+
+@dataclass(frozen=True, slots=True)
 class AttemptView:
     """One try at a unit, as the ledger tells."""
 
@@ -204,3 +215,7 @@ class JobView:
     """Sites that are left out, and the seconds that the scene would take to get there."""
     rerendered: bool = False
     """Whether a user has asked to render frames again. Only nodes with that feature render the job from then on."""
+    missing: tuple[MissingView, ...] = ()
+    has_added_files: bool = False
+    warnings: tuple[tuple[str, NodeId], ...] = ()
+    """The warnings of renderers, each with the node that reported it."""

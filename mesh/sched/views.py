@@ -31,6 +31,7 @@ from mesh.sched.view_types import (
     FailureView,
     FrameView,
     JobView,
+    MissingView,
     Obstacle,
     QueueView,
     ShareView,
@@ -64,7 +65,7 @@ class Views:
 
     def open_scenes(self) -> set[Digest]:
         """Those of jobs that have not ended."""
-        return {job.manifest.scene_root for job in self._core.jobs.values() if not job.ended}
+        return {job.scene_root for job in self._core.jobs.values() if not job.ended}
 
     def takes(self, manifest: Manifest) -> bool:
         """Whether this node may submit it, beside all that it has submitted."""
@@ -91,11 +92,17 @@ class Views:
         """Those of `digests` that are roots of scenes which all their jobs keep to sites where `node` is not. Without the root
         nobody learns the names of a scene's other blocks."""
         peer, asked = self._core.peers.get(node), set(digests)
-        jobs = [job for job in self._core.jobs.values() if job.manifest.scene_root in asked]
-        kept = dict.fromkeys(job.manifest.scene_root for job in jobs)
-        for job in jobs:
+        every = self._core.jobs.values()
+        roots = [
+            (job, root)
+            for job in every
+            for root in (job.manifest.scene_root, job.scene_root)
+            if root in asked
+        ]
+        kept = dict.fromkeys(root for _, root in roots)
+        for job, root in roots:
             if node == job.submitter or (not job.policy.site if peer is None else may_have(job, peer)):
-                kept.pop(job.manifest.scene_root, None)
+                kept.pop(root, None)
         return tuple(kept)
 
     def cancelled(self, job_id: JobId) -> bool:
@@ -117,6 +124,16 @@ class Views:
         job = self._core.jobs.get(job_id)
         return () if job is None else job.facts.rerenders.requests
 
+    def missing(self, job_id: JobId) -> tuple[MissingView, ...]:
+        """The reports of missing files that frames of a job wait for, oldest first."""
+        job = self._core.jobs.get(job_id)
+        if job is None or job.cancelled:
+            return ()
+        return tuple(
+            MissingView(node, fact.unit.frame, fact.missing, fact.scene == job.scene_root)
+            for node, fact in job.facts.waiting_for_files()
+        )
+
     def tombstones(self) -> Mapping[JobId, Tombstone]:
         """What this node remembers of deleted jobs."""
         return self._core.tombstones
@@ -133,7 +150,7 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return FrameSet(()), FrameSet(())
-        return job.layout.whole(job.facts.done), job.layout.touched(job.facts.failed)
+        return job.layout.whole(job.facts.done), job.layout.touched(job.facts.failed_for_good)
 
     def results(self, job_id: JobId, after: int, most: int = 1000) -> tuple[int, tuple[JobResult, ...]]:
         """Results in the order in which this node learned of them, and the cursor to ask after next."""
@@ -230,7 +247,7 @@ class Views:
         durable_on = tuple(job.stored.durable_on) if job.submitter == core.me else tuple(holders)
         return JobView(
             job=job.id,
-            manifest=job.manifest,
+            manifest=job.current_manifest,
             policy=job.policy,
             submitter=job.submitter,
             state=job.state(follows),
@@ -284,6 +301,9 @@ class Views:
             memory=memory_of(job),
             too_far=self._too_far(job),
             rerendered=bool(facts.rerenders),
+            missing=self.missing(job.id),
+            has_added_files=job.has_added_files,
+            warnings=tuple(facts.warnings.items()),
         )
 
     def _waits(self, job: Job) -> WaitView:

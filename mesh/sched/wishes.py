@@ -5,13 +5,24 @@ from __future__ import annotations
 from mesh.sched import events as ev
 from mesh.sched.components import Components
 from mesh.sched.ledger.edits import rerender_subject
+from mesh.sched.state.constraints import is_current, participation
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.effects import Pin
-from mesh.wire.jobs import EditName
+from mesh.wire.jobs import EditName, Participation
+from mesh.wire.ledger import Entry
 from mesh.wire.records import JobRecord
 
-Wish = ev.ActOnJob | ev.RetryJob | ev.RerenderFrames | ev.DeleteJob | ev.GoOnWithout | ev.Watch
+Wish = (
+    ev.ActOnJob
+    | ev.RetryJob
+    | ev.RerenderFrames
+    | ev.DeleteJob
+    | ev.GoOnWithout
+    | ev.Watch
+    | ev.ReplaceScene
+    | ev.ReportWarning
+)
 """About a job that there is."""
 
 
@@ -52,6 +63,10 @@ class Wishes:
             subject = rerender_subject(event.frames)
             self._components.dissemination.write(job, EditName.RERENDER, subject, words=(event.frames,))
             self._components.thief.look_again()
+        elif isinstance(event, ev.ReplaceScene):
+            self._replace_scene(job, event)
+        elif isinstance(event, ev.ReportWarning):
+            self._warn(job, event.text)
         elif isinstance(event, ev.DeleteJob):
             self._components.dissemination.delete(job)
         else:
@@ -59,3 +74,21 @@ class Wishes:
                 job, event.name, event.subject, event.number, event.words, event.nodes
             )
             self._components.thief.look_again()
+
+    def _replace_scene(self, job: Job, event: ev.ReplaceScene) -> None:
+        """Nodes of 0.1.0 would render the waiting frames without the new files, so exclude them before the retry."""
+        write = self._components.dissemination.write
+        self._core.out.append(Pin(job.id, event.root))
+        has_more = event.adds_files or job.has_added_files
+        write(job, EditName.SCENE, number=int(has_more), words=(event.root.hex(),))
+        for peer in self._core.peers.infos():
+            if not is_current(job, peer) and participation(job, peer.node) is not Participation.EXCLUDED:
+                write(job, EditName.EXCLUDED, peer.node, Participation.EXCLUDED.value)
+        write(job, EditName.RETRY)
+        self._components.thief.look_again()
+
+    def _warn(self, job: Job, text: str) -> None:
+        printable = "".join(one if one.isprintable() else " " for one in text[:1000])
+        warning = printable.encode()[:1000].decode(errors="ignore")
+        if warning not in job.facts.warnings:
+            self._components.recorder.append(job, Entry(warning=warning))

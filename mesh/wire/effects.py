@@ -127,6 +127,10 @@ class RenderFailed:
     """Bytes that this unit takes, with a scene that could be opened, where that is why."""
     no_room: bool = False
     """The scene's files do not fit onto this node's disk."""
+    missing: tuple[str, ...] = ()
+    """Files that the renderer looked for and that were not uploaded, if that is why."""
+    scene: Digest | None = None
+    """The root of the tree from which they were missing."""
 
 
 @dataclass(frozen=True, slots=True)

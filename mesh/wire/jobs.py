@@ -42,6 +42,8 @@ class EditName(OpenEnum):
     )  # words: one frame set; subject: its digest, so that requests add up
     DELETED = "deleted", Feature.DELETE  # nothing: it cannot be undone
     SUCCESSOR = "successor", Feature.SUCCESSORS  # words: the job that replaces this one, in hex
+    # words: the root of the tree that replaces the manifest's, in hex; number: 1 if it has more files
+    SCENE = "scene", Feature.ADDED_FILES
 
 
 REVIVING = (EditName.RETRY, EditName.RERENDER)

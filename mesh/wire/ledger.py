@@ -32,6 +32,12 @@ _NAME = 8
 """Bytes of a digest."""
 _MOST_NAMES = 640
 
+MAX_MISSING = 64
+MAX_MISSING_BYTES = 4 << 10
+"""Of all paths in one failure, which has to fit into an entry."""
+MissingPath = Annotated[str, AtMost(1024, r"/[^\x00-\x1f\x7f-\x9f]*")]
+"""An absolute path on the submitter's machine, without control characters."""
+
 PieceNames = Annotated[bytes, AtMost(_NAME * _MOST_NAMES)]
 """Which pieces a last step was made of: the beginning of each one's digest, enough to tell those of one frame apart."""
 
@@ -74,6 +80,10 @@ class FailureFact:
     """Bytes that the scene takes at least, where that is why: it fails alike on every node that has fewer."""
     no_room: bool = False
     """The scene's files do not fit onto the author's disk."""
+    missing: Annotated[tuple[MissingPath, ...], AtMost(MAX_MISSING)] = added((), Feature.ADDED_FILES)
+    """Files that the renderer looked for and that were not uploaded. The frame waits for them instead of failing."""
+    scene: Digest | None = added(None, Feature.ADDED_FILES)
+    """The root of the tree from which they were missing."""
 
     @property
     def of_scene(self) -> bool:
@@ -146,6 +156,8 @@ class Entry:
     audit: AuditFact | None = None
     speculation: SpeculationFact | None = None
     away: AwayFact | None = None
+    warning: Sentence = added("", Feature.ADDED_FILES)
+    """A renderer's warning about frames that it rendered all the same."""
 
 
 @dataclass(frozen=True, slots=True)

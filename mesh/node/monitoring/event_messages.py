@@ -217,6 +217,8 @@ class EventFormatter:
                 return f"{who} deleted {what}"
             case EditName.SUCCESSOR:
                 return f"{who} resubmitted {what} as {listed(map(short, jobs_in(edit)))}"
+            case EditName.SCENE:
+                return f"{who} updated the files of {what}"
             case EditName.KEEPERS:
                 return f"the ledger of {what} moved to other nodes"
             case _:

@@ -8,6 +8,7 @@ one that cannot be followed by another.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
 from hashlib import blake2b
 
@@ -26,6 +27,7 @@ _NUMBERS = {
     EditName.PAUSED: range(2),
     EditName.PRIORITY: range(1, MOST_PRIORITY + 1),
     EditName.EXCLUDED: range(3),
+    EditName.SCENE: range(2),
 }
 _WORDS = {
     EditName.CATEGORY: 1,
@@ -34,10 +36,12 @@ _WORDS = {
     EditName.AFTER: MOST_JOBS,
     EditName.RERENDER: 1,
     EditName.SUCCESSOR: 1,
+    EditName.SCENE: 1,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""
 _WITH_SUBJECT = (EditName.EXCLUDED, EditName.RERENDER)
+_ROOT = re.compile(f"[0-9a-f]{{{2 * DIGEST_SIZE}}}")
 _KNOWN = frozenset(EditName)
 _MAX_EXTENDED_BYTES = 256 << 10
 
@@ -144,6 +148,8 @@ def rerender_subject(frames: str) -> bytes:
 def makes_sense(edit: Edit) -> bool:
     """Whether the register can hold what is written to it. A register of a later release can hold anything."""
     name = edit.name
+    if name is EditName.SCENE and not (edit.words and _ROOT.fullmatch(edit.words[0])):
+        return False
     if name is EditName.RERENDER and not (edit.words and edit.subject == rerender_subject(edit.words[0])):
         return False
     return name not in _KNOWN or (

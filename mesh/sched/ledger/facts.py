@@ -35,6 +35,7 @@ from mesh.wire.ledger import (
 )
 
 FIRST_LIFE = Boot(0)
+_MAX_WARNINGS = 20
 
 
 @dataclass(slots=True)
@@ -71,6 +72,8 @@ class Facts:
         self.scene_holders: dict[NodeId, None] = {}
         self.too_far: dict[NodeId, float] = {}
         """Nodes that the scene would reach only after the job's end, and in how many seconds."""
+        self.warnings: dict[str, NodeId] = {}
+        """The first warnings of renderers, each with the node that reported it."""
         self._by_frame: Index[int] = Index()
         self._by_pixels: Index[Digest] = Index()
         self.speculations: list[tuple[int, int, NodeId]] = []
@@ -80,7 +83,17 @@ class Facts:
 
     @property
     def complete(self) -> bool:
-        return not self.missing
+        return not self.missing and next(self.waiting_for_files(), None) is None
+
+    def waiting_for_files(self) -> Iterator[tuple[NodeId, FailureFact]]:
+        """The reports of missing files that hold up a frame. Its positions are in `failed`, so that no node starts them."""
+        return (one for one in self.failures.for_files if self.failed.meets(*self._layout.span(one[1].unit)))
+
+    @property
+    def failed_for_good(self) -> IntervalSet:
+        """`failed`, without the frames that wait for files."""
+        places = [self._layout.place(fact.unit.frame) for _, fact in self.waiting_for_files()]
+        return self.failed.without(map(self._layout.bounds, places)) if places else self.failed
 
     @property
     def rerenders(self) -> Rerenders:
@@ -88,8 +101,8 @@ class Facts:
 
     @property
     def frames_failed(self) -> int:
-        size = self._layout.buckets
-        return len({place for start, stop in self.failed for place in range(start // size, -(-stop // size))})
+        size, failed = self._layout.buckets, self.failed_for_good
+        return len({place for start, stop in failed for place in range(start // size, -(-stop // size))})
 
     def learn(self, author: NodeId, entry: Entry, boot: Boot = FIRST_LIFE) -> Change:
         """Takes in one entry of the log (author, boot), each exactly once. Entries about frames that the job
@@ -119,6 +132,8 @@ class Facts:
                 self.scene_holders[author] = None
             else:
                 self.scene_holders.pop(author, None)
+        elif entry.warning.isprintable() and entry.warning and len(self.warnings) < _MAX_WARNINGS:
+            self.warnings.setdefault(entry.warning, author)
         return change
 
     def retry(self, epoch: int) -> None:
@@ -293,8 +308,8 @@ class Facts:
         change.failure = fact
         place = start // self._layout.buckets
         self.failures.learn(author, fact, place)
-        self.effort.share(author).failures += 1
-        if self._give_up(start, stop):
+        self.effort.share(author).failures += not fact.missing
+        if self._give_up(start, stop) and not fact.missing:
             change.frames_failed.append(fact.unit.frame)
         self._see_to_last_step(place)
 

@@ -37,6 +37,8 @@ class Failures:
         """Bytes that it takes at least, as two nodes say."""
         self.no_room: set[NodeId] = set()
         """Nodes whose disks the scene's files do not fit onto, in this epoch."""
+        self.for_files: list[tuple[NodeId, FailureFact]] = []
+        """The failures of this epoch that name missing files. No node is blamed for them."""
         self._by_frame: dict[int, list[tuple[NodeId, FailureFact]]] = {}
         self._so_often: dict[int, list[IntervalSet]] = {}
         """For each frame `attempts` sets of positions: where one unit has failed in this epoch, where two have, and so on. A
@@ -55,6 +57,7 @@ class Failures:
         self.by_node.clear()
         self.too_small.clear()
         self.no_room.clear()
+        self.for_files.clear()
         self.memory = 0
         self._so_often.clear()
         for author, fact in self.all:
@@ -71,6 +74,8 @@ class Failures:
             _, self.memory = nlargest(2, (*self.too_small.values(), 0))
         elif fact.no_room:
             self.no_room.add(author)
+        elif fact.missing:
+            self.for_files.append((author, fact))
         else:
             self.by_node[author] = self.by_node.get(author, 0) + 1
 
@@ -107,7 +112,7 @@ class Failures:
         so_often = self._so_often.setdefault(place, [IntervalSet() for _ in range(self._attempts)])
         for fewer, more in reversed(list(pairwise(so_often))):
             more.add_all(fewer.within(*span))
-        for failed in so_often if not fact.retryable else so_often[:1]:
+        for failed in so_often if not fact.retryable or fact.missing else so_often[:1]:
             failed.add(*span)
 
     def _tries(self, place: int) -> list[tuple[NodeId, Interval, FailureFact]]:

@@ -10,6 +10,9 @@ Want of memory is another matter: what fails for that reason fails here every ti
 
 from __future__ import annotations
 
+from dataclasses import replace
+from itertools import accumulate
+
 from mesh.model.ids import NodeId
 from mesh.model.units import Unit
 from mesh.sched.ledger.intervals import Interval, IntervalSet
@@ -18,7 +21,7 @@ from mesh.sched.state.job import Job
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.effects import Pin, RenderFailed
 from mesh.wire.fields import MAX_SPAN_NUMBERS
-from mesh.wire.ledger import Entry, FailureFact
+from mesh.wire.ledger import MAX_MISSING, MAX_MISSING_BYTES, Entry, FailureFact
 from mesh.wire.stealing import WorkReturned
 
 
@@ -56,6 +59,8 @@ class Failing:
             core.out.append(Pin(job.id, event.log))
         epoch = failures.epoch_of(unit.frame)
         fact = FailureFact(unit, reason, event.log, retryable, epoch, needs, event.no_room)
+        if missing := _reportable(event.missing):
+            fact = replace(fact, missing=missing, scene=event.scene)
         self._recorder.append(job, Entry(failure=fact))
 
     def _others(self, job: Job, span: Interval, memory: int) -> list[NodeId]:
@@ -67,3 +72,9 @@ class Failing:
             for info in core.peers.infos()
             if core.can_render(job, info) and info.node not in tried and not 0 < info.memory_bytes < memory
         ]
+
+
+def _reportable(paths: tuple[str, ...]) -> tuple[str, ...]:
+    """Return as many paths as fit into an entry. The others are reported once these have been dealt with."""
+    sizes = accumulate(len(path.encode()) + 3 for path in paths[:MAX_MISSING])
+    return paths[: sum(size <= MAX_MISSING_BYTES for size in sizes)]

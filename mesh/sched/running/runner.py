@@ -177,7 +177,7 @@ class Runner:
         job.replica.worked(core.now)
         unit = job.layout.unit(*span)
         core.out.append(
-            Render(job.id, job.manifest, unit, run.attempt, job.submitter, self._pieces(job, run))
+            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, self._pieces(job, run))
         )
         core.notify(UnitStarted(job.id, unit))
         core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)

@@ -61,7 +61,9 @@ def understands(job: Job, peer: PeerInfo) -> bool:
 
 
 def is_current(job: Job, peer: PeerInfo) -> bool:
-    """Whether the node can know which frames are missing. A node of 0.1.0 never hears of a rerender."""
+    """Whether the node can know which frames are missing. A node of 0.1.0 never hears of a rerender, or of added files."""
+    if job.has_added_files and not peer.features & Feature.ADDED_FILES:
+        return False
     return not job.facts.rerenders or bool(peer.features & Feature.RERENDER)
 
 

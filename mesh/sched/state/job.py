@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from mesh.model.frames import few_ranges
-from mesh.model.ids import JobId, NodeId
+from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
@@ -65,6 +65,22 @@ class Job:
     def record(self) -> JobRecord:
         """As its submitter signed it."""
         return JobRecord(self.manifest, self.policy, self.submitter, self.signature)
+
+    @property
+    def scene_root(self) -> Digest:
+        """The root of its files, including those that were added after it was submitted."""
+        edit = self.edits.get(EditName.SCENE)
+        return self.manifest.scene_root if edit is None else Digest(bytes.fromhex(edit.words[0]))
+
+    @property
+    def current_manifest(self) -> Manifest:
+        """The manifest for renderers, which has the current `scene_root`. Its hash need not be the job's id."""
+        root = self.scene_root
+        return self.manifest if root == self.manifest.scene_root else replace(self.manifest, scene_root=root)
+
+    @property
+    def has_added_files(self) -> bool:
+        return self.edits.number(EditName.SCENE) == 1
 
     @property
     def cancelled(self) -> bool:

@@ -51,6 +51,8 @@ class Stored:
     """Written by `storage`."""
 
     scene: SceneState = SceneState.ABSENT
+    replaced_root: Digest | None = None
+    """The tree that `scene` is about, once an edit has replaced the manifest's."""
     scene_seconds: float = 0.0
     """What the rest of it would take to come, as measured at `scene_measured`."""
     scene_measured: float = 0.0
@@ -76,7 +78,7 @@ class Stored:
         """What cannot be found out again after a life that a mistake of ours ended."""
         if before.scene is SceneState.HERE:  # one that was to be fetched may never have been asked for
             self.scene = before.scene
-        self.scene_asked = before.scene_asked
+        self.scene_asked, self.replaced_root = before.scene_asked, before.replaced_root
         self.durable, self.durable_on = before.durable, before.durable_on
         self.insisted = before.insisted
 

@@ -38,6 +38,7 @@ class Scenes:
     def want(self, job: Job) -> None:
         """Fetches the scene if this node has use for it."""
         core = self._core
+        self._follow_edit(job)
         if job.stored.scene is not SceneState.ABSENT or job.ended or core.waiting_for((Alarm.SCENE, job.id)):
             return
         if self._comes_too_late(job, margin=1.0):
@@ -45,9 +46,21 @@ class Scenes:
             core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
         elif core.i_can_render(job) or job.stored.scene_asked:
             job.stored.scene = SceneState.FETCHING
-            root = job.manifest.scene_root
+            root = job.scene_root
             core.out.append(Pin(job.id, root))
             core.out.append(Fetch(root, self._holders(job), tuple(core.other_able(job)), tentative=True))
+
+    def _follow_edit(self, job: Job) -> None:
+        """If an edit has replaced the job's tree, fetch the new one and make it durable. Running units keep the old one."""
+        stored, old = job.stored, job.stored.replaced_root or job.manifest.scene_root
+        if old == job.scene_root:
+            return
+        if stored.scene is SceneState.FETCHING and not self._fetching(old):
+            self._core.out.append(DropBlob(old))
+        stored.scene_asked |= stored.scene is SceneState.HERE or job.submitter == self._core.me
+        self.gone(job)
+        stored.scene, stored.replaced_root = SceneState.ABSENT, job.scene_root
+        stored.durable, stored.durable_on, stored.asked_to_copy = False, {}, {}
 
     def let_go(self, job: Job) -> None:
         """The job has ended. Who was asked for a copy still makes it, unless the job is cancelled: frames may be rendered again."""
@@ -90,14 +103,12 @@ class Scenes:
 
     def _stop(self, job: Job) -> None:
         job.stored.scene = SceneState.ABSENT
-        if not self._fetching(job.manifest.scene_root):
-            self._core.out.append(DropBlob(job.manifest.scene_root))
+        if not self._fetching(job.scene_root):
+            self._core.out.append(DropBlob(job.scene_root))
 
     def _fetching(self, root: Digest) -> list[Job]:
         jobs = self._core.jobs.values()
-        return [
-            job for job in jobs if job.stored.scene is SceneState.FETCHING and job.manifest.scene_root == root
-        ]
+        return [job for job in jobs if job.stored.scene is SceneState.FETCHING and job.scene_root == root]
 
     def on_blob(self, root: Digest, here: bool) -> list[Job]:
         """Returns the jobs whose scene has just come."""

@@ -206,7 +206,7 @@ class Audits:
             attempt = core.next_attempt()
             self._running[attempt] = check
             core.audits_running += 1
-            core.out.append(Render(job.id, job.manifest, check.piece, attempt, job.submitter))
+            core.out.append(Render(job.id, job.current_manifest, check.piece, attempt, job.submitter))
             self._due[attempt] = core.now + core.config.progress_seconds
             core.wake((Alarm.AUDIT, job.id, attempt), self._due[attempt])
             return
