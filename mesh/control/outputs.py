@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
 
+from mesh.engines.complete import is_complete
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import FRAME_IN_MEMORY
@@ -86,8 +87,9 @@ class OutputPattern:
     """Of the files that every frame has: `.exr`."""
 
     def name(self, frame: int) -> Path:
-        """What a frame is called, without an ending."""
-        return self.folder / re.sub("#+", lambda hashes: f"{frame:0{len(hashes[0])}d}", self.stem)
+        """Return a frame's path without an extension. As in Blender, a minus sign precedes the padding: `-0005`."""
+        sign = "-" if frame < 0 else ""
+        return self.folder / re.sub("#+", lambda hashes: f"{sign}{abs(frame):0{len(hashes[0])}d}", self.stem)
 
     def files(self, frame: int) -> tuple[Path, ...]:
         """One file per ending."""
@@ -95,7 +97,8 @@ class OutputPattern:
         return tuple(name.with_name(name.name + ending) for ending in self.endings)
 
     def exists(self, frame: int) -> bool:
-        return all(file.exists() for file in self.files(frame))
+        """Return whether all files of a frame are on disk. Empty and truncated files do not count."""
+        return all(map(is_complete, self.files(frame)))
 
     def listed(self, frames: Sequence[int]) -> Sequence[int]:
         """Those that may have a file, by one look at the folder: asking for each of a million takes minutes."""
@@ -128,9 +131,10 @@ def parse_output(
 ) -> OutputPattern:
     """The pattern that `-o text` means for `frames` frames of a job called `name`.
 
-    A last part with hashes, or ending like an image, is a pattern; all else is a folder, in which frames are called after
-    the job. An ending chooses the format, unless `formats` does. Where the renderer writes files itself, `finished` are
-    those of every frame, as in `Picture.files`. Raises BadOutput.
+    The last part is a pattern if it has hashes or an image extension. Otherwise it is a folder, in which frames are named
+    after the job. Hashes in a folder's name are kept: a trailing slash marks such a folder, unless it exists already.
+    The extension chooses the format, unless `formats` does. If the renderer writes files itself, `finished` lists those of
+    every frame, as in `Picture.files`. Raises BadOutput.
     """
     path = Path(text or DEFAULT_FOLDER)
     ending = path.suffix.lower()
@@ -147,10 +151,9 @@ def parse_output(
         raise BadOutput(
             text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
         )
-    if "#" not in path.name and not is_image:
+    is_folder = "#" not in path.name or (text or "").endswith(("/", os.sep)) or os.path.isdir(path)
+    if is_folder and not is_image:
         return OutputPattern(path, f"{_file_name(name)}.####", chosen)
-    if "#" in str(path.parent):
-        raise BadOutput(text=text, reason="frame padding (####) is only allowed in the file name")
     stem = path.name[: -len(path.suffix)] if is_image else path.name
     if len(re.findall("#+", stem)) > 1:
         raise BadOutput(text=text, reason="it has frame padding (####) in more than one place")

@@ -16,6 +16,7 @@ from typing import BinaryIO
 
 from mesh.blocks.errors import BadTree
 from mesh.blocks.tree import check_path
+from mesh.engines.complete import is_complete
 from mesh.engines.contract import File
 from mesh.engines.protocol import MOST_FILES, Existing
 from mesh.errors import MeshError
@@ -136,7 +137,7 @@ def unpack(
                 target = place_of(_harmless(file.name, promised), frame)
                 _check_place(target)
                 files.append(target)
-                if existing is Existing.SKIP and target.exists():
+                if existing is Existing.SKIP and is_complete(target):
                     continue
                 if existing is Existing.REFUSE and file.name not in promised and target.exists():
                     raise FileInTheWay(file=target, frame=frame.name)

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 
+from mesh.engines.complete import is_complete
 from mesh.engines.finished import BadFiles, FileInTheWay, unpack
 from mesh.engines.memory import FrameTooLarge
 from mesh.engines.protocol import (
@@ -66,7 +67,9 @@ def _write_frame(request: WriteFrame) -> Written:
         return _write_files(request, payloads)
     scratch = payloads[0].parent if payloads else None
     assembled = output.assemble((_pixels(payload, request) for payload in payloads), scratch)
-    kept = tuple(file for file in request.files if request.existing is Existing.SKIP and Path(file).exists())
+    kept = tuple(
+        file for file in request.files if request.existing is Existing.SKIP and is_complete(Path(file))
+    )
     look = _look_for(assembled, request.look)
     remarks = [
         output.write_frame(assembled, Path(file), request.metadata, look)

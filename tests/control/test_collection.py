@@ -297,6 +297,19 @@ def test_an_output_is_a_folder_or_a_pattern(
     assert [str(file) for file in parse_output(text, "shot", formats, frames=24).files(7)] == files
 
 
+def test_hashes_in_the_name_of_a_folder_are_kept(tmp_path: Path) -> None:
+    def first_file(text: str) -> str:
+        return str(
+            parse_output(f"{tmp_path}/{text}", "shot", (Format.PNG,), 24).files(7)[0].relative_to(tmp_path)
+        )
+
+    assert first_file("take#2/f_####") == "take#2/f_0007.png"
+    assert first_file("take#2/") == "take#2/shot.0007.png"
+    assert first_file("take#2") == "take72.png"
+    (tmp_path / "take#2").mkdir()
+    assert first_file("take#2") == "take#2/shot.0007.png"
+
+
 def test_a_single_frame_needs_no_hashes() -> None:
     assert parse_output("hero.png", "shot", (), frames=1).files(7) == (Path("hero.png"),)
 
@@ -306,7 +319,7 @@ def test_a_single_frame_needs_no_hashes() -> None:
     [
         ("hero.png", (), "24 frames need frame padding"),
         ("out/##.##.exr", (), "in more than one place"),
-        ("o#t/a.##.exr", (), "only allowed in the file name"),
+        ("o##/a.exr", (), "24 frames need frame padding"),
         ("out/a.##.exr", (Format.PNG,), "not among the formats of --format"),
     ],
 )
@@ -325,11 +338,13 @@ def test_a_job_s_name_cannot_lead_out_of_the_folder() -> None:
 def test_frames_on_disk_are_refused_skipped_or_replaced(tmp_path: Path) -> None:
     pattern = parse_output(str(tmp_path), "shot", (), 3)
     for name in ("shot.0001.exr", "shot.0001.png", "shot.0002.exr"):
-        (tmp_path / name).touch()
+        (tmp_path / name).write_text("a frame")
 
     with pytest.raises(OutputExists, match=r"shot.0001.exr, shot.0001.png, shot.0002.exr in .* --overwrite"):
         frames_to_write(pattern, (1, 2, 3), Existing.REFUSE)
     assert frames_to_write(pattern, (1, 2, 3), Existing.SKIP) == (2, 3), "2 lacks its PNG"
+    (tmp_path / "shot.0002.png").touch()
+    assert frames_to_write(pattern, (1, 2, 3), Existing.SKIP) == (2, 3), "an empty file is no frame"
     assert frames_to_write(pattern, (1, 2, 3), Existing.OVERWRITE) == (1, 2, 3)
     assert frames_to_write(pattern, (3,), Existing.REFUSE) == (3,)
 
