@@ -15,11 +15,12 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from mesh.config.paths import Paths
 from tools import wheelhouse
-from tools.harness.system_blender import NEWEST, USUAL, set_up
+from tools.harness.system_blender import BETWEEN, NEWEST, USUAL, NoPythonForBlender, set_up
 from tools.releases.install import install_all
 
 TESTS = Path(__file__).parent.parent / "tests"
@@ -118,8 +119,9 @@ def main(arguments: Sequence[str]) -> int:
     if list(arguments) == ["end-to-end"]:
         return subprocess.run(end_to_end, check=False).returncode
     if list(arguments) == ["system"]:
-        for version in (USUAL, NEWEST):
-            set_up(version)  # which a network of their own would not allow
+        for version in (USUAL, NEWEST, *(BETWEEN if os.environ.get("MESH_TEST_SOAK") == "1" else ())):
+            with suppress(NoPythonForBlender):  # its tests are skipped, and report why
+                set_up(version)  # which a network of their own would not allow
         install_all()
         wheelhouse.prepare()
         compile_kernels()

@@ -85,6 +85,10 @@ class Forking(Protocol):
 class Locations(Protocol):
     BLENDERS: tuple[str, ...]
     """Glob patterns for the usual places of a Blender executable."""
+    FLATPAKS: tuple[str, ...]
+    """The folders of Flatpak installations."""
+    STEAMS: tuple[str, ...]
+    """The folders in which Steam may be installed."""
     SHARED_FOLDERS: tuple[str, ...]
     """Folders with fonts and with the files of installed programs."""
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from mesh.engines.blender import Blender
 from mesh.engines.blender.install import NoSuchVersion, install
 from mesh.engines.blender.settings import Options
 from mesh.engines.blender.versions import choose
@@ -40,7 +41,8 @@ def test_a_file_is_rendered_by_the_version_that_saved_it_or_the_next(
         (Options(blender="4.4"), BUILDS, "mesh engines install blender 4.4`"),
         (Options(blender="4.5.4"), BUILDS, "mesh engines install blender 4.5.4`"),
         (Options(blender="3.6"), BUILDS, "Install Blender 3.6 from blender.org"),
-        (Options(saved_by=(5, 1)), BUILDS, "The mesh has 3.4.1.*5.0.1. Install Blender 5.1 from blender.org"),
+        (Options(saved_by=(5, 3)), BUILDS, "mesh engines install blender 5.3`"),
+        (Options(saved_by=(5, 4)), BUILDS, "The mesh has 3.4.1.*5.0.1. Install Blender 5.4 from blender.org"),
     ],
 )
 def test_where_no_node_has_it_what_helps_is_named(
@@ -58,7 +60,15 @@ def test_no_other_build_takes_the_place_of_one_that_is_named(asked: str) -> None
         choose(Options(blender=asked, saved_by=(4, 5)), BUILDS)
 
 
-@pytest.mark.parametrize("version", ["4.1", "5.1", "4", "4.5.18-sse", "latest"])
+@pytest.mark.parametrize("version", ["4.1", "5.4", "4", "4.5.18-sse", "latest"])
 def test_who_asks_to_install_what_cannot_be_had_is_told_what_can(version: str) -> None:
-    with pytest.raises(NoSuchVersion, match=r"from 4\.2 to 5\.0"):
+    with pytest.raises(NoSuchVersion, match=r"from 4\.2 to 5\.3"):
         install(version, lambda _: None)
+
+
+def test_a_version_newer_than_every_tested_one_is_used_with_a_note() -> None:
+    options = Options(saved_by=(5, 4))
+
+    assert choose(options, ("5.4.0", *BUILDS)) == "5.4.0"
+    assert "5.4.0 is newer than 5.3, the newest version" in Blender().unexpected(options, "5.4.0")
+    assert not Blender().unexpected(Options(saved_by=(5, 3)), "5.3.9")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tools.harness.processes import running_mesh
-from tools.harness.system_blender import set_up
+from tools.harness.system_blender import NoPythonForBlender, set_up
 from tools.releases.install import OLDEST_COMPATIBLE, has_history, install_release
 
 
@@ -20,6 +20,14 @@ def programs(request: pytest.FixtureRequest) -> None:
         missing = [program for program in mark.args if shutil.which(program) is None]
         if missing:
             pytest.skip(f"{' and '.join(missing)} missing: `make test-system` as root installs Debian's")
+
+
+def blender_or_skip(version: str) -> Path:
+    """The Python of a Blender from PyPI. Skips the test if the Python that it needs cannot be had."""
+    try:
+        return set_up(version)
+    except NoPythonForBlender as error:
+        pytest.skip(str(error))
 
 
 @pytest.fixture(scope="session")

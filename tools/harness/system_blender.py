@@ -1,4 +1,4 @@
-"""The Blenders that tests of the system use: a 4.5 and a 5.0 from PyPI, set up by the command that the mesh proposes, once for all their runs."""
+"""The Blenders from PyPI that system tests use. `mesh engines install` sets each up once, for all test runs."""
 
 from __future__ import annotations
 
@@ -14,16 +14,27 @@ import platformdirs
 
 from tools.harness.processes import START_SECONDS, NodeProcess, running_mesh
 
-USUAL, NEWEST = "4.5", "5.0"
+USUAL, NEWEST = "4.5", "5.3"
+BETWEEN = ("5.2", "5.1", "5.0")
+"""Only `make soak` uses these."""
+
+
+class NoPythonForBlender(Exception):
+    """The Python that a Blender needs is not on this machine, and could not be downloaded."""
 
 
 def set_up(version: str = USUAL) -> Path:
-    """Its Python. Takes half a minute where it is not there yet, and needs a network then."""
+    """Return its Python. The first call takes half a minute and needs a network. Raises NoPythonForBlender."""
     home = platformdirs.user_cache_path("mesh-tests") / "home"
     python = home / "engines" / "blender" / version / "bin" / "python"
     if not python.exists():
         command = (sys.executable, "-m", "mesh.cli", "engines", "install", "blender", version)
-        subprocess.run(command, env={**os.environ, "MESH_HOME": str(home)}, check=True)
+        environment = {**os.environ, "MESH_HOME": str(home)}
+        done = subprocess.run(command, env=environment, stderr=subprocess.PIPE, text=True, check=False)
+        if done.returncode and f"Blender {version} needs Python" in done.stderr:
+            raise NoPythonForBlender(done.stderr.strip())
+        sys.stderr.write(done.stderr)
+        done.check_returncode()
     return python
 
 

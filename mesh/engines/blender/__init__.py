@@ -76,9 +76,9 @@ class Blender(Engine[Options]):
         return other_than_looked(options, build)
 
     def unexpected(self, options: Options, build: str) -> str:
-        from mesh.engines.blender.versions import other_than_saved
+        from mesh.engines.blender.versions import other_than_saved, untested
 
-        return other_than_saved(options, build)
+        return ". ".join(filter(None, (untested(build), other_than_saved(options, build))))
 
     def without(self, options: Options, needs: Sequence[str]) -> str:
         from mesh.engines.blender.builds import DENOISES, FLOWS

@@ -8,8 +8,9 @@ from collections.abc import Sequence
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import NoBuild
 
-OLDEST_TO_INSTALL, NEWEST_TO_INSTALL = (4, 2), (5, 0)
-"""Of the versions that `mesh engines install` can set up: there are no others for its Python."""
+OLDEST_TO_INSTALL, NEWEST_TO_INSTALL = (4, 2), (5, 3)
+"""The versions that `mesh engines install` can set up. PyPI has no older ones."""
+NEWEST_TESTED = NEWEST_TO_INSTALL
 
 
 def numbers(version: str) -> tuple[int, ...]:
@@ -68,6 +69,16 @@ def other_than_saved(options: Options, build: str) -> str:
     if options.blender or saved in ((), numbers(build)[:2]):
         return ""
     return f"Blender {build} renders this file, which was saved by {dotted(saved)}"
+
+
+def untested(build: str) -> str:
+    """Return a note if the build is newer than every version that this release was tested with."""
+    if numbers(build)[:2] <= NEWEST_TESTED:
+        return ""
+    return (
+        f"Blender {build} is newer than {dotted(NEWEST_TESTED)}, the newest version that mesh was tested with. "
+        "Compare a frame with one that you render in Blender"
+    )
 
 
 def too_old(options: Options) -> str:

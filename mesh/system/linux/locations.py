@@ -10,13 +10,19 @@ BLENDERS: tuple[str, ...] = (
     "/opt/blender*/blender",
     "/opt/*/blender*/blender",
     "/usr/local/blender*/blender",
-    "/snap/bin/blender",
+    "/snap/blender*/current/blender",
+    "/var/lib/snapd/snap/blender*/current/blender",
     "~/blender*/blender",
-    "~/.local/share/Steam/steamapps/common/Blender/blender",
     "~/*/blender-*/blender",
     "/Applications/Blender*.app/Contents/MacOS/Blender",
 )
-
+FLATPAKS: tuple[str, ...] = ("/var/lib/flatpak", "~/.local/share/flatpak")
+STEAMS: tuple[str, ...] = (
+    "~/.local/share/Steam",
+    "~/.steam/steam",
+    "~/.var/app/com.valvesoftware.Steam/.local/share/Steam",
+    "~/snap/steam/common/.local/share/Steam",
+)
 
 SHARED_FOLDERS: tuple[str, ...] = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
 
