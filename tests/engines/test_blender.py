@@ -12,7 +12,7 @@ import pytest
 import zstandard
 
 from mesh.control.submission import Prepared, names_of
-from mesh.engines.blender import Blender, builds, install
+from mesh.engines.blender import Blender, builds, discovery, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.builds import BuildLocation, version_name
@@ -228,6 +228,7 @@ FACTS = {
     **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "missing_bakes", "whole"), ()),
     "empty_layers": (),
     "beside": (),
+    **dict.fromkeys(("unknown_format", "unsaved", "corrected"), False),
     **dict.fromkeys(
         ("draws", "denoises", "flows", "gpu", "absolute", "movie", "sound", "stamps_path"), False
     ),
@@ -377,9 +378,9 @@ def test_what_is_missing_may_be_left_out(looked: Callable[..., Plan[Options]]) -
     [
         (b"BLENDER-v405REND", (), "install blender 4.5` on this machine"),
         (gzip.compress(b"BLENDER_v279REND"), (), "install blender 4.2`"),
-        (b"\x1f\x8b damaged", (), "install blender 5.0`"),
+        (b"\x1f\x8b damaged", (), "install blender 5.3`"),
         (zstandard.compress(b"BLENDER17-01v0500REND"), ("3.4.1",), "3.4.1.*blender 5.0` on this machine"),
-        (b"BLENDER17-01v0501REND", (), "Blender 5.1 from blender.org on this machine"),
+        (b"BLENDER17-01v0504REND", (), "Blender 5.4 from blender.org on this machine"),
     ],
     ids=["plain", "old", "damaged", "newer", "newest"],
 )
@@ -431,9 +432,9 @@ def test_a_blender_that_works_stays_where_the_new_one_does_not_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("MESH_HOME", str(tmp_path))
-    monkeypatch.setattr(install, "_python", lambda _: "python")
+    monkeypatch.setattr(install, "python_for", lambda *_: "python")
     monkeypatch.setattr(install, "_run", lambda *_: None)
-    old = locations.python_of(builds.environments() / "4.5")
+    old = locations.python_of(discovery.environments() / "4.5")
     old.parent.mkdir(parents=True)
     old.write_text("works")
 
@@ -441,7 +442,7 @@ def test_a_blender_that_works_stays_where_the_new_one_does_not_start(
         install.install("4.5", lambda _: None)
 
     assert old.read_text() == "works"
-    assert [one.name for one in builds.environments().iterdir()] == ["4.5"]
+    assert [one.name for one in discovery.environments().iterdir()] == ["4.5"]
 
 
 def test_a_module_may_read_the_python_that_its_environment_was_made_of(tmp_path: Path) -> None:

@@ -21,6 +21,8 @@ def make(path: str, *variants: str) -> None:
     scene = bpy.context.scene
     paint = bpy.data.materials.new("paint")
     paint.use_nodes = True
+    if "textured" in variants:
+        _texture(paint, os.path.join(os.path.dirname(path), "grid.png"))
     bpy.ops.mesh.primitive_plane_add(size=20)
     bpy.context.object.data.materials.append(paint)
     for place in range(4):
@@ -58,7 +60,7 @@ def make(path: str, *variants: str) -> None:
     if "sound" in variants:
         _sound(scene, os.path.join(os.path.dirname(path), "bell.wav"))
     if "unsequenced" in variants:
-        scene.sequence_editor_create().strips.new_effect("black", "COLOR", 1, 1, frame_end=3)
+        _effect(scene.sequence_editor_create().strips, "COLOR", 1, 1, 3)
         render.use_sequencer = False
     render.use_stamp = True
     for name in ("date", "time", "render_time", "memory", "hostname", "filename"):
@@ -66,6 +68,22 @@ def make(path: str, *variants: str) -> None:
     if "strips" in variants:
         _edit(scene, 5 if "later" in variants else 0)
     bpy.ops.wm.save_as_mainfile(filepath=path)
+
+
+def _texture(material: object, path: str) -> None:
+    """Since 5.2, Cycles filters textures by their size on the screen."""
+    grid = bpy.data.images.new("grid", 512, 512)
+    grid.generated_type = "COLOR_GRID"
+    grid.save_render(path)
+    tree = material.node_tree
+    texture = tree.nodes.new("ShaderNodeTexImage")
+    texture.image = bpy.data.images.load(path)
+    tree.links.new(texture.outputs[0], tree.nodes["Principled BSDF"].inputs[0])
+
+
+def _effect(strips: object, kind: str, channel: int, start: int, end: int, **more: object) -> object:
+    span = {"length": end - start} if bpy.app.version >= (5, 0) else {"frame_end": end}
+    return strips.new_effect(kind, kind, channel, start, **span, **more)
 
 
 def _sound(scene: object, path: str) -> None:
@@ -83,10 +101,10 @@ def _edit(shot: object, start: int) -> None:
     edit.render.resolution_x, edit.render.resolution_y = WIDTH, HEIGHT
     strips = edit.sequence_editor_create().strips
     shown = strips.new_scene("shot", shot, 1, start)
-    strips.new_effect("blur", "GAUSSIAN_BLUR", 2, start, frame_end=start + 4, input1=shown).size_x = 3
-    tint = strips.new_effect("tint", "COLOR", 3, 1, frame_end=3)
+    _effect(strips, "GAUSSIAN_BLUR", 2, start, start + 4, input1=shown).size_x = 3
+    tint = _effect(strips, "COLOR", 3, 1, 3)
     tint.color, tint.blend_type, tint.blend_alpha = (1, 0.5, 0), "ALPHA_OVER", 0.2
-    title = strips.new_effect("title", "TEXT", 4, 1, frame_end=3)
+    title = _effect(strips, "TEXT", 4, 1, 3)
     title.text, title.font_size, title.blend_type = "Title", 20, "ALPHA_OVER"
 
 

@@ -1,4 +1,4 @@
-"""Blender 5.0 has another compositor, and other ways to name formats and frames: a few of the promises again, with that."""
+"""Repeats some tests on the newest Blender, and in `make soak` on each since 5.0, which changed the compositor and formats."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.soak import few
 from tests.system import (
     test_addon,
     test_blender,
@@ -13,15 +14,16 @@ from tests.system import (
     test_blender_pieces,
     test_blender_surprises,
 )
+from tests.system.conftest import blender_or_skip
 from tests.system.test_blender import alone, scene
-from tools.harness.system_blender import NEWEST, set_up
+from tools.harness.system_blender import BETWEEN, NEWEST
 
 __all__ = ["alone", "scene"]
 
 
-@pytest.fixture(scope="module")
-def blender() -> Path:
-    return set_up(NEWEST)
+@pytest.fixture(scope="module", params=few((NEWEST, *BETWEEN)))
+def blender(request: pytest.FixtureRequest) -> Path:
+    return blender_or_skip(request.param)
 
 
 def test_an_animation_and_the_files_of_its_nodes_are_what_blender_alone_makes(
@@ -32,10 +34,15 @@ def test_an_animation_and_the_files_of_its_nodes_are_what_blender_alone_makes(
     )
 
 
-def test_a_denoised_still_in_pieces_is_what_blender_alone_makes(blender: Path, tmp_path: Path) -> None:
-    test_blender_pieces.test_pieces_add_up_to_what_blender_makes_alone(
-        blender, tmp_path, ("adaptive", "mattes"), (0, 9, 24)
-    )
+@pytest.mark.parametrize(
+    ("variants", "cuts"),
+    few([(("adaptive", "mattes", "textured"), (0, 9, 24)), *test_blender_pieces.VARIANTS]),
+    ids=test_blender_pieces.name_of,
+)
+def test_a_denoised_still_in_pieces_is_what_blender_alone_makes(
+    blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
+) -> None:
+    test_blender_pieces.test_pieces_add_up_to_what_blender_makes_alone(blender, tmp_path, variants, cuts)
 
 
 def test_eevee_is_tried_by_the_name_that_it_has_again(blender: Path) -> None:

@@ -86,20 +86,23 @@ def differences(files: dict[str, Path], alone: Path) -> dict[str, int]:
     return found
 
 
-@pytest.mark.parametrize(
-    ("variants", "cuts"),
-    [
-        ((), (0, 24)),
-        (("adaptive", "counted"), (0, 9, 24)),
-        (("tiles", "sound"), (0, 5, 24)),
-        (("noisy", "mattes"), (0, 3, 7, 15, 16, 24)),
-        (("blur", "unsequenced"), (0, 9, 24)),
-        (("strips", "blur", "mattes"), (0, 9, 24)),
-        (("strips", "later", "noisy"), (0, 24)),
-        (("blur", "moving", "adaptive"), (0, 3, 5, 18, 19, 24)),
-    ],
-    ids=lambda value: "-".join(map(str, value)) or "plain",
-)
+VARIANTS = [
+    ((), (0, 24)),
+    (("adaptive", "counted"), (0, 9, 24)),
+    (("tiles", "sound"), (0, 5, 24)),
+    (("noisy", "mattes"), (0, 3, 7, 15, 16, 24)),
+    (("blur", "unsequenced"), (0, 9, 24)),
+    (("strips", "blur", "mattes"), (0, 9, 24)),
+    (("strips", "later", "noisy"), (0, 24)),
+    (("blur", "moving", "adaptive"), (0, 3, 5, 18, 19, 24)),
+]
+
+
+def name_of(value: tuple[object, ...]) -> str:
+    return "-".join(map(str, value)) or "plain"
+
+
+@pytest.mark.parametrize(("variants", "cuts"), VARIANTS, ids=name_of)
 def test_pieces_add_up_to_what_blender_makes_alone(
     blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
 ) -> None:

@@ -10,7 +10,7 @@ import os
 import re
 import shlex
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from hashlib import blake2b
 from pathlib import Path, PurePosixPath
@@ -72,7 +72,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options = replace(options, colors=str(colors[0].relative_to(home)))
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
-    notes = list(_notes(facts, scene, missing))
+    notes = list(_notes(facts, missing))
+    notes += _output_notes(facts, scene, (first, last, min(frames), max(frames)))
     if older := older_than_file(options):
         notes.append(older)
     is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
@@ -141,11 +142,17 @@ def _bucket_side(about: Any, pixels: int) -> int:
     return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
 
-def movie_note(scene: str, rate: float, *, has_sound: bool) -> str:
-    """What to do for a file that asks for a movie, with so many frames a second."""
+def movie_note(scene: str, rate: float, numbers: Sequence[int], *, has_sound: bool) -> str:
+    """Explain how to encode the images of a file that asks for a movie. `numbers` includes the lowest and highest frame."""
     name = shlex.quote(f"{PurePosixPath(scene).stem}.mp4")
     # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
-    frames = shlex.quote(re.sub(r"[^\w.+-]+", "?", PurePosixPath(scene).stem) + ".*.png")
+    frames = re.sub(r"[^\w.+-]+", "?", PurePosixPath(scene).stem) + ".*.png"
+    if all(0 <= number <= 9999 for number in numbers):
+        reading = f"ffmpeg -framerate {rate:g} -pattern_type glob -i {shlex.quote(frames)}"
+    else:  # ffmpeg sorts names alphabetically
+        field = frames.count(".")
+        ordered = f"printf '%s\\n' {frames} | sort -t. -k{field},{field}n | xargs cat --"
+        reading = f"{ordered} | ffmpeg -framerate {rate:g} -f image2pipe -i -"
     # Most players want even sides and this way of storing colours.
     even = "-vf 'pad=ceil(iw/2)*2:ceil(ih/2)*2' -pix_fmt yuv420p"
     silent = (
@@ -157,7 +164,7 @@ def movie_note(scene: str, rate: float, *, has_sound: bool) -> str:
     return (
         f"the file's output is a movie, but the frames are rendered as images.{silent} If they have "
         "their default names, you can encode them in their folder with: "
-        f"ffmpeg -framerate {rate:g} -pattern_type glob -i {frames} {even} {name}"
+        f"{reading} {even} {name}"
     )
 
 
@@ -202,7 +209,7 @@ def _lacking(missing: list[str]) -> Iterator[str]:
         )
 
 
-def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
+def _notes(facts: Any, missing: list[str]) -> Iterator[str]:
     if missing:  # and allowed to be, or nobody reads this
         yield f"rendering without these missing files: {listed(missing)}"
     if facts["missing_bakes"]:
@@ -217,7 +224,7 @@ def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
         )
     if facts["undefined"]:
         yield (
-            "nodes from an add-on that is not available on the farm have no effect in "
+            "nodes from an add-on or from another Blender version are not available, and have no effect in "
             f"{listed(facts['undefined'])}"
         )
     if facts["empty_layers"]:
@@ -237,8 +244,15 @@ def _notes(facts: Any, scene: Path, missing: list[str]) -> Iterator[str]:
     for said, place in facts["moved"].items():
         where = f"in the folder {place!r} beside the frames" if place else "beside the frames"
         yield f"files that File Output nodes write to {said} are saved {where}"
+
+
+def _output_notes(facts: Any, scene: Path, frames: Sequence[int]) -> Iterator[str]:
+    if facts["unsaved"]:
+        yield "the file has its main output turned off, but the farm writes that image for every frame too"
     if facts["movie"]:
-        yield movie_note(scene.name, facts["movie"], has_sound=facts["sound"])
+        yield movie_note(scene.name, facts["movie"], frames, has_sound=facts["sound"])
+    elif facts["unknown_format"]:
+        yield "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
 
 
 def _needs(facts: Any, options: Options) -> Iterator[str]:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import bpy
+
+from .overrides import override
 
 _OF_BOTH = (
     *("depth", "mist", "normal", "emission", "environment", "ambient-occlusion"),
@@ -31,7 +33,7 @@ def add_passes(scene: Any, names: Sequence[str]) -> None:
         )
         switch = _SWITCHES.get(name, f"use_pass_{name.replace('-', '_')}")
         for layer in scene.view_layers:
-            setattr(layer if hasattr(layer, switch) else layer.cycles, switch, True)
+            override(layer if hasattr(layer, switch) else layer.cycles, switch, True)
 
 
 def _passes_of(renderer: str) -> tuple[str, ...]:
@@ -48,14 +50,13 @@ def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None
     output = scene.render.image_settings
     settings = (output if getattr(output, "color_management", "") == "OVERRIDE" else scene).view_settings
     if view:  # first, for each has looks of its own
-        settings.view_transform = _meant(view, _choices(settings, "view_transform"), "view")
+        override(settings, "view_transform", _meant(view, _choices(settings, "view_transform"), "view"))
     if look:
-        settings.look = _meant(look, _choices(settings, "look"), f"look of {settings.view_transform}")
+        override(
+            settings, "look", _meant(look, _choices(settings, "look"), f"look of {settings.view_transform}")
+        )
     if exposure is not None:
-        for curve in _curves(scene):
-            if curve.data_path.endswith("view_settings.exposure"):
-                curve.mute = True  # it would have the last word
-        settings.exposure = exposure
+        override(settings, "exposure", exposure)
 
 
 def _choices(settings: Any, field: str) -> list[str]:
@@ -77,12 +78,3 @@ def _meant(said: str, names: Sequence[str], what: str) -> str:
 
 def _plain(name: str) -> str:
     return re.sub(r"[-_ ]", "", name.lower())
-
-
-def _curves(scene: Any) -> Iterator[Any]:
-    """Its drivers and keys. Since 4.4 these lie in layers."""
-    if animation := scene.animation_data:
-        yield from animation.drivers
-        yield from getattr(animation.action, "fcurves", ())
-        for layer in getattr(animation.action, "layers", ()):
-            yield from (curve for strip in layer.strips for bag in strip.channelbags for curve in bag.fcurves)

@@ -11,11 +11,21 @@ from .bakes import missing_bakes
 from .files import files, has_absolute, node_trees, strips
 from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, node_files, redirect
+from .overrides import contested
 from .pieces import about, kept_whole_by, scenes_of
 from .request_checks import against_layers, against_size, empty_layers
 from .sequencer import is_sequence, shot_of
-from .settle import check_camera, open_file, scene_called, settle, size_of, write_images
-from .simulate import fluids, unbaked
+from .settle import (
+    check_camera,
+    knows_format,
+    open_file,
+    saves_output,
+    scene_called,
+    settle,
+    size_of,
+    write_images,
+)
+from .simulate import first_frame, fluids, frames_ahead, unbaked
 from .styles import style_modules
 
 
@@ -23,6 +33,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     """All that has to be known of it. Raises RuntimeError where it cannot be opened, or has not what is wished for."""
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
+    as_saved = contested(scene_called(wishes.get("scene", "")))
     scene = settle(**wishes)
     if wishes.get("view_layers"):
         problems.append(against_layers(scene))
@@ -37,6 +48,9 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         beside = [] if is_sequence(scene) else node_files(scene, "/")
     except RuntimeError as error:
         problems.append(str(error))
+    unknown_format, unsaved = not knows_format(scene), not saves_output(scene)
+    plays_more = any(unbaked()) and (first_frame(scene) < scene.frame_start or frames_ahead(scene) > 0)
+    corrected = unknown_format or unsaved or plays_more or contested(scene) != as_saved
     movie = write_images(scene)
     whole = kept_whole_by(scene)
     return {
@@ -47,6 +61,9 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "unknown_format": unknown_format,
+        "unsaved": unsaved,
+        "corrected": corrected or len(getattr(scene, "compositor_effects", ())) > 1,
         "sound": any(strip.type == "SOUND" for strip in strips(scene))
         or any(thing.type == "SPEAKER" for thing in scene.objects),
         "moved": moved,
@@ -76,7 +93,7 @@ def _denoises(scene: Any) -> bool:
 
 
 def _undefined() -> Iterator[str]:
-    """What has nodes of an add-on."""
+    """Yield the data-blocks with nodes that this Blender does not know."""
     for owner, tree in node_trees():
         if owner.users and any(node.bl_idname == "NodeUndefined" and not node.mute for node in tree.nodes):
             yield owner.name

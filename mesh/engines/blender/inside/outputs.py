@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from .files import strips
+from .overrides import curves
 
 _PICTURE, _NODES = "picture", "nodes"
 """Folders for the picture, and for what nodes write."""
@@ -24,7 +25,7 @@ _ENDINGS = {
     "OPEN_EXR": ".exr",
     "OPEN_EXR_MULTILAYER": ".exr",
 }
-_FORESEEN = re.compile(r"[^#{}]*(#+[^#{}./]*)?")
+_FORESEEN = re.compile(r"([^{}]*/)?[^#{}/]*(#+[^#{}./]*)?")
 """Names of which it is sure what Blender makes: without templates, and without what it could take for an ending."""
 
 
@@ -54,6 +55,8 @@ def redirect(scene: Any, folder: str) -> dict[str, str]:
         if not _is_beside(said) or place != below(said):
             moved[said] = place
         _check_names(node)
+        if hasattr(node, "use_file_extension"):  # since 5.2; only files with an image extension are delivered
+            node.use_file_extension = True
         _send(node, os.path.join(folder, _NODES, place))
     return moved
 
@@ -64,7 +67,8 @@ def node_files(scene: Any, folder: str) -> list[str]:
     found = []
     for node in () if scene.render.use_multiview else compositing_nodes(scene):
         for path, form in _files_of(node) if node.type == "OUTPUT_FILE" else ():
-            name = os.path.relpath(path if "#" in path else path + "####", os.path.join(folder, _NODES))
+            padded = path if "#" in os.path.basename(path) else path + "####"
+            name = os.path.relpath(padded, os.path.join(folder, _NODES))
             if form.file_format in _ENDINGS and _FORESEEN.fullmatch(name):
                 found.append(name + _ENDINGS[form.file_format])
     return found
@@ -117,19 +121,32 @@ def file_outputs(scene: Any) -> Iterator[Any]:
 
 
 def compositing_nodes(scene: Any) -> Iterator[Any]:
-    """Those that are in use, also within groups."""
-    tree = getattr(scene, "compositing_node_group", None)  # since 5.0
-    if tree is None and getattr(scene, "use_nodes", False):
-        tree = getattr(scene, "node_tree", None)
-    return _nodes_in(tree, set()) if tree and scene.render.use_compositing else iter(())
+    """Yield the compositor nodes that a render uses, including those inside groups."""
+    seen: set[str] = set()
+    for tree in _compositors(scene) if scene.render.use_compositing else ():
+        if tree and tree.name_full not in seen:
+            yield from _nodes_in(tree, seen)
+
+
+def _compositors(scene: Any) -> list[Any]:
+    if hasattr(scene, "compositor_effects"):  # since 5.3
+        keyed = {curve.data_path for curve in curves(scene)}
+        return [
+            effect.node_group
+            for effect in scene.compositor_effects
+            if effect.enable_for_render or effect.path_from_id("enable_for_render") in keyed
+        ]
+    if hasattr(scene, "compositing_node_group"):  # since 5.0
+        return [scene.compositing_node_group]
+    return [scene.node_tree] if scene.use_nodes else []
 
 
 def _nodes_in(tree: Any, seen: set[str]) -> Iterator[Any]:
-    seen.add(tree.name)
+    seen.add(tree.name_full)
     for node in tree.nodes:
         if not node.mute:
             yield node
-            if node.type == "GROUP" and node.node_tree and node.node_tree.name not in seen:
+            if node.type == "GROUP" and node.node_tree and node.node_tree.name_full not in seen:
                 yield from _nodes_in(node.node_tree, seen)
 
 

@@ -2,5 +2,5 @@
 
 CUTS_SINCE = (4, 2)
 """Earlier versions do not report how many samples they have rendered."""
-CUTS_BEFORE = (5, 1)
+CUTS_BEFORE = (5, 4)
 """The first version that has not been tested with pieces."""

@@ -5,6 +5,9 @@
     {"done": {"files": [...]}}                  its result
     {"failed": "Error: ..."}                    or its exception; the traceback goes to standard error
 
+Before a response, `END_OF_LOG` is printed to the log, which is a separate pipe. The response says so (`"marked"`), and the
+caller can then wait until it has read everything that the function printed.
+
 A function may respond before it returns (`answer`) and handle the next requests itself (`follow`). This
 keeps state alive that exists only inside one Blender call.
 
@@ -13,14 +16,18 @@ The process exits immediately when the request pipe closes, whatever it is doing
 
 from __future__ import annotations
 
+import ctypes
 import json
 import os
 import queue
 import sys
 import threading
 import traceback
+from contextlib import suppress
 from importlib import import_module
 from typing import Any, NoReturn, TextIO
+
+END_OF_LOG = "<end of the request's log>"
 
 _answers: TextIO
 _saying = threading.Lock()
@@ -73,10 +80,19 @@ def serve(requests: str, answers: str, module: str) -> NoReturn:
                 traceback.print_exc()
                 result = {"failed": f"{type(error).__name__}: {error}"}
             if not _answered:
-                _say(result)
+                _say({**result, "marked": _mark_log()})
     except BaseException:  # noqa: BLE001 - the process ends here
         traceback.print_exc()
     _end(1)
+
+
+def _mark_log() -> bool:
+    """Flush what Blender and Python have printed, and mark its end. Returns False if a script has closed the log."""
+    with suppress(OSError, ValueError):
+        sys.stdout.flush()
+        ctypes.CDLL(None).fflush(None)
+        return os.write(1, f"{END_OF_LOG}\n".encode()) > 0
+    return False
 
 
 def _take() -> dict[str, Any]:

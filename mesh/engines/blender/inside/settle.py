@@ -8,6 +8,7 @@ from typing import Any
 import bpy
 
 from .appearance import add_passes, set_colors
+from .overrides import override
 
 _RENDERERS = {"cycles": "CYCLES", "workbench": "BLENDER_WORKBENCH"}
 _FORMATS = {
@@ -18,7 +19,6 @@ _FORMATS = {
     "exr": "OPEN_EXR",
     "exr-layers": "OPEN_EXR_MULTILAYER",
 }
-_MOVIES = ("FFMPEG", "AVI_JPEG", "AVI_RAW", "FRAMESERVER")
 _MOST_PERCENT = 32767
 
 
@@ -55,12 +55,11 @@ def settle(
     for name in view_layers:
         _named(chosen.view_layers, name, "view layer")
     for layer in chosen.view_layers if view_layers else ():
-        layer.use = layer.name in view_layers
+        override(layer, "use", layer.name in view_layers)
     if renderer:
         chosen.render.engine = _RENDERERS.get(renderer) or eevee()
     if samples:
-        chosen.cycles.samples = samples
-        chosen.eevee.taa_render_samples = samples
+        _set_samples(chosen, samples)
     if size and tuple(size) != size_of(chosen):
         _resize(chosen, size)
     add_passes(chosen, passes)
@@ -72,6 +71,14 @@ def settle(
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     set_colors(chosen, view, look, exposure)
     return chosen
+
+
+def _set_samples(scene: Any, samples: int) -> None:
+    override(scene.cycles, "samples", samples)
+    override(scene.eevee, "taa_render_samples", samples)
+    for layer in scene.view_layers:
+        # A layer follows the scene only while its own count is 0.
+        override(layer, "samples", samples if layer.samples else 0)
 
 
 def scene_called(name: str) -> Any:
@@ -89,12 +96,26 @@ def check_camera(scene: Any) -> None:
 
 
 def write_images(scene: Any) -> float:
-    """Have PNGs written where the file asks for one movie of all frames: nodes make them one by one. Gives the movie's
-    frames a second, or 0 where none is asked for."""
-    if scene.render.image_settings.file_format not in _MOVIES:
-        return 0.0
-    _write_as(scene, "PNG")
-    return float(scene.render.fps / scene.render.fps_base)
+    """Make Blender write an image for each frame. A movie, or a format that this version does not know, becomes PNG.
+
+    Returns the movie's frame rate, or 0 if the file does not ask for a movie.
+    """
+    render, is_movie = scene.render, scene.render.is_movie_format
+    if not saves_output(scene):
+        override(render, "save_output", True)
+    if is_movie or not knows_format(scene):
+        _write_as(scene, "PNG")
+    return float(render.fps / render.fps_base) if is_movie else 0.0
+
+
+def saves_output(scene: Any) -> bool:
+    """Since 5.2, a scene can leave all writing to its File Output nodes."""
+    return bool(getattr(scene.render, "save_output", True))
+
+
+def knows_format(scene: Any) -> bool:
+    """A format that Blender has dropped, or has not got yet, has no name."""
+    return bool(scene.render.image_settings.file_format)
 
 
 def size_of(scene: Any) -> tuple[int, int]:

@@ -1,11 +1,13 @@
-"""Simulations that are not baked: each step of theirs begins with the one before, so they are played up to a frame.
+"""Plays unbaked simulations up to the frame that is rendered, so that they look as they would after baking.
 
-Particles are simulated as a frame is rendered, from what is rendered. For all else Blender waits until the frame is looked at in
-the window, and takes what is seen there: without a window `blender -b` renders cloth that hangs still.
+Particles are simulated while a frame is rendered, from the render geometry. Blender simulates everything else only when the
+viewport shows the frame, so `blender -b` renders cloth that hangs still. Motion blur also needs the following frames, and only
+the viewport's caches can hold those.
 """
 
 from __future__ import annotations
 
+import math
 import os
 import tempfile
 from collections.abc import Callable, Iterator
@@ -34,6 +36,33 @@ def _unbaked() -> Iterator[tuple[str, bool]]:
     yield from ((name, False) for name in unbaked_zones())
 
 
+def first_frame(scene: Any) -> int:
+    """Return the frame at which playing must start. A simulation can begin before the scene does."""
+    starts = [scene.frame_start]
+    for owner, cache in point_caches():
+        if not (cache.is_baked or cache.use_external):
+            emitters = [
+                one.settings for one in getattr(owner, "particle_systems", ()) if one.point_cache == cache
+            ]
+            # The cache of an emitter follows its emission, and begins at frame 1 at the earliest.
+            emitted = [max(1, int(one.frame_start)) for one in emitters if one.type == "EMITTER"]
+            starts += emitted or [cache.frame_start]
+    starts += (domain.cache_frame_start for _, domain in fluids() if not domain.has_cache_baked_data)
+    for name in set(unbaked_zones()):
+        if scene.use_custom_simulation_range:
+            starts.append(scene.simulation_frame_start)
+        bakes = (bake for one in bpy.data.objects[name].modifiers for bake in getattr(one, "bakes", ()))
+        starts += (bake.frame_start for bake in bakes if bake.use_custom_simulation_frame_range)
+    return int(min(starts))
+
+
+def frames_ahead(scene: Any) -> int:
+    """Return how many frames after the rendered one its motion blur and motion vectors depend on."""
+    blurs = [one for one in (scene.render, scene.eevee) if getattr(one, "use_motion_blur", False)]
+    vectors = any(layer.use_pass_vector for layer in scene.view_layers)
+    return max([int(vectors), *(math.ceil(one.motion_blur_shutter) for one in blurs)])
+
+
 def fluids() -> Iterator[tuple[str, Any]]:
     """The domains of smoke and liquids, each with the name of its object."""
     for thing in bpy.data.objects:
@@ -49,29 +78,30 @@ class Play:
         """`render(frame)` renders one by whatever engine is set."""
         kinds = [is_particles for _, is_particles in _unbaked()]
         self.needed = bool(kinds)
-        self._seen = not all(kinds)
-        """They are played as seen in the window."""
+        self._ahead = frames_ahead(scene)
+        self._seen = self.needed and (not all(kinds) or self._ahead > 0)
+        """Whether they are played in the viewport."""
+        self._first = first_frame(scene)
         self._scene = scene
         self._render = render
-        self._played = 0
-        """The last frame that they have reached."""
+        self._played = self._first - 1
+        """The frame that was rendered last."""
         if self._seen:
             _see_what_is_rendered(scene)
         elif self.needed:
             bpy.utils.register_class(NullEngine)
 
     def to(self, frame: int) -> None:
-        """Have them reach a frame; all over again where they are beyond it."""
+        """Simulate up to a frame. Start again from the beginning if they are already past it."""
         if not self.needed:
             return
         scene = self._scene
-        if not scene.frame_start <= self._played < frame:
-            self._played = scene.frame_start - 1
+        start = self._played + 1 if self._first <= self._played < frame else self._first
+        stop = frame + self._ahead + 1 if self._ahead else frame
         with nullcontext() if self._seen else _rendering_nothing(scene.render):
-            while self._played < frame - 1:
-                self._played += 1
-                tell("status", f"Simulating frame {self._played}")
-                (scene.frame_set if self._seen else self._render)(self._played)
+            for step in range(start, stop):
+                tell("status", f"Simulating frame {step}")
+                (scene.frame_set if self._seen else self._render)(step)
         if self._seen:
             scene.frame_set(frame)
         self._played = frame
@@ -115,6 +145,8 @@ def _see_what_is_rendered(scene: Any) -> None:
     scene.render.simplify_subdivision = scene.render.simplify_subdivision_render
     for thing in scene.objects:
         thing.hide_viewport = thing.hide_render and thing.hide_viewport
+        if hasattr(thing, "use_simulation_cache"):
+            thing.use_simulation_cache = True
         for modifier in thing.modifiers:
             modifier.show_viewport = modifier.show_render
             if hasattr(modifier, "render_levels"):
