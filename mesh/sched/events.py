@@ -36,6 +36,8 @@ class PeerInfo:
     full: bool = False
     """Its disk takes nothing: it begins nothing, and goes on once there is room."""
     features: int = SUPPORTED
+    held: bool = False
+    """It starts no rendering for now (`mesh.model.machines.Hold`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +142,10 @@ class SetCapacity:
     """Its disk takes nothing for now."""
     lanes: tuple[tuple[EngineBuild, tuple[Lanes, ...]], ...] = ()
     """The renderers that have several units of a job at once."""
+    held: bool = False
+    """Start no unit. Other nodes steal the work that this one owns."""
+    interrupt: bool = False
+    """With `held`, also give up the units that are being rendered."""
 
 
 @dataclass(frozen=True, slots=True)

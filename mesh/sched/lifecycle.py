@@ -179,7 +179,7 @@ class Lifecycle:
 
     def _step_aside(self, job: Job) -> None:
         """Stops rendering a job that this node may take no more part in; others will ask for the work."""
-        if job.work.runs and obstacle(job, self._core.myself()) not in (None, Obstacle.FULL):
+        if job.work.runs and obstacle(job, self._core.myself()) not in (None, Obstacle.FULL, Obstacle.HELD):
             self._runner.stop_all(job, keep=True)
 
     def _tell_workers(self, job: Job) -> None:

@@ -121,6 +121,23 @@ class Presence:
                 core.send(receivers[0], WorkReturned(job.id, owned.numbers(MAX_SPAN_NUMBERS)))
                 core.claims_changed(job)
 
+    def hold(self, *, interrupt: bool) -> None:
+        """Take back the units that the engine has not begun, and with `interrupt` also those that it renders."""
+        core = self._core
+        for job in core.jobs.values():
+            for run in [
+                run for run in job.work.runs.values() if run.queued or (interrupt and not run.rendered)
+            ]:
+                self._components.runner.take_back(job, run)
+            begun = {run.start for run in job.work.runs.values()}
+            if waiting := [
+                (position, position + 1) for position in job.work.last_steps if position not in begun
+            ]:
+                job.work.release(waiting)
+                core.claims_changed(job)
+        if interrupt:
+            self._components.audits.interrupt()
+
     def slept(self, asleep: float) -> None:
         """The machine slept, and its steady clock with it; the time of day and the age of ended jobs did not."""
         core = self._core

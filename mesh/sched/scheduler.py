@@ -286,6 +286,8 @@ class Scheduler:
                 self._components.audits.apply_distrust()
             case ev.SetCapacity():
                 core.capacity = event
+                if event.held:
+                    self._presence.hold(interrupt=event.interrupt)
                 self._components.thief.look_again()
                 for job in core.jobs.values():
                     core.touch(job)

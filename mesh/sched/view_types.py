@@ -126,6 +126,8 @@ class Obstacle(Enum):
     """Too many of the job's units failed on it."""
     DISTRUSTED = "distrusted"
     """It was caught with false pixels."""
+    HELD = "held"
+    """It could render the job, but is drained, outside its hours or in use."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,6 +158,8 @@ class WaitView:
     """Until that is rendered again; None for not before one of them is back, or people say retry."""
     elsewhere: bool = False
     """It is another node's job, and nobody was heard since this one started or slept."""
+    held: tuple[NodeId, ...] = ()
+    """The nodes that `obstacles` counts as HELD."""
 
     @property
     def on_others(self) -> bool:

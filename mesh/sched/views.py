@@ -352,6 +352,9 @@ class Views:
             scene_lost=lost and core.alive(job.submitter),
             memory=most,
             limited=limited,
+            held=tuple(one.node for one in nodes if obstacle(job, one) is Obstacle.HELD)
+            if Obstacle.HELD in kept_out
+            else (),
             behind=self._before(job) if free else QueueView(),
         )
 
@@ -378,6 +381,14 @@ class Views:
         return any(
             core.site_of(job.submitter) != core.capacity.site and core.i_can_render(job) for job in jobs
         )
+
+    def renders(self) -> bool:
+        """Return whether the engine has any unit."""
+        return bool(self._core.audits_running) or any(job.work.runs for job in self._core.jobs.values())
+
+    def awaits_copies(self) -> bool:
+        """Return whether a result is only on this node, and therefore does not count yet."""
+        return any(job.work.stored for job in self._core.jobs.values())
 
     def fetches(self) -> bool:
         """Whether the scene of any job is on its way here."""

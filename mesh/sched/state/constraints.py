@@ -123,4 +123,6 @@ def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
         return Obstacle.EXCLUDED
     if peer.node in job.barred.distrusted:
         return Obstacle.DISTRUSTED
-    return Obstacle.BLOCKED if peer.node in job.barred.blocked else None
+    if peer.node in job.barred.blocked:
+        return Obstacle.BLOCKED
+    return Obstacle.HELD if peer.held else None

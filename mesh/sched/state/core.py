@@ -243,6 +243,7 @@ class Core:
             memory_bytes=mine.memory_bytes,
             exclusive=mine.exclusive,
             full=mine.full,
+            held=mine.held,
         )
 
     def at_once(self, job: Job) -> int:

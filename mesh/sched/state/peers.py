@@ -94,4 +94,4 @@ class Peers:
 
 
 def abilities(peer: PeerInfo) -> tuple[object, ...]:
-    return peer.engines, peer.tags, peer.memory_bytes, peer.exclusive, peer.quarantined, peer.full
+    return peer.engines, peer.tags, peer.memory_bytes, peer.exclusive, peer.quarantined, peer.full, peer.held

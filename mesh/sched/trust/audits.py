@@ -239,6 +239,12 @@ class Audits:
             stop: Effect = StopRender(job.id, check.piece, attempt)
             self._core.out.append(stop)
 
+    def interrupt(self) -> None:
+        """Stop the running checks. They may be planned again."""
+        for attempt, check in list(self._running.items()):
+            self._taken.pop((check.job, *check.key), None)
+            self._stop(self._core.jobs[check.job], attempt)
+
     def drop(self, job: Job) -> None:
         """The job is cancelled or forgotten."""
         for attempt, check in list(self._running.items()):
