@@ -42,6 +42,7 @@ PARTS: Mapping[str, Part] = {
     "pending": Part(2, ("pending/*",)),
     "records": Part(2, ("records.sqlite*",)),
     "blocks": Part(2, ("blocks/**/*",)),
+    "orders": Part(2, ("orders",)),
     "boot": Part(2, ("boot",)),
     "runtime": Part(2, ("lock", "commands", "control/*", "control.*", "spool/*", "logs/*")),
     "engines": Part(2, ("engines/*", "kernels/*")),

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Annotated, NewType
 
-from mesh.model.bounds import SITE_FORM, AtMost, Range
+from mesh.model.bounds import SITE_FORM, AtMost, Range, Time
 from mesh.model.extensible import added
 from mesh.model.features import Features
 from mesh.model.ids import Boot, JobId
@@ -112,6 +112,10 @@ class Meta:
     features: Features = added(0)
     release: Annotated[str, AtMost(24, r"[A-Za-z0-9.+!-]*")] = added("")
     """As `mesh --version` prints it."""
+    hold: Byte = added(0)
+    """Why it starts no rendering: a `Hold`, or a later release's reason."""
+    hold_until_ms: Time = added(0)
+    """When the hold ends by itself, or 0."""
 
 
 @dataclass(frozen=True, slots=True)

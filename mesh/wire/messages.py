@@ -7,6 +7,7 @@ ones go to the end of a range.
 100-119  admission     mesh/wire/admission.py
 120-129  roster        mesh/wire/roster.py
 130-139  relays        mesh/wire/relays.py
+160-169  orders        mesh/wire/orders.py
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_MESSAGES
 from mesh.wire.codec import Codec
 from mesh.wire.gossip import GOSSIP_MESSAGES
+from mesh.wire.orders import ORDER_MESSAGES
 from mesh.wire.relays import RELAY_MESSAGES
 from mesh.wire.roster import ROSTER_MESSAGES
 from mesh.wire.sched import SCHED_MESSAGES
@@ -34,6 +36,7 @@ MESSAGES: dict[int, type[Message]] = {
     107: admission.AdmitRequest,
     **ROSTER_MESSAGES,
     **RELAY_MESSAGES,
+    **ORDER_MESSAGES,
 }
 
 _CODEC = Codec(MESSAGES)

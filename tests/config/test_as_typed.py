@@ -159,8 +159,8 @@ def test_any_host_name_gives_a_name_that_certificates_and_gossip_accept(host: st
 @pytest.mark.parametrize(
     ("text", "key"),
     [
-        ("schedule = '19:00-07:00'", "schedule"),
-        ("[jobs]\nidle_minutes = 5", "jobs.idle_minutes"),
+        ("holidays = '12-24'", "holidays"),
+        ("[jobs]\nquiet_minutes = 5", "jobs.quiet_minutes"),
         ("[web]\nport = 8080", "web"),
         ("[[watch]]\nfolder = '/in'", "watch"),
         ("[[site.links]]\nurl = 'a'\nweight = 2", "site.links.weight"),

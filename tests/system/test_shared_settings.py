@@ -15,7 +15,7 @@ from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
 NAME, TAG = "Büro-" + "渲" * 19, "größe"
 """The name has the maximum length in bytes."""
-SETTINGS = f"threads = 1\n#[since 0.2] tags = ['{TAG}']\n#[since 0.2] schedule = 'nights'\n"
+SETTINGS = f"threads = 1\n#[since 0.2] tags = ['{TAG}']\n#[since 0.2] holidays = 'nights'\n"
 
 
 @pytest.mark.parametrize("founder", ["old", NAME])
@@ -42,4 +42,4 @@ def test_both_releases_start_from_one_file_and_work_together(old: Path, founder:
             (seen,) = wait_for(client, lambda status: bool(status.jobs)).jobs
             status = wait_for(client, is_done(seen.job))
         assert {node.name: node.tags for node in status.nodes} == {"old": (), NAME: (TAG,)}
-        assert "schedule is ignored" in nodes[NAME].log()
+        assert "holidays is ignored" in nodes[NAME].log()
