@@ -1,4 +1,4 @@
-"""The resubmit command: submits a job again, for example after its renderer has changed."""
+"""The commands that replace, repeat or remove jobs: resubmit, rerender and delete."""
 
 from __future__ import annotations
 
@@ -8,18 +8,11 @@ from mesh.cli.common import connect, json_option, print_json
 from mesh.cli.completers import complete_jobs
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.printed import collect_command
-from mesh.control.bodies import JobAction, SubmitRequest
-from mesh.control.client import Client
-from mesh.control.errors import RefusedByNode
-from mesh.control.submission import find_build, picture_for, submitter
-from mesh.control.terms import JobChange, JobTerms
-from mesh.engines.options import unpack
-from mesh.engines.registry import engine
-from mesh.model.frames import parse_frames
+from mesh.control.submission import submitter
+from mesh.engines.protocol import Existing
 from mesh.model.look import Look
-from mesh.model.policy import FrameOrder
-from mesh.model.status import ENDED, JobStatus
-from mesh.node.errors import NotYourJob
+from mesh.model.status import JobStatus
+from mesh.model.words import listed
 
 
 @click.command(cls=MeshCommand)
@@ -33,7 +26,8 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
 
     A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
     build after an upgrade, `mesh jobs` reports it. This command submits the same scene and settings as a new job, and
-    cancels the old job if it is unfinished. You can still collect the frames that the old job has rendered.
+    cancels the old job if it is unfinished. Jobs that were waiting for the old job wait for the new one. You can still
+    collect the frames that the old job has rendered.
 
     JOB is a job ID, a prefix of one, or a job name.
 
@@ -43,70 +37,78 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
       mesh resubmit still-life --frames 120-240
     """
     with connect() as client:
-        old = client.job(job).status
-        new = _submit_again(client, old, frames)
-        note = _cancel_old(client, old)
+        result = client.resubmit(job, frames, submitter())
+        dependents = [client.job(one).status.name for one in result.dependents]
+    new = result.status
+    for note in result.notes:
+        click.echo(f"Note: {note}", err=True)
     if as_json:
         print_json(new)
         return
-    if new.waiting:
-        click.echo(f"Note: {new.waiting}.", err=True)
-    if note:
-        click.echo(f"Note: {note}", err=True)
+    _note_waiting(new)
+    moved = f" {listed(dependents)} will start after it." if dependents else ""
     command = collect_command(new.short, None, (), Look())
-    click.echo(f"{new.name} was resubmitted as {new.short}. Fetch its frames with: {command}")
+    click.echo(f"{new.name} was resubmitted as {new.short}.{moved} Fetch its frames with: {command}")
 
 
-def _submit_again(client: Client, old: JobStatus, frames: str | None) -> JobStatus:
-    """Raises BadFrameSet, NoBuild, and the node's errors, such as BlobUnavailable if no node has the scene."""
-    plan = client.plan(old.job)
-    of = plan.manifest
-    renderer = engine(of.engine)
-    options = unpack(renderer.options, of.options, of.engine)
-    build, _ = find_build(renderer, options, of.needs, client)
-    receipt = client.submit(
-        SubmitRequest(
-            name=of.name,
-            submitter=submitter(),
-            files=plan.files,
-            entry=of.entry,
-            frames=tuple(of.frames) if frames is None else parse_frames(frames),
-            picture=picture_for(renderer, options, of.picture, build),
-            engine=of.engine,
-            build=build,
-            options=of.options,
-            traits=renderer.traits(options),
-            needs=of.needs,
-            terms=_terms(old),
-        )
-    )
-    new = receipt.job.hex()
-    return client.change(new, JobChange(exclude=old.excluded)) if old.excluded else client.job(new).status
+@click.command(cls=MeshCommand)
+@click.argument("job", shell_complete=complete_jobs)
+@click.option(
+    "--frames", required=True, metavar="SET|all", help="The frames to render again, such as 5-7 or 12,40."
+)
+@json_option
+def rerender(job: str, frames: str, as_json: bool) -> None:
+    """Render some frames of a job again, in place.
 
+    The job keeps its ID, its scene and its other frames, and the new results replace the old ones. Use this for frames that
+    a faulty machine spoiled. To render a changed scene, submit it again. Run the command on the machine that submitted the
+    job, or on an admin's.
 
-def _terms(old: JobStatus) -> JobTerms:
-    """The old job's current policy, with its edits."""
-    return JobTerms(
-        priority=old.priority,
-        category=old.category,
-        tags=old.tags,
-        on=old.on,
-        chunk=old.chunk,
-        order=FrameOrder(old.order),
-        after=tuple(one.rpartition(" (")[2].rstrip(")") for one in old.after),
-        site=old.site,
-        memory_bytes=old.memory_bytes,
+    JOB is a job ID, a prefix of one, or a job name.
+
+    \b
+    Examples:
+      mesh rerender still-life --frames 5-7
+      mesh rerender 7f3a-91c2 --frames all
+    """
+    with connect() as client:
+        receipt = client.rerender(job, frames)
+    status = receipt.status
+    if as_json:
+        print_json(status)
+        return
+    _note_waiting(status)
+    command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
+    click.echo(
+        f"{status.name} ({status.short}) renders {receipt.frames} again. Fetch the frames with: {command}"
     )
 
 
-def _cancel_old(client: Client, old: JobStatus) -> str:
-    """Cancels the old job unless it has ended. Returns a note for the user if this node may not cancel it."""
-    if old.state in ENDED:
-        return ""
-    try:
-        client.act(old.job, JobAction.CANCEL)
-    except RefusedByNode as error:
-        if error.details["kind"] != NotYourJob.kind:
-            raise
-        return f"the old job {old.short} was not cancelled. {error}"
-    return ""
+@click.command(cls=MeshCommand)
+@click.argument("jobs", nargs=-1, required=True, metavar="JOB...", shell_complete=complete_jobs)
+@json_option
+def delete(jobs: tuple[str, ...], as_json: bool) -> None:
+    """Remove jobs from every node, keeping the files that were written.
+
+    An unfinished job stops. Frames that have not been delivered or collected are lost, and this cannot be undone. Machines
+    that are off drop the jobs when they return. Run the command on the machine that submitted them, or on an admin's.
+
+    JOB is a job ID, a prefix of one, or a job name. If any of the jobs cannot be deleted, none is.
+
+    \b
+    Examples:
+      mesh delete still-life
+      mesh delete 7f3a-91c2 0c1d-22ef
+    """
+    with connect() as client:
+        deleted = client.delete_jobs(*jobs)
+    if as_json:
+        print_json(deleted)
+        return
+    for job in deleted:
+        click.echo(f"{job.name} ({job.short}) is deleted.")
+
+
+def _note_waiting(job: JobStatus) -> None:
+    if job.waiting:
+        click.echo(f"Note: {job.waiting}.", err=True)

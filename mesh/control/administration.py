@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from dataclasses import dataclass
 
 from mesh.control.bodies import InviteEntry, LogEntry, Removed, RotatedKey
+from mesh.control.finding import find_member
 from mesh.errors import ExitCode, MeshError
 from mesh.identity.certificates import node_id_of, raw_public
 from mesh.identity.errors import NotIssuer
@@ -15,7 +16,7 @@ from mesh.identity.invites import new_code
 from mesh.identity.keys import has_root_key, load_root_key
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId, short
-from mesh.node.errors import AmbiguousNode, UnknownNode
+from mesh.node.errors import UnknownNode
 from mesh.node.machines.factory import KEYRING
 from mesh.node.membership import statements as deeds
 from mesh.node.runtime import Node
@@ -75,9 +76,8 @@ class Subject:
 
 
 class Administration:
-    def __init__(self, node: Node, find_node: Callable[[str], NodeId]) -> None:
+    def __init__(self, node: Node) -> None:
         self._node = node
-        self._find_node = find_node
 
     # --- invites --------------------------------------------------------------------------------------
 
@@ -185,6 +185,10 @@ class Administration:
             for edit in views.edits(job)
             if edit.name is not EditName.KEEPERS
         ]
+        for job, tombstone in views.tombstones().items():
+            who = node.directory.node_name(tombstone.deletion.author)
+            what = f"{who} deleted {tombstone.name} (job {short(job)})"
+            entries.append(LogEntry(tombstone.deletion.counter, who, what))
         return tuple(sorted(entries, key=lambda entry: entry.at_ms))
 
     def rotate_key(self) -> RotatedKey:
@@ -212,23 +216,7 @@ class Administration:
 
     def _find(self, text: str, removed: Collection[NodeId] = ()) -> Subject:
         """A member by what people call it, also one that is long off, or one of `removed`. Raises UnknownNode, AmbiguousNode."""
-        standing = self._node.roster.standing
-        members = {
-            node: one.name
-            for node, one in standing.admitted.items()
-            if node in removed or node not in standing.removed
-        }
-        try:
-            node = self._find_node(text)
-        except UnknownNode:
-            typed = text.replace("-", "").lower()
-            found = [one for one, name in members.items() if name == text]
-            found = found or [one for one in members if len(typed) > 1 and one.hex().startswith(typed)]
-            if len(found) > 1:
-                raise AmbiguousNode(text=text, candidates=", ".join(map(short, found))) from None
-            if not found:
-                raise UnknownNode(text, members.values()) from None
-            node = found[0]
+        node = find_member(self._node, text, removed)
         return Subject(node, self._node.directory.node_name(node))
 
     def _check_not_last(self, subject: Subject) -> None:

@@ -10,6 +10,7 @@ from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId
 from mesh.model.legacy import RenderSettings
 from mesh.model.manifest import Manifest
+from mesh.model.rerenders import Rerender
 from mesh.model.status import FrameStatus, JobStatus, NodeStatus
 from mesh.model.traits import Picture, Traits
 
@@ -135,6 +136,8 @@ class ResultEntry:
     """Name of the node that rendered it."""
     finished: bool = False
     """The payload holds the files of the whole frame, even if it was rendered in pieces."""
+    epoch: int = 0
+    """The `epoch` of the newest rerender of this frame that came before it, or 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,6 +153,8 @@ class ResultPage:
     """Results returned earlier that no node has at the moment. Frames already made from them are still correct."""
     picture: Picture | None = None
     """The frame format from the job's manifest, which overrules any payload. None while the job waits for its files."""
+    rerenders: tuple[Rerender, ...] = ()
+    """Requests to render frames again. Each replaces the results of its frames that have a lower `epoch`."""
 
 
 @dataclass(frozen=True, slots=True)

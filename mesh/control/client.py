@@ -54,6 +54,7 @@ from mesh.control.bodies import (
 )
 from mesh.control.choosing import EVERY_JOB, JobChoice
 from mesh.control.convert import Json
+from mesh.control.jobs.client import JobsClient
 from mesh.control.terms import JobChange
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest
@@ -63,7 +64,7 @@ from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
 
-class Client(BaseClient):
+class Client(JobsClient, BaseClient):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 
     def program(self) -> ProgramInfo:

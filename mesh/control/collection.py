@@ -24,6 +24,7 @@ from mesh.errors import MeshError
 from mesh.model import units
 from mesh.model.ids import Digest
 from mesh.model.look import Look, Remark
+from mesh.model.rerenders import Rerender, Rerenders
 from mesh.model.status import ENDED, JobStatus, MeshStatus
 from mesh.model.traits import Picture
 
@@ -124,6 +125,9 @@ class Collector:
     _outstanding: Outstanding = field(default_factory=Outstanding)
     _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
     """Of what frames cannot be made: it is not tried again."""
+    _rerenders: tuple[Rerender, ...] = ()
+    _epochs: dict[int, int] = field(default_factory=dict)
+    """The epoch of each frame on disk."""
     _picture: Picture | None = None
     _own: dict[int, list[str]] = field(default_factory=dict)
     """The files that were written of each frame. Where it is found false they make way, whatever else is kept."""
@@ -177,6 +181,9 @@ class Collector:
         self._picture = page.picture
         if page.false:
             self._forget(frozenset(page.false))
+        if page.rerenders != self._rerenders:
+            self._rerenders = page.rerenders
+            self._forget_replaced(Rerenders(page.rerenders))
         count = page.status.buckets_total // max(1, page.status.frames_total)
         changed: dict[int, None] = {}
         lost = frozenset(page.lost)
@@ -207,6 +214,19 @@ class Collector:
             if len(entries) != len(self._entries[frame]):
                 self._entries[frame] = entries
                 self._ready.pop(frame, None)
+
+    def _forget_replaced(self, rerenders: Rerenders) -> None:
+        """Frames that are being rendered again are missing again, and their files are replaced when they come."""
+        for frame in [frame for frame in self._used if self._epochs[frame] < rerenders.epoch(frame)]:
+            del self._used[frame]
+            self._missing.add(frame)
+            self.written -= 1
+        for frame, entries in self._entries.items():
+            current = [entry for entry in entries if entry.epoch >= rerenders.epoch(frame)]
+            if len(current) != len(entries):
+                self._entries[frame] = current
+                self._ready.pop(frame, None)
+                self._outstanding.forget(frame)
 
     def _write_ready(self) -> Iterator[Update]:
         """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
@@ -246,6 +266,7 @@ class Collector:
         self._outstanding.forget(frame)
         self._missing.discard(frame)
         self._used[frame] = _made_of(entries)
+        self._epochs[frame] = min(entry.epoch for entry in entries)
         self._own[frame] = [file for file, _ in written.files if file not in written.kept]
         self.written += 1
         return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)

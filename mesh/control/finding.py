@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
+from mesh.config.names import composed
 from mesh.control.pending import PendingJobs
 from mesh.migration.format1_job_ids import former_id
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.status import JobState
-from mesh.node.errors import AmbiguousJob, AmbiguousNode, UnknownJob, UnknownNode
+from mesh.node.errors import AmbiguousJob, AmbiguousNode, JobWasDeleted, UnknownJob, UnknownNode
 from mesh.node.runtime import Node
 
 _SHORT_ID = 8
@@ -25,6 +28,24 @@ def find_node(node: Node, text: str) -> NodeId:
     return found[0]
 
 
+def find_member(node: Node, text: str, removed: Collection[NodeId] = ()) -> NodeId:
+    """Like `find_node`, but also finds members that have been off for long, and those in `removed`."""
+    text, standing = composed(text), node.roster.standing
+    try:
+        return find_node(node, text)
+    except UnknownNode:
+        known = {one.node: one.name for one in node.core.membership.members()}
+    admitted = (one for one in standing.admitted if one in removed or one not in standing.removed)
+    members = {one: node.directory.node_name(one) for one in admitted}
+    found = [one for one in members if text in (members[one], standing.admitted[one].name)]
+    found = found or [one for one in members if _begins(one, text)]
+    if not found:
+        raise UnknownNode(text, (members | known).values())
+    if len(found) > 1:
+        raise AmbiguousNode(text=text, candidates=", ".join(map(short, found)))
+    return found[0]
+
+
 def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
     """By short id, hex prefix, exact name, or the id that a migrated job used to have. Raises UnknownJob, AmbiguousJob."""
     jobs, waiting = node.core.scheduler.views.jobs(), pending.ids()
@@ -35,11 +56,21 @@ def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
     found = found or [job for job in jobs if node.directory.job_name(job) == text]
     found = found or [job for job in waiting if pending.name(job) == text]
     if not found:
+        _check_not_deleted(node, text)
         names = (pending.name(job) or "" for job in waiting)
         raise UnknownJob(text, (*map(node.directory.job_name, jobs), *names))
     if len(found) > 1:
         raise AmbiguousJob(text=text, candidates=", ".join(_candidate(node, job) for job in found))
     return found[0]
+
+
+def _check_not_deleted(node: Node, text: str) -> None:
+    """Raises JobWasDeleted."""
+    for job, tombstone in reversed(list(node.core.scheduler.views.tombstones().items())):
+        if text == tombstone.name or (len(text) >= _SHORT_ID and _begins(job, text)):
+            raise JobWasDeleted(
+                tombstone.name, short(job), node.directory.node_name(tombstone.deletion.author)
+            )
 
 
 def _candidate(node: Node, job: JobId) -> str:

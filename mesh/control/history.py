@@ -24,11 +24,14 @@ def result_page(node: Node, view: JobView, after: int) -> ResultPage:
             result.size,
             node.directory.node_name(result.renderer),
             finished=picture.has_last_step and result.unit.stop == picture.positions,
+            epoch=result.epoch,
         )
         for result in results
     )
     false, lost = views.false_results(view.job), views.lost_results(view.job)
-    return ResultPage(cursor, entries, job_status(node, view), false, lost, picture)
+    return ResultPage(
+        cursor, entries, job_status(node, view), false, lost, picture, views.rerenders(view.job)
+    )
 
 
 def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:

@@ -25,8 +25,9 @@ from mesh.control.bodies import (
     SubmitReceipt,
     SubmitRequest,
 )
-from mesh.control.finding import find_job, find_node
+from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
+from mesh.control.jobs.operations import NodeJobOperations
 from mesh.control.known_files import KnownFiles
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
@@ -70,11 +71,13 @@ class NodeService:
 
     def __init__(self, node: Node, folder: Path) -> None:
         self._node = node
-        self._steering = Steering(node.me, self.find_node, self._find_begun, node.core.scheduler.views.after)
+        self._steering = Steering(
+            node.me, partial(find_member, node), self._find_begun, node.core.scheduler.views.after
+        )
         self._opening = Opening(node, self._steering)
         self._payloads = Payloads(node)
         self._known = KnownFiles(node.disk.take_up)
-        self.administration = Administration(node, self.find_node)
+        self.administration = Administration(node)
         self.pending = PendingJobs(
             folder,
             node.config.jobs.keep_days,
@@ -89,6 +92,7 @@ class NodeService:
                 node.config,
             ),
         )
+        self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 
     # --- looking --------------------------------------------------------------------------------------
 

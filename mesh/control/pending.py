@@ -192,6 +192,18 @@ class PendingJobs:
         self._host.say("job-cancelled", f"{record.request.name} was cancelled before it started", job)
         self._host.touch()
 
+    def delete(self, job: JobId) -> None:
+        """Forget a job that waits for its files, or the provisional ID of one that has started."""
+        for record in [one for one in self._records.values() if job in (one.job, one.started)]:
+            self._shelf.forget(record.job)
+            del self._records[record.job]
+            self._waiting.pop(record.job, None)
+            self._host.touch()
+
+    def _waits(self, job: JobId) -> bool:
+        """Whether the job has neither started nor been cancelled or deleted."""
+        return job in self._records and not self._records[job].ended_ms
+
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled."""
         self._forget_old()
@@ -222,12 +234,12 @@ class PendingJobs:
                 reason = f"it cannot start yet: {str(error).rstrip('.')}"
                 pause = self._pauses.again
             except Exception as error:  # whatever a file of this scene makes of us, other jobs go on
-                logger.exception("%s cannot start", self._records[job].request.name)
+                logger.exception("%s cannot start", wish.name)
                 reason = f"it cannot start: {type(error).__name__}: {error}"
                 pause = self._pauses.again
             task_status.started()
             task_status = trio.TASK_STATUS_IGNORED
-            if self._records[job].ended_ms:
+            if not self._waits(job):
                 return
             self._tell(job, reason)
             await trio.sleep(pause)
@@ -240,10 +252,10 @@ class PendingJobs:
             return seen.lacking, seen.marks
 
         lacking, marks = await look()
-        if lacking:
+        if lacking or not self._waits(job):
             return lacking
-        prepared = await trio.to_thread.run_sync(prepare, wish)
         record = self._records[job]
+        prepared = await trio.to_thread.run_sync(prepare, wish)
         build = self._host.choose(prepared)
         submitted_by = record.request.submitter
         self._host.check(prepared.request((), build, submitted_by))
@@ -254,7 +266,7 @@ class PendingJobs:
         lacking, now = await look()
         if lacking or now != marks:
             return lacking or "its files have stopped changing"
-        if self._records[job].ended_ms:
+        if not self._waits(job):
             return ""  # cancelled meanwhile
         started = await self._host.submit(
             prepared.request(tuple(files), build, submitted_by), record.submitted_ms

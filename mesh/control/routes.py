@@ -35,6 +35,7 @@ from mesh.control.bodies import (
     Withdrawal,
     Withdrawn,
 )
+from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.terms import JobChange
@@ -196,6 +197,7 @@ ROUTES: tuple[Route, ...] = (
         JobStatus,
         body=JobChange,
     ),
+    *JOB_ROUTES,
     Route(
         "act",
         "POST",

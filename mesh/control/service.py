@@ -6,7 +6,7 @@ them into HTTP statuses with the sentence in the body, and the client turns them
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Collection
 from typing import Protocol
 
 from mesh.control.bodies import (
@@ -25,6 +25,7 @@ from mesh.control.bodies import (
     SubmitReceipt,
     SubmitRequest,
 )
+from mesh.control.jobs.bodies import DeletedJobs, RerenderReceipt, Resubmission, ResubmitRequest
 from mesh.control.terms import JobChange
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId, NodeId
@@ -66,6 +67,22 @@ class Administration(Protocol):
 
     def rotate_key(self) -> RotatedKey:
         """Replaces the key that seals gossip."""
+        ...
+
+
+class JobOperations(Protocol):
+    """Replaces, repeats and removes jobs."""
+
+    async def resubmit(self, job: JobId, request: ResubmitRequest) -> Resubmission:
+        """Raises BadFrameSet, NoBuild, and the errors of `plan` and `submit`."""
+        ...
+
+    async def rerender(self, job: JobId, frames: str) -> RerenderReceipt:
+        """Raises NotYourJob, JobHasEnded if the job is cancelled, and errors about the frames."""
+        ...
+
+    async def delete(self, jobs: Collection[JobId]) -> DeletedJobs:
+        """Deletes all of the jobs or none. Raises NotYourJob or JobIsNeeded."""
         ...
 
 
@@ -156,6 +173,9 @@ class MeshService(Protocol):
 
     @property
     def administration(self) -> Administration: ...
+
+    @property
+    def job_operations(self) -> JobOperations: ...
 
     async def leave(self) -> None:
         """Hand back claimed work, tell the others, and stop the node."""

@@ -72,6 +72,16 @@ class UnknownJob(MeshError):
         super().__init__(text=text, hint=_near(text, known))
 
 
+class JobWasDeleted(MeshError):
+    """{name} ({job}) was deleted on {node}. Files that were already written are kept."""
+
+    kind = UnknownJob.kind
+    exit_code = ExitCode.USAGE
+
+    def __init__(self, name: str, job: str, node: str) -> None:
+        super().__init__(name=name, job=job, node=node)
+
+
 class AmbiguousJob(MeshError):
     """{text!r} matches several jobs: {candidates}. Use the id instead."""
 
@@ -86,7 +96,7 @@ class JobHasEnded(MeshError):
 
     def __init__(self, name: str, state: JobState, action: str) -> None:
         ended = "has failed" if state is JobState.FAILED else f"is {state.value}"
-        wanted = state is JobState.CANCELLED and action in ("resume", "retry")
+        wanted = state is JobState.CANCELLED and action in ("resume", "retry", "rerender")
         instead = " `mesh resubmit` renders it again." if wanted else ""
         super().__init__(name=name, ended=ended, action=action, instead=instead)
 

@@ -1,48 +1,41 @@
-"""The same job once more: what stays as it was, and what becomes of the old one."""
+"""The request for a job that replaces another. `tests/journeys/test_revisions.py` runs the command on real nodes."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
+from mesh.control.client import Client
+from mesh.control.jobs.bodies import ResubmitRequest
+from mesh.control.jobs.successor import current_terms, successor_request
 from mesh.control.terms import JobTerms
-from mesh.errors import ExitCode
 from mesh.model.ids import JobId
-from mesh.model.status import JobState
-from tests.support.command_line import Mesh, files
-from tests.support.fake_service import FakeService
+from mesh.model.policy import FrameOrder, JobPolicy
+from mesh.sched.events import ActOnJob
+from mesh.wire.jobs import EditName
+from tests.support.sched_bench import A, Bench
+from tools.sim.farm import manifest
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 
 
-def submitted(mesh: Mesh, node: FakeService, **treatment: object) -> JobId:
-    """A job that waits, and is treated like that."""
+def test_it_is_the_same_scene_rendered_alike_and_some_of_its_frames_may_be_enough(mesh, node, home):
     mesh("submit", "triangle.gltf", "--frames", "1-4", "--seed", "7", "--detach")
-    (job,) = node.details
-    status = replace(node.details[job].status, state=JobState.WAITING, **treatment)  # type: ignore[arg-type]
-    node.details[job] = replace(node.details[job], status=status)
-    return job
+    (first,) = node.requests
+    with Client.connect(home) as client:
+        plan = client.plan("triangle")
+
+    assert successor_request(plan, first.terms, ResubmitRequest(), node.status()) == first
+    some = successor_request(plan, first.terms, ResubmitRequest("3-4", "eve@desk"), node.status())
+    assert some == replace(first, frames=(3, 4), submitter="eve@desk")
 
 
-def test_it_is_the_same_scene_rendered_alike_and_treated_as_the_old_job_was(
-    mesh: Mesh, node: FakeService
-) -> None:
-    old = submitted(
-        mesh, node, priority=4, tags=("gpu",), order="scattered", after=("layout (fd) (7f3a-91c2)",)
+def test_it_is_scheduled_as_the_old_job_was_after_its_edits_and_is_not_paused():
+    bench, layout = Bench(), JobId(b"l" * 32)
+    policy = JobPolicy(tags=("gpu",), on=(A,), order=FrameOrder.SCATTERED, after=(layout,), paused=True)
+    job = bench.submit(manifest(), policy)
+    bench.tell(ActOnJob(job, EditName.PRIORITY, number=4))
+    old = bench.machine.views.job(job)
+
+    assert current_terms(old, old.after) == JobTerms(
+        priority=4, tags=("gpu",), on=(A.hex(),), order=FrameOrder.SCATTERED, after=(layout.hex(),)
     )
-
-    outcome = mesh("resubmit", "triangle")
-
-    assert outcome.code == ExitCode.DONE, outcome.err
-    first, second = node.requests
-    assert replace(second, terms=first.terms) == first
-    assert second.terms == JobTerms(priority=4, tags=("gpu",), order=second.terms.order, after=("7f3a-91c2",))
-    assert second.terms.order.value == "scattered"
-    assert [(job, action.value) for job, action in node.acts] == [(old, "cancel")]
-    assert mesh(*outcome.out.rpartition("with: mesh ")[2].split()).code == ExitCode.DONE
-    assert len(files()) == 8
-
-
-def test_some_of_its_frames_may_be_enough(mesh: Mesh, node: FakeService) -> None:
-    submitted(mesh, node)
-    assert mesh("resubmit", "triangle", "--frames", "3-4").code == ExitCode.DONE
-    assert node.requests[-1].frames == (3, 4)

@@ -124,6 +124,8 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sched.SetCapacity,
             sched.ActOnJob,
             sched.RetryJob,
+            sched.RerenderFrames,
+            sched.DeleteJob,
             sched.ReplaceScene,
             sched.ReportWarning,
             sched.GoOnWithout,

@@ -64,9 +64,10 @@ class WaitReasons:
                 f"{view.manifest.build} any more; render it again with: mesh resubmit {short(view.job)}"
             )
         if {one for one, _ in waits.obstacles} == {Obstacle.FEATURES}:
+            newer = "this machine" if view.rerendered else self.node_name(view.submitter)
             return (
                 f"it needs {_features(view)}, which no render node has; upgrade one to the release "
-                f"that {self.node_name(view.submitter)} runs (`mesh nodes` shows the releases)"
+                f"that {newer} runs (`mesh nodes` shows the releases)"
             )
         if {one for one, _ in waits.obstacles} == {Obstacle.FULL}:
             return "no eligible node has free disk space; the job continues when one does"
@@ -254,7 +255,8 @@ def _name(view: JobView) -> str:
 
 def _features(view: JobView) -> str:
     """The features that the job needs. The basic one is named only if there is no other."""
-    names = feature_names(view.manifest.features & ~Feature.EXTENSIBLE_RECORDS or Feature.EXTENSIBLE_RECORDS)
+    features = view.manifest.features | (Feature.RERENDER if view.rerendered else 0)
+    names = feature_names(features & ~Feature.EXTENSIBLE_RECORDS or Feature.EXTENSIBLE_RECORDS)
     return f"the feature{'s' * (len(names) > 1)} {listed(names)}"
 
 

@@ -1,0 +1,28 @@
+"""The methods of `Client` that resubmit, rerender and delete jobs."""
+
+from __future__ import annotations
+
+from mesh.control.base_client import BaseClient, job_path
+from mesh.control.jobs.bodies import (
+    DeletedJob,
+    DeletedJobs,
+    DeleteRequest,
+    RerenderReceipt,
+    RerenderRequest,
+    Resubmission,
+    ResubmitRequest,
+)
+
+
+class JobsClient(BaseClient):
+    def resubmit(self, job: str, frames: str | None = None, submitter: str = "") -> Resubmission:
+        """Submit a job again, optionally with other `frames`, and cancel the old job if it is unfinished."""
+        return self._post(Resubmission, f"{job_path(job)}/resubmit", ResubmitRequest(frames, submitter))
+
+    def rerender(self, job: str, frames: str) -> RerenderReceipt:
+        """Render frames of a job again. `frames` is a frame set, or `all`."""
+        return self._post(RerenderReceipt, f"{job_path(job)}/rerender", RerenderRequest(frames))
+
+    def delete_jobs(self, *jobs: str) -> tuple[DeletedJob, ...]:
+        """Remove jobs from every node. If any of them cannot be deleted, none is."""
+        return self._post(DeletedJobs, "/v1/jobs/delete", DeleteRequest(jobs)).jobs

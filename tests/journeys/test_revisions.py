@@ -1,0 +1,79 @@
+"""A job is replaced, partly rendered again and deleted, on an admin's machine and an artist's."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from tests.journeys.computers import computers
+from tests.support.real_nodes import wait_for
+
+SUBMIT = "mesh submit scene.glb --resolution 48x32 --samples 1 --format png --detach"
+
+
+@pytest.fixture(scope="module")
+def studio(tmp_path_factory):
+    with computers(tmp_path_factory.mktemp("studio"), "admin", "desk") as (admin, desk):
+        admin.joins("mesh join --create")
+        desk.is_let_in(admin.types("mesh invite"), "--no-render")
+        yield admin, desk
+
+
+def until(computer, name, state):
+    with computer.client() as client:
+        wait_for(client, lambda status: any((job.name, job.state) == (name, state) for job in status.jobs))
+
+
+def test_a_resubmitted_job_takes_over_the_dependents_of_every_submitter(studio):
+    admin, desk = studio
+    desk.does(f"{SUBMIT} --name lay --frames 1-2 --paused --priority 3")
+    desk.does(f"{SUBMIT} --name comp --after lay")
+    until(admin, "lay", "paused")
+    admin.does(f"{SUBMIT} --name grade --after lay")
+    until(desk, "grade", "waiting")
+
+    # The job cannot be deleted while others wait for it.
+    refused = desk.types("mesh delete lay")
+    assert refused.code == 4
+    assert "waits for it" in refused.text
+
+    # The desk may not edit the admin's job, which follows all the same.
+    resubmitted = desk.types("mesh resubmit lay")
+    assert "comp and grade will start after it" in resubmitted.text
+    desk.does(resubmitted.proposed("collect"))
+    assert len(desk.files("renders")) == 4
+    until(admin, "comp", "done")
+    until(admin, "grade", "done")
+    with desk.client() as client:
+        lays = [(job.state, job.priority) for job in client.jobs() if job.name == "lay"]
+    assert lays == [("done", 3), ("cancelled", 3)]
+
+    for command in ("delete grade", "rerender grade --frames 1"):
+        assert "Only that node and admin nodes" in desk.types(f"mesh {command}").text
+
+
+def test_frames_are_rendered_again_and_a_deleted_job_leaves_a_machine_that_was_off(studio):
+    admin, desk = studio
+    desk.does(f"{SUBMIT} --name shot --frames 1-4")
+    desk.does("mesh collect shot -o shot --format png")
+    first = desk.files("shot")
+
+    assert "has no frame 5-7" in desk.types("mesh rerender shot --frames 3-7").text
+    again = desk.types("mesh rerender shot --frames 2-3")
+    desk.does(f"{again.proposed('collect')} -o again --format png")
+    assert desk.files("again") == first
+    with desk.client() as client:
+        assert [len(client.attempts("shot", frame).attempts) for frame in (1, 2, 3, 4)] == [1, 2, 2, 1]
+    assert "desk asked to render shot again (frames 2-3)" in admin.does("mesh log")
+
+    desk.does("mesh submit late.glb --wait-for-files --frames 1 --detach")
+    assert [job["name"] for job in json.loads(desk.does("mesh delete late --json"))] == ["late"]
+    desk.dies()
+    admin.does("mesh delete shot")
+    desk.joins()
+    with desk.client() as client:
+        wait_for(client, lambda status: not {"shot", "late"} & {job.name for job in status.jobs})
+    assert "was deleted on admin" in desk.types("mesh collect shot").text
+    assert "admin deleted shot" in desk.does("mesh log")
+    assert desk.files("shot") == first
