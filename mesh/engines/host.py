@@ -161,6 +161,15 @@ class EngineHost:
             if task.job is not None:
                 task.job.renderer.say(Shorten(attempt, stop))
 
+    def limit(self, threads: int, memory: int) -> None:
+        self._open.limit(threads, memory)
+
+    def end_unused(self) -> None:
+        """Kill all processes at once, unless a unit is still wanted."""
+        if all(task.stopping for task in self._tasks.values()):
+            self._open.end_all()
+            self._open.end_starters()
+
     # --- who renders what -----------------------------------------------------------------------------
 
     @property

@@ -52,6 +52,7 @@ class EngineHosts:
     ) -> None:
         self._spool, self._threads, self._environment, self._builds = spool, threads, environment, builds
         self._tell = tell
+        self._memory = 0
         self._tasks: dict[Attempt, _Task] = {}
         """First those that a host has, all of one number of lanes."""
         self._waiting: deque[Attempt] = deque()
@@ -79,6 +80,16 @@ class EngineHosts:
         async with trio.open_nursery() as nursery:
             async for host in self._run:
                 nursery.start_soon(host.run)
+
+    def limit(self, threads: int, memory: int) -> None:
+        """Set the threads and the bytes of memory (0 for all) for the renderers that start from now on."""
+        self._threads, self._memory = threads, memory
+        for host in self._hosts:
+            host.limit(threads, memory)
+
+    def end_unused(self) -> None:
+        for host in self._hosts:
+            host.end_unused()
 
     def render(
         self,
@@ -148,6 +159,7 @@ class EngineHosts:
                 lane=number,
                 hosts=self._hosts,
             )
+            host.limit(self._threads, self._memory)
             self._hosts.append(host)
             self._to_run.send_nowait(host)
         return self._hosts[lane]

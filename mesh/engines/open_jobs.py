@@ -7,6 +7,7 @@ of a process that has loaded their engine.
 from __future__ import annotations
 
 import math
+import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -78,6 +79,14 @@ class OpenJobs:
         self._to_run, self.new = trio.open_memory_channel[Renderer | Starter](math.inf)
         """What comes out of `new` is for the host to run."""
         self._started = 0
+        self._memory_limit = 0
+
+    def limit(self, threads: int, memory: int) -> None:
+        """Set the threads and the bytes of memory (0 for all) for the processes that start from now on."""
+        self._threads, self._memory_limit = threads, memory
+
+    def _memory(self) -> int:
+        return min(resources.machine_memory(), self._memory_limit or sys.maxsize)
 
     def turn_to(self, manifest: Manifest, scene_dir: Path) -> OpenJob:
         """While none has units: the process that has the scene open, or an earlier one of its series, or else a new one. It may
@@ -120,13 +129,13 @@ class OpenJobs:
         self._share_memory()
 
     def _hold_much(self) -> bool:
-        return self.held() + self._held_beside() > resources.machine_memory() / 2
+        return self.held() + self._held_beside() > self._memory() / 2
 
     def _share_memory(self) -> None:
         if self.jobs:
             *others, job = self.jobs
             held = self._held_beside() + sum(one.renderer.held() for one in others)
-            job.renderer.may_have(resources.machine_memory() - held)
+            job.renderer.may_have(self._memory() - held)
 
     def _renderer_for(self, engine: str) -> Renderer:
         """A process that has read nothing of anybody's job."""
@@ -136,7 +145,7 @@ class OpenJobs:
                 starter.end()
             starter = self._starters[engine] = Starter(engine, self._folder("starter"), self._environment)
             self._to_run.send_nowait(starter)
-        renderer = Renderer(self._folder("renderer"), starter)
+        renderer = Renderer(self._folder("renderer"), starter, self._memory_limit)
         self._to_run.send_nowait(renderer)
         return renderer
 

@@ -10,6 +10,7 @@ Import an area and call it, without knowing the platform:
     clocks       a clock that counts during suspend
     files        private files and folders, syncing, unbuffered reads and writes
     forking      the fork server that starts renderer processes
+    keyboard     single key presses on a terminal
     locations    where programs and shared files are installed
     locks        file locks that end with their process
     pipes        waiting for data on a pipe
@@ -19,6 +20,7 @@ Import an area and call it, without knowing the platform:
     sandbox      confining renderers (`confined.py` describes the result, also for other nodes)
     services     starting the node at boot (`service_types.py` describes a service)
     sockets      the local control socket, and TCP and UDP options
+    user_input   the time since the last keyboard or mouse input
 
 An area is loaded when it is first imported, so a command pays only for the areas that it uses. To support another
 platform, add a package beside `linux/` with the same modules, and select it in `_PLATFORM`.
@@ -36,6 +38,7 @@ __all__ = [
     "clocks",
     "files",
     "forking",
+    "keyboard",
     "locations",
     "locks",
     "pipes",
@@ -45,6 +48,7 @@ __all__ = [
     "sandbox",
     "services",
     "sockets",
+    "user_input",
 ]
 
 _PLATFORM = "linux"
@@ -54,6 +58,7 @@ if TYPE_CHECKING:
     import mesh.system.linux.clocks
     import mesh.system.linux.files
     import mesh.system.linux.forking
+    import mesh.system.linux.keyboard
     import mesh.system.linux.locations
     import mesh.system.linux.locks
     import mesh.system.linux.pipes
@@ -63,11 +68,13 @@ if TYPE_CHECKING:
     import mesh.system.linux.sandbox
     import mesh.system.linux.services
     import mesh.system.linux.sockets
+    import mesh.system.linux.user_input
     from mesh.system import interface
 
     clocks: interface.Clocks = mesh.system.linux.clocks
     files: interface.FileSystem = mesh.system.linux.files
     forking: interface.Forking = mesh.system.linux.forking
+    keyboard: interface.Keyboard = mesh.system.linux.keyboard
     locations: interface.Locations = mesh.system.linux.locations
     locks: interface.Locks = mesh.system.linux.locks
     pipes: interface.Pipes = mesh.system.linux.pipes
@@ -77,6 +84,7 @@ if TYPE_CHECKING:
     sandbox: interface.Sandbox = mesh.system.linux.sandbox
     services: interface.Services = mesh.system.linux.services
     sockets: interface.Sockets = mesh.system.linux.sockets
+    user_input: interface.UserInput = mesh.system.linux.user_input
 else:
 
     def __getattr__(name: str) -> object:

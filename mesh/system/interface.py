@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from pathlib import Path
-from typing import IO, Any, BinaryIO, Protocol
+from typing import IO, Any, BinaryIO, NoReturn, Protocol
 
 import trio
 
@@ -80,6 +80,30 @@ class Forking(Protocol):
 
     def has_threads(self) -> bool:
         """Return whether this process has more than one thread, which makes forking unsafe."""
+
+
+class InputMonitor(Protocol):
+    @property
+    def sources(self) -> tuple[str, ...]:
+        """The names of the sources that currently work, such as `X11`."""
+
+    def idle_seconds(self) -> float | None:
+        """Return the time since the last keyboard or mouse input, or None if none is known. May block, and never raises."""
+
+    def close(self) -> None: ...
+
+
+class UserInput(Protocol):
+    def open_monitor(self) -> InputMonitor: ...
+
+
+class Keyboard(Protocol):
+    def single_keys(self) -> AbstractContextManager[Callable[[float], str]]:
+        """Within the block, the terminal on standard input delivers keys at once and does not echo them.
+
+        Yields a function that waits so many seconds for a key. It returns a character, `up`, `down`, `escape` or an empty
+        string, and raises EOFError if the terminal is gone.
+        """
 
 
 class Locations(Protocol):
@@ -175,6 +199,12 @@ class Processes(Protocol):
     def kill_own_group(self) -> None:
         """Kill this process and every other process in its group."""
 
+    def has_children(self) -> bool:
+        """Return whether this process has any child process. Unlike listing them, this costs almost nothing."""
+
+    def run_again(self, arguments: Sequence[str]) -> NoReturn:
+        """Replace this process with a new run of the same program. A service manager does not see it end."""
+
     def was_killed(self, status: int) -> bool:
         """Return whether an exit status means a forced kill, as when the system runs out of memory."""
 
@@ -200,6 +230,9 @@ class Resources(Protocol):
 
     def limit_memory(self, most: int, process: int = 0) -> None:
         """Make allocations fail that would take a process (by default this one) above `most` bytes."""
+
+    def cap_memory(self, most: int, process: int) -> None:
+        """Permanently lower what `machine_memory` returns and `limit_memory` allows in a process and its children."""
 
     def die_first(self) -> None:
         """Ask the system to kill this process before others if it runs out of memory."""

@@ -5,13 +5,14 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from types import FrameType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
 if TYPE_CHECKING:
     from mesh.system.interface import Redirect
@@ -63,6 +64,21 @@ def kill_group(leader: int) -> None:
 
 def kill_own_group() -> None:
     os.killpg(0, signal.SIGKILL)
+
+
+def has_children() -> bool:
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    return True
+
+
+def run_again(arguments: Sequence[str]) -> NoReturn:
+    program = sys.orig_argv[1 : len(sys.orig_argv) - len(sys.argv) + 1]
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os.execv(sys.executable, [sys.executable, *program, *arguments])
 
 
 def was_killed(status: int) -> bool:

@@ -74,7 +74,13 @@ def _limits(root: Path, path: str, name: str) -> Iterator[int]:
 
 def limit_memory(most: int, process: int = 0) -> None:
     _, hard = resource.prlimit(process, resource.RLIMIT_DATA)
-    resource.prlimit(process, resource.RLIMIT_DATA, (max(0, min(most, _allowed())), hard))
+    allowed = sys.maxsize if hard == resource.RLIM_INFINITY else hard
+    resource.prlimit(process, resource.RLIMIT_DATA, (max(0, min(most, allowed)), hard))
+
+
+def cap_memory(most: int, process: int) -> None:
+    most = min(most, _allowed())
+    resource.prlimit(process, resource.RLIMIT_DATA, (most, most))
 
 
 def die_first() -> None:

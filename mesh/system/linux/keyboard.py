@@ -1,0 +1,43 @@
+"""Single key presses from the terminal on standard input."""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import signal
+import termios
+import tty
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+
+_KEY = re.compile(r"\x1b[\[O][0-9;]*[A-Za-z~]|.", re.DOTALL)
+_NAMES = {"\x1b[A": "up", "\x1bOA": "up", "\x1b[B": "down", "\x1bOB": "down", "\x1b": "escape"}
+
+
+@contextmanager
+def single_keys() -> Iterator[Callable[[float], str]]:
+    typed: deque[str] = deque()
+
+    def read(seconds: float) -> str:
+        if not typed and select.select([0], [], [], seconds)[0]:
+            try:
+                data = os.read(0, 256)
+            except OSError as error:
+                raise EOFError from error
+            if not data:
+                raise EOFError
+            typed.extend(_NAMES.get(key, key) for key in _KEY.findall(data.decode(errors="ignore")))
+        return typed.popleft() if typed else ""
+
+    before = termios.tcgetattr(0)
+    tty.setcbreak(0, termios.TCSANOW)
+    # The shell resets the terminal while this program is suspended with Ctrl-Z.
+    on_continue = signal.signal(signal.SIGCONT, lambda _signal, _frame: tty.setcbreak(0, termios.TCSANOW))
+    try:
+        yield read
+    finally:
+        signal.signal(signal.SIGCONT, on_continue)
+        with suppress(termios.error):
+            termios.tcsetattr(0, termios.TCSAFLUSH, before)
