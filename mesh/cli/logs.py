@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import click
 
 from mesh.cli.common import connect, json_option
@@ -13,7 +15,7 @@ from mesh.control.bodies import AttemptEntry, RunningEntry
 from mesh.control.client import Client
 from mesh.control.convert import to_json
 from mesh.errors import MeshError
-from mesh.model.frames import frames_in_words
+from mesh.model.frames import MIN_FRAME, frames_in_words
 from mesh.model.status import JobStatus
 from mesh.model.words import duration, harmless, percent, plural
 
@@ -21,9 +23,19 @@ _LOG_SECONDS = 10.0
 """How long to wait for a log that is stored on another node."""
 
 
-@click.command(cls=MeshCommand)
+class _Logs(MeshCommand):
+    """Accepts a negative FRAME, which click would take for an option."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        for at, word in enumerate(args):
+            if re.fullmatch(r"-\d+", word) and "--" not in args and args[at - 1] != "--lines":
+                return super().parse_args(ctx, [*args[:at], *args[at + 1 :], "--", word])
+        return super().parse_args(ctx, args)
+
+
+@click.command(cls=_Logs)
 @click.argument("job", shell_complete=complete_jobs)
-@click.argument("frame", type=Whole(0), required=False)
+@click.argument("frame", type=Whole(MIN_FRAME), required=False)
 @click.option(
     "--lines",
     type=Whole(0),
@@ -39,13 +51,13 @@ _LOG_SECONDS = 10.0
 )
 @json_option
 def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -> None:
-    """Show a job's render attempts and the logs of failed ones.
+    """Show a job's render attempts and their logs.
 
     Without FRAME, this lists every failed attempt. With FRAME, it lists all attempts at that frame, including those that are
     running. JOB is a job's name, its ID or a prefix of its ID.
 
-    A renderer's output is shown live if it runs on this machine. Output from other nodes is available once a frame fails.
-    Logs are stored on the node where the attempt failed and on the node that submitted the job.
+    A renderer's output is shown live if it runs on this machine. Output from other nodes is available once a frame fails,
+    and for Blender also once it succeeds. Logs are stored on the node that rendered and on the node that submitted the job.
 
     \b
     Examples:
@@ -99,9 +111,11 @@ def _print_attempts(client: Client, job: str, alike: list[AttemptEntry], lines: 
     what = _what(attempt) if len(alike) == 1 else frames_in_words(one.frame for one in alike)
     if attempt.failure is None:
         click.echo(f"{what} rendered by {attempt.node} in {duration(attempt.seconds)}")
-        return
-    forgiven = " (before the last retry)" if attempt.forgiven else ""
-    click.echo(click.style(f"{what} failed on {attempt.node}{forgiven}: {attempt.failure}", fg="red"))
+        if attempt.log is None:
+            return
+    else:
+        forgiven = " (before the last retry)" if attempt.forgiven else ""
+        click.echo(click.style(f"{what} failed on {attempt.node}{forgiven}: {attempt.failure}", fg="red"))
     for line in last_lines(_log(client, job, attempt), lines):
         click.echo(f"    {line}")
 

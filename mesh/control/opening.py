@@ -7,12 +7,14 @@ from dataclasses import replace
 from mesh.blocks.tree import TreeEntry
 from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.steering import BadTerms, Steering
+from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
 from mesh.engines.registry import engines
 from mesh.model.extensible import features_of
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.traits import Picture
 from mesh.node.errors import SceneNotKept, TooMuchSubmitted
 from mesh.node.runtime import Node
 from mesh.scenes.folder import NotOfScene
@@ -31,7 +33,7 @@ class Opening:
 
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
         """Returns once the job is on the disk, so that it outlives this node's process. The same request of the same
-        time is the same job. Raises as `check` does, and BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
+        time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         node = self._node
         policy = self.check(request)
         if request.entry not in (file.path for file in request.files):
@@ -52,7 +54,7 @@ class Opening:
             scene_root=scene_root,
             entry=request.entry,
             frames=request.frames,
-            picture=request.picture,
+            picture=_picture(request),
             engine=request.engine,
             build=request.build,
             options=request.options,
@@ -72,6 +74,17 @@ class Opening:
 
 
 def _options(request: SubmitRequest) -> object:
-    """The job's options, or None if this node does not have its engine. Raises BadOptions."""
+    """The job's options, or None if this node does not have its engine. Raises BadFrameSet, BadOptions."""
     renderer = next((one for one in engines() if one.name == request.engine), None)
-    return None if renderer is None else unpack(renderer.options, request.options, renderer.name)
+    if renderer is None:
+        return None
+    check_frames(renderer, request.frames)
+    return unpack(renderer.options, request.options, renderer.name)
+
+
+def _picture(request: SubmitRequest) -> Picture:
+    """Negative frames are rendered whole, because the header of a piece has an unsigned frame number."""
+    picture = request.picture
+    if picture.has_last_step and min(request.frames, default=0) < 0:
+        return Picture(picture.width, picture.height, files=picture.files)
+    return picture

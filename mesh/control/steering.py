@@ -178,6 +178,8 @@ def _limit(frames: str, own: Sequence[int]) -> tuple[str, ...]:
     text = format_frames(chosen)
     if not set(chosen) & set(own):
         raise BadTerms(reason=f"it has none of the frames {text} (its frames are {format_frames(own)})")
+    if own[0] >= 0:  # release 0.1.0 cannot read negative frames
+        text = format_frames(frame for frame in chosen if frame >= 0)
     if len(text) > MOST_LIMIT or not are_few(parse_ranges(text)):
         raise BadTerms(reason="the frame set has too many separate frames; choose fewer, or a range")
     return (text,)

@@ -159,6 +159,8 @@ def prepare(job: JobWish) -> Prepared:
     for slip in job.engine.check(wish):
         mistakes.add(slip)
     with mistakes:
+        contract.check_frames(job.engine, wish.frames or ())
+    with mistakes:
         _check_scene_file(scene)
     with mistakes:
         name = job_name(job) if job.name or scene.is_file() else ""
@@ -292,6 +294,7 @@ def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
     Raises BadJobName and the node's errors.
     """
     wish = job.wish
+    contract.check_frames(job.engine, wish.frames or ())
     return client.submit_pending(
         PendingRequest(
             name=job_name(job),

@@ -19,7 +19,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
-from mesh.errors import MeshError
+from mesh.errors import BadFrameSet, MeshError
+from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
@@ -260,6 +261,8 @@ class Engine(ABC, Generic[Options]):
     """Commands for the help of `mesh submit`, without the first two words."""
     knows_frames: ClassVar[bool] = False
     """Its scene files specify their frame range."""
+    frame_range: ClassVar[range] = range(MAX_FRAME + 1)
+    """The frame numbers that it can render. A job with negative frames is never split into pieces."""
     writes_files: ClassVar[bool] = False
     """Its results are finished files, so their look cannot be chosen when they are collected."""
     comes_along: ClassVar[bool] = False
@@ -366,3 +369,11 @@ class Engine(ABC, Generic[Options]):
         same errors as `open`.
         """
         raise NotImplementedError
+
+
+def check_frames(engine: Engine[Any], frames: Sequence[int]) -> None:
+    """Raises BadFrameSet unless the engine can render all of these frames."""
+    able = engine.frame_range
+    if frames and not (min(frames) in able and max(frames) in able):
+        reason = f"the renderer {engine.name} renders only the frames from {able[0]} to {able[-1]}"
+        raise BadFrameSet(text=format_frames(frames)[:100], reason=reason)

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from mesh.engines.contract import Build, Engine, Scene
+from mesh.engines.contract import Build, Engine, Scene, check_frames
 from mesh.engines.launch import CACHE
 from mesh.engines.options import unpack
 from mesh.engines.protocol import Open
@@ -23,12 +23,13 @@ class FalseTraits(MeshError):
 
 
 def scene_of(request: Open, work: Path, compiling: Callable[[], None]) -> tuple[Engine[Any], Scene[Any]]:
-    """The engine, and what it is to open. Raises NoEngine, BadOptions, FalseTraits, NotOfScene."""
+    """The engine, and what it is to open. Raises NoEngine, BadOptions, BadFrameSet, FalseTraits, NotOfScene."""
     manifest = request.manifest
     renderer = engine(manifest.engine)
     options = unpack(renderer.options, manifest.options, renderer.name)
     if renderer.traits(options) != manifest.traits:
         raise FalseTraits(name=manifest.name, engine=renderer.name)
+    check_frames(renderer, (manifest.frames[0], manifest.frames[-1]))
     folder = Path(request.scene_dir)
     scene_file(folder, manifest.entry)
     return renderer, Scene(

@@ -17,6 +17,7 @@ from enum import StrEnum
 from typing import Any, ClassVar, Self, TypeVar
 
 from mesh.model.features import Feature
+from mesh.model.frames import FrameSet
 
 _FEATURE = "feature"
 _UNKNOWN = "unknown"
@@ -79,6 +80,8 @@ def features_of(value: object) -> int:
     """The features that `value` and everything in it use. They are 0 if 0.1.0 could have written it."""
     if isinstance(value, OpenEnum):
         return value.feature and value.feature | Feature.EXTENSIBLE_RECORDS
+    if isinstance(value, FrameSet):
+        return Feature.NEGATIVE_FRAMES | Feature.EXTENSIBLE_RECORDS if value and value[0] < 0 else 0
     found = 0
     if isinstance(value, tuple):
         for item in value:

@@ -32,6 +32,10 @@ class Feature(IntEnum):
     """The node makes the dependents of a resubmitted job wait for the new job."""
     ADDED_FILES = 1 << 4
     """The node reads a job's file map, and renders with files that are added later (docs/design/missing-files.md)."""
+    NEGATIVE_FRAMES = 1 << 5
+    """The node reads frame sets that start below 0."""
+    BLENDER_CORRECTIONS = 1 << 6
+    """The node renders the Blender scenes correctly that 0.1.0 gets wrong (`corrected` in the engine's options)."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -1,6 +1,7 @@
 """Frame sets: the notations in which artists write them, and the ranges in which jobs store them.
 
-Our own notation is `1-240`, `1-240x2` and `1,5,10-20`. Those of other tools are accepted as input and never sent to a node.
+Our own notation is `1-240`, `1-240x2` and `1,5,10-20`, with negative frames as in `-10--1`. Those of other tools are accepted
+as input and never sent to a node.
 """
 
 from __future__ import annotations
@@ -16,6 +17,8 @@ from mesh.errors import BadFrameSet
 
 MAX_FRAMES = 1_000_000
 MAX_FRAME = 10_000_000
+MIN_FRAME = -MAX_FRAME
+"""Only nodes with `Feature.NEGATIVE_FRAMES` can read a frame set that starts below 0."""
 MAX_RANGES = 100_000
 """A job with more ranges would be too large to send to other nodes."""
 MAX_APART = 1000
@@ -27,6 +30,7 @@ _OTHER_NOTATIONS = (
 )
 _SEPARATOR = re.compile(r"[,;，、]|(?<=\d)\s+(?=\d)")
 _GROUPED_DIGITS = re.compile(r"(?<!\d)[1-9]\d{0,2}\s0\d\d(?!\d)")
+_SPACED_NEGATIVES = re.compile(r"^\s*-\d+\s+-\d+")
 
 
 class FrameSet(Sequence[int]):
@@ -124,7 +128,8 @@ class FrameSet(Sequence[int]):
             at += 1
 
     def numbers(self) -> tuple[int, ...]:
-        """Return the wire form: for each range the gap before it, its length and its step."""
+        """Return the wire form: for each range the gap before it, its length and its step. The first gap is counted
+        from 0, and is the only one that can be negative."""
         numbers, end = list[int](), 0
         for each in self.ranges():
             numbers += (each.start - end, len(each), each.step)
@@ -141,7 +146,8 @@ def from_numbers(numbers: Sequence[int]) -> FrameSet:
         start = end + gap
         end = start + (length - 1) * step + 1
         count += length
-        if gap < 0 or length < 1 or step < 1 or end > MAX_FRAME + 1 or count > MAX_FRAMES:
+        lowest = 0 if ranges else MIN_FRAME
+        if gap < lowest or length < 1 or step < 1 or end > MAX_FRAME + 1 or count > MAX_FRAMES:
             raise ValueError("a frame set that is out of range")
         ranges.append(range(start, end, step))
     return FrameSet(ranges)
@@ -162,14 +168,18 @@ def parse_frames(text: str) -> tuple[int, ...]:
     parts = _SEPARATOR.split(ours)
     if len(parts) > 1 and not parts[-1].strip():
         parts.pop()
+    if spaced := next(filter(None, map(_SPACED_NEGATIVES.match, parts)), None):
+        reason = f"{spaced[0].strip()!r} could be a range or two frames; remove the space, or use a comma"
+        raise BadFrameSet(text=text, reason=reason)
     return tuple(sorted(set(chain.from_iterable(_read_parts(text, parts)))))
 
 
 def parse_ranges(text: str) -> list[range]:
     """Return the ranges of a frame set in our own notation. Nodes exchange this text, so all releases must read it alike.
+    Release 0.1.0 refuses negative frames, so they may only be sent for a job that has some.
 
-    Raises BadFrameSet if a part is not a range, runs backwards, has a step of 0 or lies outside 0 to 10,000,000, or if the set
-    is empty or has more than 1,000,000 frames.
+    Raises BadFrameSet if a part is not a range, runs backwards, has a step of 0 or lies beyond ±10,000,000, or if the set is
+    empty or has more than 1,000,000 frames.
     """
     return _read_parts(text, text.split(","))
 
@@ -190,8 +200,8 @@ def _read_parts(text: str, written: list[str]) -> list[range]:
             raise BadFrameSet(text=text, reason=f"{part.strip()!r} runs backwards")
         if step == 0:
             raise BadFrameSet(text=text, reason=f"{part.strip()!r} has a step of 0")
-        if first < 0 or last > MAX_FRAME:
-            raise BadFrameSet(text=text, reason=f"{part.strip()!r} is outside 0-{MAX_FRAME}")
+        if first < MIN_FRAME or last > MAX_FRAME:
+            raise BadFrameSet(text=text, reason=f"{part.strip()!r} is outside {MIN_FRAME} to {MAX_FRAME}")
         parts.append(range(first, last + 1, step))
         count += len(parts[-1])
         if count > MAX_FRAMES:

@@ -13,6 +13,7 @@ from mesh.errors import BadFrameSet, ExitCode
 from mesh.model.frames import (
     MAX_FRAME,
     MAX_FRAMES,
+    MIN_FRAME,
     FrameSet,
     format_frames,
     from_numbers,
@@ -34,6 +35,11 @@ from mesh.model.frames import (
         (" 1 - 3 x 2 , 9 ", (1, 3, 9)),
         ("0", (0,)),
         ("3-3", (3,)),
+        ("-3", (-3,)),
+        ("-2-1", (-2, -1, 0, 1)),
+        ("-9--3x3,-1", (-9, -6, -3, -1)),
+        ("-3..-2", (-3, -2)),
+        ("1 -3", (1, 2, 3)),
     ],
 )
 def test_a_frame_set_names_its_frames_ascending_and_once(text: str, frames: tuple[int, ...]) -> None:
@@ -82,7 +88,9 @@ def test_our_own_notation_keeps_its_meaning(text: str) -> None:
         ("1.5", "neither a frame nor a range"),
         ("5-1", "runs backwards"),
         ("1-5x0", "has a step of 0"),
-        ("-3", "is outside"),
+        ("-10000001", "is outside"),
+        ("-5 -3", "could be a range or two frames"),
+        ("-3--5", "runs backwards"),
         ("1-10000001", "is outside"),
         ("0-1000000", "more than 1000000 frames"),
         ("0-999999,1000001", "more than 1000000 frames"),
@@ -119,7 +127,7 @@ runs = st.builds(
 
 
 @given(
-    st.lists(st.integers(0, 200), min_size=1)
+    st.lists(st.integers(-100, 200), min_size=1)
     | st.lists(runs, min_size=1, max_size=5).map(lambda rs: [f for r in rs for f in r])
 )
 def test_what_is_written_is_read_back(frames: list[int]) -> None:
@@ -137,7 +145,7 @@ def test_any_text_is_a_frame_set_or_refused(text: str) -> None:
 
 # --- as jobs keep them --------------------------------------------------------------------------------
 
-some = st.lists(st.integers(0, 60) | st.integers(0, MAX_FRAME), min_size=1, max_size=30)
+some = st.lists(st.integers(-9, 60) | st.integers(MIN_FRAME, MAX_FRAME), min_size=1, max_size=30)
 
 
 @given(some, st.integers(0, 60))
@@ -163,7 +171,7 @@ def test_any_numbers_are_a_frame_set_within_its_bounds_or_none(numbers: list[int
     except ValueError:
         return
     assert 0 < len(kept) <= MAX_FRAMES
-    assert 0 <= kept[0] <= kept[-1] <= MAX_FRAME
+    assert MIN_FRAME <= kept[0] <= kept[-1] <= MAX_FRAME
     assert all(one[-1] < other[0] for one, other in pairwise(kept.ranges()))
 
 

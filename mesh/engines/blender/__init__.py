@@ -30,6 +30,7 @@ class Blender(Engine[Options]):
         "shot.blend --detach --priority 4 --after layout",
     )
     knows_frames = True
+    frame_range = range(-1_048_574, 1_048_575)  # Blender clamps other numbers without a warning
     writes_files = True
     renders_in_child = True
 

@@ -37,6 +37,8 @@ _SIDES = (32, 64, 128, 256)
 """Of buckets."""
 _MANY = 1500
 """Buckets of a frame, beyond which smaller ones gain nothing."""
+_CUT_SINCE_0_2 = (5, 1)
+"""The first Blender with which release 0.1.0 cannot render pieces."""
 _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
 """Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
 
@@ -80,6 +82,11 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     if is_linear and (options.view or options.look or options.exposure is not None):
         notes.append("these frames store linear light, so --view, --look and --exposure do not affect them")
     is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
+    if min(frames) < 0:
+        whole.append("its negative frame number")
+    picture = _picture(facts, whole=is_small or bool(whole))
+    is_newly_cut = picture.has_last_step and options.looked_by >= _CUT_SINCE_0_2
+    options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not is_small:
         notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
     problems = [*_problems(facts, options), *(() if wish.allow_missing else _lacking(missing))]
@@ -94,7 +101,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
             for file in dict.fromkeys(sent)
         ),
         frames=frames,
-        picture=_picture(facts, whole=is_small or bool(whole)),
+        picture=picture,
         options=options,
         project=project_of(scene, ABOVE),
         notes=tuple(notes),

@@ -8,6 +8,8 @@ from typing import Annotated
 
 from mesh.engines.options import option
 from mesh.model.bounds import Range
+from mesh.model.extensible import added
+from mesh.model.features import Feature
 from mesh.model.look import MOST_STOPS
 
 
@@ -94,6 +96,8 @@ class Options:
     """Where the job's folder lies on the machine that submitted it; none where the file has no absolute paths."""
     origin: str = ""
     """The same for all versions of one file: a digest of its path on that machine."""
+    corrected: bool = added(False, Feature.BLENDER_CORRECTIONS)
+    """Release 0.1.0 would fail this job or render it wrongly, so its nodes must not take part."""
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

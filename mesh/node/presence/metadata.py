@@ -98,6 +98,7 @@ class NodeMetadata:
         self._doing = tuple(
             Activity(view.job, view.unit.frame, view.unit.start, view.unit.stop, round(view.fraction * 255))
             for view in mine[:MAX_ACTIVITIES]
+            if view.unit.frame >= 0  # gossip reaches every release; claims report the others
         )
         after = self.meta()
         # Ignore load changes of a few percent.

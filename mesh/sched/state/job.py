@@ -102,7 +102,10 @@ class Job:
         if not text:
             return None
         if self.limit is None or self.limit[0] != text:
-            self.limit = (text, self.layout.positions(few_ranges(text)))
+            ranges = few_ranges(text)
+            if self.manifest.frames[0] >= 0 and any(one.start < 0 for one in ranges):
+                ranges = []  # as release 0.1.0 reads it, which may take part in this job
+            self.limit = (text, self.layout.positions(ranges))
         return self.limit[1]
 
     def nodes_at_work(self) -> int:

@@ -27,26 +27,27 @@ def unbaked() -> Iterator[str]:
 
 
 def _unbaked() -> Iterator[tuple[str, bool]]:
-    """Each name, and whether it is particles."""
-    for owner, cache in point_caches():
-        if not (cache.is_baked or cache.use_external):
-            particles = getattr(owner, "particle_systems", ())
-            yield owner.name, any(system.point_cache == cache for system in particles)
+    """Yield each name, and whether it is a particle system."""
+    yield from ((owner.name, system is not None) for owner, _, system in _unbaked_caches())
     yield from ((name, False) for name, domain in fluids() if not domain.has_cache_baked_data)
     yield from ((name, False) for name in unbaked_zones())
+
+
+def _unbaked_caches() -> Iterator[tuple[Any, Any, Any]]:
+    """Yield each point cache with its owner, and with its particle system or None."""
+    for owner, cache in point_caches():
+        if not (cache.is_baked or cache.use_external):
+            systems = getattr(owner, "particle_systems", ())
+            yield owner, cache, next((one for one in systems if one.point_cache == cache), None)
 
 
 def first_frame(scene: Any) -> int:
     """Return the frame at which playing must start. A simulation can begin before the scene does."""
     starts = [scene.frame_start]
-    for owner, cache in point_caches():
-        if not (cache.is_baked or cache.use_external):
-            emitters = [
-                one.settings for one in getattr(owner, "particle_systems", ()) if one.point_cache == cache
-            ]
-            # The cache of an emitter follows its emission, and begins at frame 1 at the earliest.
-            emitted = [max(1, int(one.frame_start)) for one in emitters if one.type == "EMITTER"]
-            starts += emitted or [cache.frame_start]
+    for _, cache, system in _unbaked_caches():
+        # The cache of an emitter follows its emission, and begins at frame 1 at the earliest.
+        emits = system is not None and system.settings.type == "EMITTER"
+        starts.append(max(1, system.settings.frame_start) if emits else cache.frame_start)
     starts += (domain.cache_frame_start for _, domain in fluids() if not domain.has_cache_baked_data)
     for name in set(unbaked_zones()):
         if scene.use_custom_simulation_range:
@@ -81,6 +82,8 @@ class Play:
         self._ahead = frames_ahead(scene)
         self._seen = self.needed and (not all(kinds) or self._ahead > 0)
         """Whether they are played in the viewport."""
+        self._particles = [cache for _, cache, system in _unbaked_caches() if system and self._ahead]
+        """Blender blurs particles slightly differently unless their cache is marked as baked."""
         self._first = first_frame(scene)
         self._scene = scene
         self._render = render
@@ -98,13 +101,22 @@ class Play:
         scene = self._scene
         start = self._played + 1 if self._first <= self._played < frame else self._first
         stop = frame + self._ahead + 1 if self._ahead else frame
+        _apply(bpy.ops.ptcache.free_bake, self._particles)  # this keeps the cached frames
         with nullcontext() if self._seen else _rendering_nothing(scene.render):
             for step in range(start, stop):
                 tell("status", f"Simulating frame {step}")
                 (scene.frame_set if self._seen else self._render)(step)
+        _apply(bpy.ops.ptcache.bake_from_cache, self._particles)
         if self._seen:
             scene.frame_set(frame)
         self._played = frame
+
+
+def _apply(operator: Any, caches: list[Any]) -> None:
+    for cache in caches:
+        with bpy.context.temp_override(point_cache=cache):
+            if operator.poll():  # not for the caches of linked objects
+                operator()
 
 
 class NullEngine(bpy.types.RenderEngine):  # type: ignore[misc]
