@@ -31,6 +31,8 @@ class EngineDone:
     unit: Unit
     payload: Path | bytes
     seconds: float
+    load_seconds: float = 0.0
+    """For the first unit after the scene was opened: the time spent starting the renderer and opening it."""
 
 
 @dataclass(frozen=True, slots=True)

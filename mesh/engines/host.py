@@ -8,6 +8,7 @@ answered with EngineFailed carrying the last lines of its log. What waited behin
 
 from __future__ import annotations
 
+import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -317,7 +318,7 @@ class EngineHost:
                     self._fail(task, reason, retryable or needs > 0, scene_needs=needs)
                 self._open.end(job)
             case Opened(warnings=warnings):
-                job.opened = True
+                job.opened, job.load_seconds = True, time.monotonic() - job.began
                 for task in self._given(job.renderer)[:1]:
                     self._news.extend(EngineWarned(task.attempt, sentence) for sentence in warnings)
             case _:
@@ -335,7 +336,8 @@ class EngineHost:
             return
         self._close(task)
         if not task.stopping:
-            self._news.append(EngineDone(task.attempt, unit, result, seconds))
+            self._news.append(EngineDone(task.attempt, unit, result, seconds, job.load_seconds))
+            job.load_seconds = 0.0
         elif isinstance(result, Path):
             result.unlink()
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 import sys
+import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -42,6 +43,9 @@ class OpenJob:
     """The folders of the jobs that this process had before."""
     opened: bool = False
     compiling: bool = False
+    began: float = field(default_factory=time.monotonic)
+    load_seconds: float = 0.0
+    """How long it took to open, until a finished unit has reported that."""
 
     def has(self, manifest: Manifest, scene_dir: Path) -> bool:
         return self.manifest == manifest and self.scene_dir == scene_dir

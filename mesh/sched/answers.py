@@ -25,6 +25,8 @@ class Answers:
         job = self._core.jobs.get(event.job)
         if job is not None and isinstance(event, RenderFailed) and event.scene_gone:
             self._components.scenes.gone(job)
+        if job is not None and isinstance(event, RenderEnded) and event.load_seconds:
+            self._components.scenes.loaded(job, event)
         if self._components.audits.on_render(event):
             if job is not None and isinstance(event, RenderFailed) and (event.scene_needs or event.no_room):
                 self._components.failing.too_large(job, event)

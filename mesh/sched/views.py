@@ -11,6 +11,7 @@ from mesh.model.rerenders import Rerender
 from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import waits_for
 from mesh.sched.frame_views import frame_views
+from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
 from mesh.sched.state.constraints import (
     may_have,
@@ -230,6 +231,11 @@ class Views:
         """Whether this node keeps the job's whole ledger."""
         job = self._core.jobs.get(job_id)
         return job is not None and self._core.keeps(job)
+
+    def phases(self, job_id: JobId) -> Mapping[NodeId, NodePhases]:
+        """Return the time that each node spent on the job before it could render."""
+        job = self._core.jobs.get(job_id)
+        return {} if job is None else job.facts.phases
 
     def ledger_sum(self, job_id: JobId) -> tuple[int, int]:
         """(entries, checksum): equal where two nodes have the same ledger."""

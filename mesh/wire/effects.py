@@ -90,6 +90,8 @@ class RenderEnded:
     attempt: Attempt
     size: int = 0
     seconds: float = 0.0
+    load_seconds: float = 0.0
+    """For the first unit after the scene was opened: the time spent unpacking and opening it."""
 
 
 @dataclass(frozen=True, slots=True)

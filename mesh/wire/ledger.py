@@ -117,6 +117,12 @@ class SceneFact:
     held: bool
     too_far: Seconds = 0.0
     """Where it has stopped fetching, since the job would be over first: how long the rest would have taken."""
+    transfer: Seconds = added(0.0)
+    """How long the author took to fetch it. This and the next two fields are used only for the job's history."""
+    load: Seconds = added(0.0)
+    """How long the author took to unpack it and to open it in a renderer."""
+    queued: Seconds | None = added(None)
+    """The time from the job's submission until that began, without the transfer."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,6 +64,7 @@ class _Running:
     """The number of buckets in a whole frame."""
     started: bool = False
     """Whether the engine has the unit. Until then, its scene is being unpacked."""
+    unpack_seconds: float = 0.0
 
 
 class RenderExecutor:
@@ -160,7 +161,9 @@ class RenderExecutor:
 
     async def _render_when_unpacked(self, effect: Render, running: _Running, folder: Path) -> None:
         try:
+            began = trio.current_time()
             await self._unpacked.unpack(running.scene, folder)
+            running.unpack_seconds = trio.current_time() - began
         except MeshError as error:
             gone = isinstance(error, BlockAbsent | BlockCorrupt)
             if isinstance(error, DiskFault):
@@ -244,10 +247,10 @@ class RenderExecutor:
                 self._warn(running.job, sentence)
             case EngineDone(payload=bytes(payload)):
                 self._disk.blob_writer.put(running.job, payload, partial(self._stored, news, running))
-                return RenderEnded(running.job, news.unit, news.attempt, len(payload), news.seconds)
+                return _ended(news, running, len(payload))
             case EngineDone(payload=Path() as payload):
                 self._start(self._store, news, payload, running)
-                return RenderEnded(running.job, news.unit, news.attempt, _size_of(payload), news.seconds)
+                return _ended(news, running, _size_of(payload))
             case EngineFailed():
                 self._start(self._report, news, running)
         return None
@@ -314,6 +317,12 @@ class RenderExecutor:
                     unit_needs=news.unit_needs,
                 )
             )
+
+
+def _ended(news: EngineDone, running: _Running, size: int) -> RenderEnded:
+    # All units that waited for the scene have the same unpacking time, so only the first one counts it.
+    load = news.load_seconds and news.load_seconds + running.unpack_seconds
+    return RenderEnded(running.job, news.unit, news.attempt, size, news.seconds, load)
 
 
 def _size_of(payload: Path) -> int:

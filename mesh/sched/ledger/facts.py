@@ -21,6 +21,7 @@ from mesh.sched.ledger.holders import Holders
 from mesh.sched.ledger.index import Index
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.layout import Layout
+from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.ledger.verdicts import Verdicts
 from mesh.sched.notifications import JobResult
 from mesh.wire.ledger import (
@@ -70,6 +71,7 @@ class Facts:
         self.holders = Holders()
         self.verdicts = Verdicts()
         self.scene_holders: dict[NodeId, None] = {}
+        self.phases: dict[NodeId, NodePhases] = {}
         self.too_far: dict[NodeId, float] = {}
         """Nodes that the scene would reach only after the job's end, and in how many seconds."""
         self.warnings: dict[str, NodeId] = {}
@@ -125,6 +127,7 @@ class Facts:
         elif entry.speculation is not None:
             self._learn_speculation(entry.speculation)
         elif entry.scene is not None:
+            self.phases[author] = self.phases.get(author, NodePhases()).plus(entry.scene)
             self.too_far.pop(author, None)
             if entry.scene.too_far:
                 self.too_far[author] = entry.scene.too_far

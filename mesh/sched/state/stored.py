@@ -56,6 +56,7 @@ class Stored:
     scene_seconds: float = 0.0
     """What the rest of it would take to come, as measured at `scene_measured`."""
     scene_measured: float = 0.0
+    fetch_began: float = 0.0
     scene_asked: bool = False
     """This node is asked to keep the scene, whether or not it can render it."""
     scene_askers: dict[NodeId, None] = field(default_factory=dict)

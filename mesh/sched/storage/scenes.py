@@ -10,6 +10,7 @@ of the scene is there from other jobs, so the transfer begins, is measured, and 
 from __future__ import annotations
 
 from mesh.model.ids import Digest, NodeId
+from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobDurable
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
@@ -18,7 +19,7 @@ from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import SceneState
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyScene, SceneCopied
-from mesh.wire.effects import DropBlob, Fetch, Pin
+from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded
 from mesh.wire.fields import MAX_SECONDS
 from mesh.wire.ledger import Entry, SceneFact
 
@@ -46,6 +47,7 @@ class Scenes:
             core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
         elif core.i_can_render(job) or job.stored.scene_asked:
             job.stored.scene = SceneState.FETCHING
+            job.stored.fetch_began = core.now
             root = job.scene_root
             core.out.append(Pin(job.id, root))
             core.out.append(Fetch(root, self._holders(job), tuple(core.other_able(job)), tentative=True))
@@ -122,17 +124,26 @@ class Scenes:
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
                 core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
                 continue
-            self.have(job)
+            self.have(job, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
             for asker in job.stored.scene_askers:
                 core.send(asker, SceneCopied(job.id, copied=True))
             job.stored.scene_askers.clear()
             ready.append(job)
         return ready
 
-    def have(self, job: Job) -> None:
-        """The scene is on this disk."""
+    def have(self, job: Job, transfer: float = 0.0) -> None:
+        """Record that the scene is on this disk, after a fetch of `transfer` seconds."""
         job.stored.scene = SceneState.HERE
-        self._recorder.append(job, Entry(scene=SceneFact(held=True)))
+        self._recorder.append(job, Entry(scene=SceneFact(held=True, transfer=transfer)))
+
+    def loaded(self, job: Job, event: RenderEnded) -> None:
+        """Record how long the scene took to open, and how long the job had waited for this node."""
+        core = self._core
+        if job.stored.scene is SceneState.HERE:
+            spent = job.facts.phases.get(core.me, NodePhases()).transfer + event.load_seconds + event.seconds
+            queued = min(max(0.0, core.since(job.manifest.submitted_ms) - spent), MAX_SECONDS)
+            fact = SceneFact(held=True, load=min(event.load_seconds, MAX_SECONDS), queued=queued)
+            self._recorder.append(job, Entry(scene=fact))
 
     def gone(self, job: Job) -> None:
         """What was here cannot be read from this disk: it is fetched again, from whoever has it."""
