@@ -164,6 +164,8 @@ class Files:
 
     unit: Unit
     files: tuple[File, ...]
+    log: str = ""
+    """What the renderer printed for this frame. The end of it is kept with the result, for `mesh logs`."""
 
 
 class Control(Protocol):

@@ -34,6 +34,9 @@ MAX_FRAME = 16 << 20
 PAYLOAD_MAX = 4096
 """Bytes of a payload that is not worth a file."""
 
+MAX_FRAME_LOG = 16 << 10
+"""Bytes that are kept of the log of a successful frame."""
+
 MOST_FILES = 4096
 """Of one frame."""
 
@@ -119,6 +122,7 @@ class Done(Message):
     unit: Unit
     seconds: Annotated[float, Range(0, 1e9)]
     payload: Annotated[bytes, AtMost(PAYLOAD_MAX)] | None = None
+    log: Annotated[bytes, AtMost(MAX_FRAME_LOG)] = b""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,6 @@ grown. It stays open for the next job where only a camera or a setting has chang
 from __future__ import annotations
 
 import shutil
-import sys
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
+from mesh.engines.blender.frame_log import FrameLog
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.settings import Options
@@ -33,9 +33,6 @@ SILENT_SECONDS = 1800.0
 
 _FRAME = "frame"
 """The folder in which Blender writes all files of one."""
-
-_STATUS = ("Fra:", "Time:")
-"""Lines of this kind come by the hundred: of how far it is the log keeps nothing."""
 
 
 class NoDevice(FailedHere):
@@ -64,6 +61,7 @@ class BlenderSession(Session):
         self._scene = scene
         self._place = BuildLocation.read(scene.build.place)
         self._blender: Program | None = None
+        self._log = FrameLog()
         self._loaded = scene.folder
         """Of the file that it has open, which may be that of an earlier job."""
         self._headway = ProgressEstimator(1)
@@ -86,9 +84,9 @@ class BlenderSession(Session):
             try:
                 self._adjust(self._blender, before)
             except (MoreHasChanged, BlenderFailed) as reason:
-                _log(f"Reloading the scene: {reason}")
+                self._log.write(f"Reloading the scene: {reason}")
             else:
-                _log("Reusing the open scene from the previous job")
+                self._log.write("Reusing the open scene from the previous job")
                 return
         self._open()
 
@@ -109,10 +107,19 @@ class BlenderSession(Session):
         colors = str(scene_file(scene.folder, options.colors)) if options.colors else ""
         self._first = 0
         return Program(
-            self._place.program, "render", work, colors=colors, threads=scene.threads, hear_log=_log
+            self._place.program,
+            "render",
+            work,
+            colors=colors,
+            threads=scene.threads,
+            hear_log=self._log.write,
         )
 
     def _open(self) -> Program:
+        with self._log.opening():
+            return self._load()
+
+    def _load(self) -> Program:
         scene, options = self._scene, self._scene.options
         blender, self._blender = self._blender or self._start(), None
         picture = scene.picture
@@ -148,7 +155,7 @@ class BlenderSession(Session):
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         if self._devices:
-            _log(f"Cycles renders on {' and '.join(self._devices)}")
+            self._log.write(f"Cycles renders on {' and '.join(self._devices)}")
         if unit.size < self._scene.picture.positions:
             return self._pieces().render(unit, control)
         return self._finished(unit, control, "render")
@@ -178,7 +185,10 @@ class BlenderSession(Session):
         def wanted() -> bool:
             return control.limit() > unit.start
 
-        rendered = self._ask(function, control.progress, wanted, frame=unit.frame, **arguments)
+        try:
+            rendered = self._ask(function, control.progress, wanted, frame=unit.frame, **arguments)
+        finally:
+            log = self._log.take()
         files = tuple(File(name, Path(path)) for name, path in rendered["files"])
         missing = set(self._files) - {file.name for file in files if Path(str(file.content)).stat().st_size}
         if missing:
@@ -186,7 +196,7 @@ class BlenderSession(Session):
             self.close()
             raise NotAllWritten(frame=unit.frame, missing=", ".join(sorted(missing)), words=words)
         self._give_back_memory(rendered["memory"])
-        return Files(unit, files)
+        return Files(unit, files, log)
 
     def _ask(
         self,
@@ -230,7 +240,7 @@ class BlenderSession(Session):
         """End a Blender that has grown to so many bytes: the next frame gets a new one."""
         self._first = self._first or held
         if outgrown(self._first, held, resources.physical_memory()):
-            _log(
+            self._log.write(
                 f"Blender's memory use grew from {self._first / 1e9:.1f} to {held / 1e9:.1f} GB, so it is "
                 "restarted for the next frame"
             )
@@ -278,9 +288,3 @@ class _Watch:
         silent = now - self._heard
         if silent > SILENT_SECONDS or (silent > IDLE_SECONDS and now - self._worked > IDLE_SECONDS):
             raise Hanging(minutes=silent / 60, words=self._blender.last_words)
-
-
-def _log(line: str) -> None:
-    if not line.lstrip().startswith(_STATUS):
-        sys.stderr.write(f"{line}\n")
-        sys.stderr.flush()
