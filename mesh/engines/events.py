@@ -33,6 +33,7 @@ class EngineDone:
     seconds: float
     load_seconds: float = 0.0
     """For the first unit after the scene was opened: the time spent starting the renderer and opening it."""
+    log: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)

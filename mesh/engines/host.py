@@ -289,10 +289,10 @@ class EngineHost:
                 if task is not None and not task.stopping:
                     task.fraction = fraction
                     self._news.append(EngineProgress(task.attempt, fraction))
-            case Done(attempt=number, unit=unit, seconds=seconds, payload=payload):
+            case Done(attempt=number):
                 task = self._tasks.get(Attempt(number))
                 if task is not None:
-                    self._done(task, job, unit, seconds, payload)
+                    self._done(task, job, message)
             case Failed(attempt=number, needs=needs):
                 if needs and self._again_alone(job):
                     return
@@ -324,8 +324,8 @@ class EngineHost:
             case _:
                 raise BadMessage(f"the renderer sent an unexpected {type(message).__name__} message")
 
-    def _done(self, task: Task, job: OpenJob, unit: Unit, seconds: float, payload: bytes | None) -> None:
-        asked = task.unit
+    def _done(self, task: Task, job: OpenJob, done: Done) -> None:
+        asked, unit, payload = task.unit, done.unit, done.payload
         if (unit.frame, unit.start) != (asked.frame, asked.start) or not unit.start < unit.stop <= asked.stop:
             raise BadMessage(f"the renderer was asked for {asked} but returned {unit}")
         result: Path | bytes | None = payload
@@ -336,7 +336,9 @@ class EngineHost:
             return
         self._close(task)
         if not task.stopping:
-            self._news.append(EngineDone(task.attempt, unit, result, seconds, job.load_seconds))
+            self._news.append(
+                EngineDone(task.attempt, unit, result, done.seconds, job.load_seconds, done.log)
+            )
             job.load_seconds = 0.0
         elif isinstance(result, Path):
             result.unlink()

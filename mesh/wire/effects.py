@@ -106,6 +106,8 @@ class RenderDone:
     size: int
     seconds: float
     block: bytes = b""
+    log: Digest | None = None
+    """The blob with the renderer's output, which is on this disk too."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,6 +64,8 @@ class ResultFact:
     """Of a last step that was done by itself: what it was made of."""
     epoch: Counter = added(0, Feature.RERENDER)
     """The frame's epoch as the author knew it while rendering (`mesh/model/rerenders.py`)."""
+    log: Digest | None = added(None)
+    """The blob with the renderer's output. It is apart from the pixels, whose digest must not depend on who rendered them."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -67,6 +67,8 @@ class StoredRecord:
     """As in `ResultFact`."""
     epoch: Counter = added(0, Feature.RERENDER)
     """As in `ResultFact`."""
+    log: Digest | None = added(None)
+    """As in `ResultFact`."""
 
 
 @dataclass(frozen=True, slots=True)

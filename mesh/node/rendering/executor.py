@@ -65,6 +65,7 @@ class _Running:
     started: bool = False
     """Whether the engine has the unit. Until then, its scene is being unpacked."""
     unpack_seconds: float = 0.0
+    log: Digest | None = None
 
 
 class RenderExecutor:
@@ -246,7 +247,10 @@ class RenderExecutor:
             case EngineWarned(sentence=sentence):
                 self._warn(running.job, sentence)
             case EngineDone(payload=bytes(payload)):
-                self._disk.blob_writer.put(running.job, payload, partial(self._stored, news, running))
+                if news.log:
+                    self._start(self._put_after_log, news, payload, running)
+                else:
+                    self._put(news, payload, running)
                 return _ended(news, running, len(payload))
             case EngineDone(payload=Path() as payload):
                 self._start(self._store, news, payload, running)
@@ -254,6 +258,20 @@ class RenderExecutor:
             case EngineFailed():
                 self._start(self._report, news, running)
         return None
+
+    def _put(self, news: EngineDone, payload: bytes, running: _Running) -> None:
+        self._disk.blob_writer.put(running.job, payload, partial(self._stored, news, running))
+
+    async def _put_after_log(self, news: EngineDone, payload: bytes, running: _Running) -> None:
+        running.log = await self._store_log(news.log)
+        self._put(news, payload, running)
+
+    async def _store_log(self, log: bytes) -> Digest | None:
+        """An attempt is reported even if its log cannot be stored."""
+        try:
+            return (await self._disk.put_stream(_once(log)))[0] if log else None
+        except DiskFault:
+            return None
 
     def _stored(self, news: EngineDone, running: _Running, outcome: Outcome) -> RenderDone | RenderFailed:
         """Return the event for a small payload's outcome. The scheduler ignores it if the unit was
@@ -265,7 +283,7 @@ class RenderExecutor:
         self._count(news, running)
         size = len(news.payload)
         return RenderDone(
-            running.job, news.unit, news.attempt, outcome.root, size, news.seconds, outcome.block
+            running.job, news.unit, news.attempt, outcome.root, size, news.seconds, outcome.block, running.log
         )
 
     def _count(self, news: EngineDone, running: _Running) -> None:
@@ -274,6 +292,7 @@ class RenderExecutor:
 
     async def _store(self, news: EngineDone, payload: Path, running: _Running) -> None:
         try:
+            log = await self._store_log(news.log)
             pixels, size = await self._disk.put_file(payload)
         except (DiskFault, OSError) as error:
             self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
@@ -281,7 +300,7 @@ class RenderExecutor:
                 running.job, running.unit, news.attempt, str(error), unstored=True
             )
         else:
-            answer = RenderDone(running.job, news.unit, news.attempt, pixels, size, news.seconds)
+            answer = RenderDone(running.job, news.unit, news.attempt, pixels, size, news.seconds, log=log)
             self._count(news, running)
         finally:
             _remove(payload)
@@ -296,14 +315,7 @@ class RenderExecutor:
                     RenderFailed(running.job, running.unit, news.attempt, news.reason, unstored=True)
                 )
             return
-        log: Digest | None = None
-        if news.log:
-            with_log = _once(news.log.encode())
-            try:
-                log, _ = await self._disk.put_stream(with_log)
-            except DiskFault:
-                # Report the failure even if its log cannot be stored.
-                log = None
+        log = await self._store_log(news.log.encode())
         if self._running.pop(news.attempt, None) is not None:
             self._answer(
                 RenderFailed(

@@ -70,9 +70,11 @@ class Copies:
         """A unit's pixels are on this disk: have them copied, then publish. A last step was made of `pieces`."""
         core = self._core
         epoch = job.facts.rerenders.epoch(done.unit.frame)  # a new epoch would have stopped the unit
-        record = StoredRecord(done.unit, done.pixels, done.size, done.seconds, names_of(pieces), epoch)
+        record = StoredRecord(
+            done.unit, done.pixels, done.size, done.seconds, names_of(pieces), epoch, done.log
+        )
         core.persist(job.id, ("stored", _unit_key(record)), record)
-        core.out.append(Pin(job.id, done.pixels))
+        core.out.extend(Pin(job.id, root) for root in (done.pixels, done.log) if root is not None)
         self.copy_then_publish(job, record, done.block)
 
     def copy_then_publish(self, job: Job, record: StoredRecord, block: bytes = b"") -> None:
@@ -145,7 +147,14 @@ class Copies:
     def _publish(self, job: Job, record: StoredRecord, holders: tuple[NodeId, ...]) -> None:
         core = self._core
         fact = ResultFact(
-            record.unit, record.pixels, record.size, record.seconds, holders[:8], record.pieces, record.epoch
+            record.unit,
+            record.pixels,
+            record.size,
+            record.seconds,
+            holders[:8],
+            record.pieces,
+            record.epoch,
+            record.log,
         )
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))
