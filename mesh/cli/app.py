@@ -45,6 +45,9 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "service": ("mesh.cli.service", "service", "Start this machine's node at boot, as a systemd service."),
     "status": ("mesh.cli.status", "status", "Show a live view of nodes, jobs and events."),
     "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show the details of one."),
+    "machine": ("mesh.cli.machine", "machine", "Drain, resume, stop, restart, wake or configure machines."),
+    "busy": ("mesh.cli.machine", "busy", "Stop rendering on this machine while you need it."),
+    "free": ("mesh.cli.machine", "free", "Let this machine render again after `mesh busy`."),
     "sites": (
         "mesh.cli.sites",
         "sites",
@@ -85,7 +88,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
 }
 
 _SECTIONS = {
-    "Nodes": ("join", "leave", "service", "nodes", "sites", "engines"),
+    "Nodes": ("join", "leave", "service", "nodes", "machine", "busy", "free", "sites", "engines"),
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
     "Rendering": ("submit", "collect", "status", "addon", "demo"),
     "Jobs": (

@@ -28,7 +28,7 @@ from mesh.identity.errors import BadInviteCode
 from mesh.identity.invites import parse_code
 from mesh.node.errors import HomeUnwritable
 from mesh.node.storage.folder_lock import HolderKind, occupant, occupied
-from mesh.system import files
+from mesh.system import files, processes
 from mesh.wire.effects import Address
 
 _LONGEST_LINE = 256
@@ -215,7 +215,11 @@ def join(
 
     if code is not None:
         click.echo(_CODE_IS_VISIBLE, err=True)
-    _run(config, paths, code, has_code, None if at is None else read_endpoint(at), found, life, started)
+    if _run(config, paths, code, has_code, None if at is None else read_endpoint(at), found, life, started):
+        # The options that describe this node were saved. An invite code or --create must not be repeated.
+        switches = {"--headless": headless, "--solo": solo, "--ephemeral": ephemeral}
+        again = [flag for flag, given in switches.items() if given]
+        processes.run_again(["join", *again, *(("--config", str(config_file)) if config_file else ())])
 
 
 def _run(
@@ -227,8 +231,8 @@ def _run(
     found: bool,
     life: Life,
     started: Callable[[], None],
-) -> None:
-    """Becomes a member of a mesh, then runs the node until it is stopped."""
+) -> bool:
+    """Become a member of a mesh, and run the node until it stops. Returns whether it must restart."""
     with occupied(
         paths.home, HolderKind.ONE_COMMAND if life.ephemeral and life.solo else HolderKind.NODE
     ) as tell:
@@ -245,7 +249,7 @@ def _run(
         if has_code and code is None:
             code = ask("Invite code") if can_ask else sys.stdin.readline(_LONGEST_LINE).strip()
         admitted = admit(paths, config, Wanted(code, at, found, life.solo, ask if can_ask else None))
-        _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)
+        return _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)
 
 
 def typed_code(question: str) -> str:
@@ -267,7 +271,7 @@ def _serve(
     peers: tuple[tuple[str, int], ...],
     life: Life,
     started: Callable[[], None],
-) -> None:
+) -> bool:
     def say_ready(address: Address) -> None:
         if admitted.news:
             _say(config, admitted.news)
@@ -276,10 +280,13 @@ def _serve(
         if not config.headless:
             _say(config, "Watch the mesh with `mesh status`; stop with Ctrl-C.")
 
-    run_node(config, paths, admitted.identity, peers, life, say_ready)
+    if run_node(config, paths, admitted.identity, peers, life, say_ready):
+        _say(config, f"{config.name} is restarting.")
+        return True
     if sys.stdout.isatty() and not config.headless:
         click.echo("\r", nl=False)  # over the ^C that the terminal has written
     _say(config, f"{config.name} has stopped; `mesh join` starts it again.")
+    return False
 
 
 def _say(config: NodeConfig, sentence: str) -> None:

@@ -8,7 +8,7 @@ from mesh.cli.common import connect, json_option, print_facts, print_json, print
 from mesh.cli.completers import complete_nodes
 from mesh.cli.misuse import MeshCommand
 from mesh.model.status import NodeState, NodeStatus
-from mesh.model.words import duration, percent, plural
+from mesh.model.words import duration, percent, plural, size
 
 
 @click.command(cls=MeshCommand)
@@ -92,10 +92,13 @@ def nodes(node: str | None, as_json: bool) -> None:
 
 def _doing(node: NodeStatus) -> str:
     if node.state in (NodeState.DEAD, NodeState.LEFT):
-        return f"last seen {duration(node.seen_seconds)} ago"
+        stopped = "stopped by an order, " if node.was_stopped else ""
+        return f"{stopped}last seen {duration(node.seen_seconds)} ago"
     if node.out_of_reach:
         return "its site is out of reach"
     doing = "; ".join(f"{one.job_name}, {one.what}" for one in node.activities)
+    if node.hold_text:
+        return f"{node.hold_text}; finishing {doing}" if doing else node.at_rest
     if node.preparing:
         return f"{node.preparing}: {doing}" if doing else node.preparing
     return doing or node.at_rest
@@ -118,6 +121,7 @@ def _print_node(node: NodeStatus) -> None:
         "engines": ", ".join(_engine(*build) for build in node.builds) or "none",
         "renderers": node.confined,
         "threads": f"{node.slots}, {percent(node.load).strip()} busy",
+        "memory": size(node.memory_bytes) if node.memory_bytes else "unknown",
         "role": node.role,
         "works for": "only jobs that ask for it or its tags" if node.exclusive else "any job",
         "ping": "this machine" if node.rtt_ms is None else f"{node.rtt_ms:.1f} ms",

@@ -19,10 +19,13 @@ from mesh.model.ids import NodeId, short
 from mesh.node.errors import UnknownNode
 from mesh.node.machines.factory import KEYRING
 from mesh.node.membership import statements as deeds
+from mesh.node.orders.descriptions import describe_order
 from mesh.node.runtime import Node
+from mesh.orders.book import Receipt
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import name_of
 from mesh.wire.jobs import EditName
+from mesh.wire.orders import MachineOrder, OrderKind
 from mesh.wire.roster import Deed
 
 
@@ -189,7 +192,13 @@ class Administration:
             who = node.directory.node_name(tombstone.deletion.author)
             what = f"{who} deleted {tombstone.name} (job {short(job)})"
             entries.append(LogEntry(tombstone.deletion.counter, who, what))
+        entries += map(self._order_entry, node.core.orders.book.orders())
         return tuple(sorted(entries, key=lambda entry: entry.at_ms))
+
+    def _order_entry(self, order: MachineOrder) -> LogEntry:
+        name, receipt = self._node.directory.node_name, self._node.core.orders.book.receipt(order)
+        remark = "" if receipt is Receipt.ACCEPTED or order.kind is OrderKind.WAKE else f" ({receipt.value})"
+        return LogEntry(order.at_ms, name(node_id_of(order.author)), describe_order(order, name) + remark)
 
     def rotate_key(self) -> RotatedKey:
         """Replaces the key that seals gossip. Raises NotIssuer."""

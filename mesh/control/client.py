@@ -55,6 +55,7 @@ from mesh.control.bodies import (
 from mesh.control.choosing import EVERY_JOB, JobChoice
 from mesh.control.convert import Json
 from mesh.control.jobs.client import JobsClient
+from mesh.control.machines.client import MachineClient
 from mesh.control.terms import JobChange
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest
@@ -64,7 +65,7 @@ from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
 
-class Client(JobsClient, BaseClient):
+class Client(MachineClient, JobsClient, BaseClient):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 
     def program(self) -> ProgramInfo:

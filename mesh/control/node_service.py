@@ -29,6 +29,7 @@ from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
 from mesh.control.known_files import KnownFiles
+from mesh.control.machines.service import MachineService
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs
@@ -77,6 +78,7 @@ class NodeService:
         self._opening = Opening(node, self._steering)
         self._payloads = Payloads(node)
         self._known = KnownFiles(node.disk.take_up)
+        self.machines = MachineService(node)
         self.administration = Administration(node)
         self.pending = PendingJobs(
             folder,

@@ -37,6 +37,7 @@ from mesh.control.bodies import (
 )
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
+from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.terms import JobChange
 from mesh.model.site_status import SitesCheck, SitesStatus
@@ -319,6 +320,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.rotate_key,
         RotatedKey,
     ),
+    *MACHINE_ROUTES,
     Route(
         "leave",
         "POST",

@@ -26,6 +26,7 @@ from mesh.control.bodies import (
     SubmitRequest,
 )
 from mesh.control.jobs.bodies import DeletedJobs, RerenderReceipt, Resubmission, ResubmitRequest
+from mesh.control.machines.protocol import MachineControl
 from mesh.control.terms import JobChange
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId, NodeId
@@ -176,6 +177,9 @@ class MeshService(Protocol):
 
     @property
     def job_operations(self) -> JobOperations: ...
+
+    @property
+    def machines(self) -> MachineControl: ...
 
     async def leave(self) -> None:
         """Hand back claimed work, tell the others, and stop the node."""

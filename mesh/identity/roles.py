@@ -20,6 +20,7 @@ class Right(StrEnum):
     RENDER = "render jobs of others"
     SUBMIT = "submit jobs and manage them"
     STEER = "manage jobs of others"
+    MANAGE = "manage other machines"
     ADMIT = "invite machines and renew their certificates"
     REMOVE = "remove machines from the mesh"
     ROTATE = "replace the mesh key"

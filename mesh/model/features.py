@@ -7,7 +7,7 @@ to fit into a datagram with everything else that a node says about itself.
 
 from __future__ import annotations
 
-from enum import IntEnum
+from enum import IntEnum, unique
 from typing import Annotated
 
 from mesh.model.bounds import Range
@@ -19,6 +19,7 @@ UNANNOUNCED_RELEASE = "0.1.0"
 """The release of nodes that announce none."""
 
 
+@unique
 class Feature(IntEnum):
     """Each value is one bit, and is never reused."""
 
@@ -36,6 +37,8 @@ class Feature(IntEnum):
     """The node reads frame sets that start below 0."""
     BLENDER_CORRECTIONS = 1 << 6
     """The node renders the Blender scenes correctly that 0.1.0 gets wrong (`corrected` in the engine's options)."""
+    MACHINE_ORDERS = 1 << 7
+    """The node obeys and replicates signed orders to machines (`mesh/orders`)."""
 
 
 SUPPORTED: int = sum(Feature)

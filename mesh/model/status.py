@@ -116,6 +116,14 @@ class NodeStatus:
     """The version of the program that it runs, such as `0.2.0`."""
     features: tuple[str, ...] = ()
     """The features of that release. A job that needs a feature runs only on nodes that have it."""
+    hold: str = ""
+    """Why it starts no rendering: drained, off-schedule, in-use, loaded, busy, stopping, restarting or reconfiguring."""
+    hold_text: str = ""
+    """The same for people, such as `outside its hours until Mon 19:00`."""
+    hold_until_ms: int = 0
+    """When the hold ends by itself, or 0."""
+    memory_bytes: int = 0
+    """The memory that it offers to renderers."""
 
     @property
     def builds(self) -> tuple[tuple[str, str, frozenset[str]], ...]:
@@ -133,12 +141,19 @@ class NodeStatus:
         return self.key_trouble
 
     @property
+    def was_stopped(self) -> bool:
+        """Whether an order has stopped it."""
+        return self.state is NodeState.LEFT and self.hold == "stopping"
+
+    @property
     def at_rest(self) -> str:
         """What it is where it has no work: not every idle node takes any."""
         if self.distrusted:
             return "distrusted"
         if not self.engines:
             return "renders nothing"
+        if self.hold_text:
+            return self.hold_text
         return "idle, for jobs that ask for it" if self.exclusive else "idle"
 
 

@@ -62,6 +62,7 @@ from mesh.node.network.monitor import POLL_SECONDS, NetworkMonitor
 from mesh.node.network.reachability import ReachabilityProber
 from mesh.node.network.routing import Routing
 from mesh.node.network.transport import Transport
+from mesh.node.orders.agent import OrderAgent
 from mesh.node.presence.announcer import Announcer
 from mesh.node.presence.metadata import NodeMetadata
 from mesh.node.presence.suspend import SuspendDetector
@@ -71,6 +72,7 @@ from mesh.node.rendering.installed import Installed, why_withheld, withheld
 from mesh.node.rendering.keep_awake import keep_awake
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.data_folder import remembered_peers
+from mesh.node.storage.order_file import load_orders
 from mesh.node.storage.stores import Stores
 from mesh.roster import roster
 from mesh.sched import events as sched
@@ -181,6 +183,7 @@ class Node:
             rights=self.rights,
             trust=self.trust,
             roster=self.roster,
+            saved_orders=load_orders(self.paths.home, self.identity.fingerprint),
             survive=self._survive,
             rng=self._rng,
         )
@@ -241,6 +244,16 @@ class Node:
             self.revision,
             self.feed,
             has_closed_link=self.routing.has_closed_link,
+        )
+        self.orders = OrderAgent(
+            self.core,
+            self.paths.home,
+            self.identity.fingerprint,
+            self._announcer,
+            self.rendering,
+            self.event_log,
+            self.directory.node_name,
+            self.feed,
         )
 
     def _create_network(self, endpoint: Endpoint) -> None:
@@ -345,6 +358,7 @@ class Node:
             nursery.start_soon(self._renewer.run)
             nursery.start_soon(self._engine_discovery.run)
             nursery.start_soon(self.prober.run)
+            nursery.start_soon(self.orders.run, self.leave)
             if self.config.keep_awake:
                 nursery.start_soon(
                     keep_awake, self.rendering.is_working, partial(self.event_log.warn, "may-sleep")
@@ -363,6 +377,7 @@ class Node:
             self.local_member.settle(self.roster.standing, self.roster.statements)
             self.feed(roster.Start())
             self.feed(sched.Removed(frozenset(self.roster.standing.removed)))
+            self.orders.start()
             self.feed(sites.Start(self.network_monitor.address, self.config.site.path))
             self.feed(gossip.Start())
             self.feed(OlderKeys(tuple(key.number for key in self.identity.gossip_keys[1:])))
@@ -483,6 +498,7 @@ class Node:
                 self._announcer.reached(news)
             case JobDropped(job=job):
                 self.progress.forget(job)
+        self.orders.notice(news)
         self.network_monitor.notice(news)
         self.event_formatter.tell(news)
         self.revision.bump()

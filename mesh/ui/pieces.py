@@ -66,6 +66,8 @@ _EVENT_STYLES = {
     "log-contradicted": "red",
     "job-refused": "red",
     "node-quarantined": "yellow",
+    "order-refused": "yellow",
+    "wake-failed": "red",
     "work-reassigned": "yellow",
     "scene-warning": "yellow",
     "job-finished": "green",
@@ -86,17 +88,22 @@ def activity_cells(
     """Two table cells: what a node is working on, and a progress bar of `width` cells."""
     nothing = Text()
     if node.state is NodeState.LEFT:
-        return Text("left the mesh", QUIET), nothing
+        gone = "restarting" if node.hold == "restarting" else "left the mesh"
+        return Text("stopped by an order" if node.was_stopped else gone, QUIET), nothing
     if node.state is NodeState.SUSPECT:
         return Text(f"no answer for {duration(node.seen_seconds)}", "yellow"), nothing
     if node.state is NodeState.DEAD:
         return Text(f"dead, last seen {duration(node.seen_seconds)} ago", "red"), nothing
     if node.out_of_reach:
         return Text("its site is out of reach", "yellow"), nothing
+    if node.hold and not activities:
+        return Text(node.at_rest, "yellow"), nothing
     if not activities:
         return (Text(node.preparing, "yellow") if node.preparing else Text(node.at_rest, QUIET)), nothing
     first = activities[0]
     text = Text.assemble(first.job_name, (" · ", QUIET), first.what) if with_job else Text(first.what)
+    if node.hold:
+        text = Text.assemble((f"{node.hold.replace('-', ' ')} after ", "yellow"), first.what)
     if node.preparing:
         return Text.assemble((node.preparing, "yellow"), (" · ", QUIET), text), nothing
     if len(activities) > 1:

@@ -76,6 +76,7 @@ class Machine:
 
     answer: list[object] = field(default_factory=list)
     heard: list[object] = field(default_factory=list)
+    awaits_work = False
 
     def handle(self, event: object, _now: float) -> list[object]:
         self.heard.append(event)
@@ -87,6 +88,6 @@ class Machine:
 
 def test_a_node_takes_nobody_of_a_lost_site_for_dead() -> None:
     membership, scheduler, rest = Machine([Notify(SiteLost("paris"))]), Machine(), Machine()
-    core = NodeCore(membership, scheduler, rest, rest, rest, rest)  # type: ignore[arg-type]
+    core = NodeCore(membership, scheduler, rest, rest, rest, rest, rest)  # type: ignore[arg-type]
     core.handle(gossip.Leave(), 0.0)
     assert scheduler.heard == [PeerAway(A), PeerAway(B)]

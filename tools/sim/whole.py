@@ -23,6 +23,7 @@ from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.node.machines.core import NodeCore
+from mesh.orders.machine import Orders
 from mesh.roster.roster import Roster, RosterConfig
 from mesh.sched import events as sched
 from mesh.sched.config import SchedConfig
@@ -39,6 +40,7 @@ from tools.sim.farm_world import Disk, FarmWorld
 from tools.sim.gossip import Memory, SimKeys, answer_greetings
 from tools.sim.host import Birth, Host, Place, place
 from tools.sim.log import Log
+from tools.sim.order_world import unused_orders
 from tools.sim.simulation import Simulation
 
 DISK_SECONDS = 0.002
@@ -186,6 +188,7 @@ def whole(
     on_mistake: Callable[[Exception, object], None] | None = None,
     cast: list[Place] | None = None,
     rights: Callable[[Place], Rights] = lambda at: AllowAll(at.node),
+    orders: Callable[[Place, Boot, Membership], Orders] = unused_orders,
     node: Callable[[Place, NodeCore, Disk], WholeNode] = lambda _place, core, disk: WholeNode(core, disk),
 ) -> Whole:
     """`nodes` whole nodes, or those of `cast`, that know the first three addresses and nothing else; nothing runs yet.
@@ -217,6 +220,7 @@ def whole(
             Keyring(KeyringConfig(), FIRST_KEY, at.node, membership.alive, lambda _news: True, rng),
             Roster(RosterConfig(), b"", (), membership.others, lambda _key, _data, _signature: False, rng),
             Reachability(at.node, ReachConfig(), rng),
+            orders(at, boot, membership),
             on_mistake,
         )
         doors = tuple(other.address for other in places[:3] if other.index != at.index)

@@ -23,6 +23,8 @@ from mesh.gossip.keyring import Keyring, MembersCompared, OlderKeys, OldSeal, Ro
 from mesh.gossip.membership import Membership
 from mesh.model.ids import NodeId
 from mesh.model.status import Stage
+from mesh.orders import events as orders
+from mesh.orders.machine import Orders
 from mesh.roster import roster
 from mesh.sched import events as sched
 from mesh.sched.scheduler import Scheduler
@@ -52,6 +54,7 @@ from mesh.wire.effects import (
     Token,
 )
 from mesh.wire.gossip import GOSSIP_MESSAGES, Ack, MeshKeyNews, Nack, Ping, PingRequest, Sync
+from mesh.wire.orders import ORDER_MESSAGES
 from mesh.wire.roster import ROSTER_MESSAGES
 from mesh.wire.sched import SCHED_MESSAGES
 
@@ -65,6 +68,7 @@ class MachineKind(Enum):
     KEYS = "keys"
     ROSTER = "roster"
     SITES = "sites"
+    ORDERS = "orders"
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,6 +94,7 @@ _MACHINE_OF_MESSAGE: dict[type[object], MachineKind] = {
     **dict.fromkeys(SCHED_MESSAGES.values(), MachineKind.SCHED),
     **dict.fromkeys(BLOCK_MESSAGES.values(), MachineKind.BLOCKS),
     MeshKeyNews: MachineKind.KEYS,
+    **dict.fromkeys(ORDER_MESSAGES.values(), MachineKind.ORDERS),
     **dict.fromkeys(ROSTER_MESSAGES.values(), MachineKind.ROSTER),
 }
 
@@ -141,6 +146,10 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
     **dict.fromkeys(
         (sites.Start, sites.Moved, sites.Met, sites.ReachedAt, sites.Seen, sites.Unseen), MachineKind.SITES
     ),
+    **dict.fromkeys(
+        (orders.Start, orders.WallClock, orders.IssueOrders, orders.Whereabouts, orders.UsageSample),
+        MachineKind.ORDERS,
+    ),
     RotateKey: MachineKind.KEYS,
     OlderKeys: MachineKind.KEYS,
     roster.Start: MachineKind.ROSTER,
@@ -174,6 +183,7 @@ class NodeCore:
         keyring: Keyring,
         statements: roster.Roster,
         reach: Reachability,
+        machine_orders: Orders,
         on_mistake: Callable[[Exception, object], None] | None = None,
     ) -> None:
         """`on_mistake(error, event)` is called when a machine raises. Without it the exception propagates
@@ -185,6 +195,7 @@ class NodeCore:
         self.fetcher = fetcher
         self.roster = statements
         self.reach = reach
+        self.orders = machine_orders
         self._machines: dict[MachineKind, Machine] = {
             MachineKind.GOSSIP: membership,
             MachineKind.SCHED: scheduler,
@@ -192,6 +203,7 @@ class NodeCore:
             MachineKind.KEYS: keyring,
             MachineKind.ROSTER: statements,
             MachineKind.SITES: reach,
+            MachineKind.ORDERS: machine_orders,
         }
         self._inbox: deque[tuple[MachineKind, object]] = deque()
 
@@ -202,6 +214,15 @@ class NodeCore:
             self._inbox += self._address(one)
             if isinstance(one, DatagramReceived) and one.old_seal:
                 self._inbox.extend((MachineKind.KEYS, OldSeal(node)) for node in self._senders(one))
+        self._work_off(effects, now)
+        if self.orders.awaits_work:
+            views = self.scheduler.views
+            self._inbox.append((MachineKind.ORDERS, orders.Workload(views.renders(), views.awaits_copies())))
+            self._work_off(effects, now)
+        return effects
+
+    def _work_off(self, effects: list[Any], now: float) -> None:
+        """Handle the queued events and those that they cause, and append to `effects`."""
         while self._inbox:
             room, inner = self._inbox.popleft()
             if room in (MachineKind.SCHED, MachineKind.BLOCKS) and self._inbox:
@@ -217,7 +238,6 @@ class NodeCore:
                     elif room is MachineKind.KEYS and isinstance(effect, Send):
                         effects += [Send(effect.to, news) for news in self.roster.newest_removals()]
                     effects.append(effect)
-        return effects
 
     def _ask(self, room: MachineKind, event: object, now: float, *, again: bool = True) -> list[Any]:
         """Pass `event` to one machine and return its effects.
@@ -307,6 +327,7 @@ class NodeCore:
             member.quarantined,
             meta.stage == Stage.FULL,
             meta.features,
+            bool(meta.hold),
         )
         dialled = meta.outside != sites.NOWHERE
         self._inbox.append((MachineKind.BLOCKS, blocks.PeerAt(node, meta.site, dialled)))
@@ -327,6 +348,7 @@ class NodeCore:
             case gossip.MemberUp(node=node):
                 self._introduce(node, sched.PeerUp)
                 self._inbox.append((MachineKind.ROSTER, roster.Met(node)))
+                self._inbox.append((MachineKind.ORDERS, orders.Met(node)))
             case (
                 gossip.MemberChanged(node=node)
                 | gossip.MemberQuarantined(node=node)
@@ -347,6 +369,7 @@ class NodeCore:
             case BlobReady() | BlobComing() | BlobFailed():
                 self._inbox.append((MachineKind.SCHED, news))
             case roster.RosterChanged(standing=standing, out=out, back=back):
+                self._inbox.append((MachineKind.ORDERS, orders.RightsChanged()))
                 if out:
                     self._inbox.append((MachineKind.GOSSIP, gossip.Removed(out)))
                 if out or back:

@@ -12,18 +12,22 @@ from mesh.gossip.config import GossipConfig
 from mesh.gossip.keyring import Keyring, KeyringConfig
 from mesh.gossip.membership import Membership
 from mesh.identity.identity import Identity
+from mesh.model.features import Feature
 from mesh.model.ids import Boot
 from mesh.node.machines.core import NodeCore
 from mesh.node.machines.sched_config import sched_config
 from mesh.node.membership.credentials import key_in, news_of
 from mesh.node.membership.gossip_signer import GossipSigner
+from mesh.node.membership.order_authority import OrderAuthority
 from mesh.node.membership.rights import NodeRights
 from mesh.node.membership.trust import Trust
+from mesh.orders.machine import Orders
 from mesh.roster.roster import Roster
 from mesh.sched.scheduler import Scheduler
 from mesh.sites.reachability import Reachability, ReachConfig
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Meta
+from mesh.wire.orders import SavedOrders
 
 KEYRING = KeyringConfig()
 
@@ -38,6 +42,7 @@ def make_core(
     rights: NodeRights,
     trust: Trust,
     roster: Roster,
+    saved_orders: SavedOrders | None,
     survive: Callable[[Exception, object], None],
     rng: random.Random,
 ) -> NodeCore:
@@ -58,5 +63,14 @@ def make_core(
         ),
         roster,
         Reachability(me, ReachConfig(), rng),
+        Orders(
+            config,
+            OrderAuthority(identity, trust),
+            boot,
+            saved_orders,
+            membership.others,
+            lambda node: bool(membership.features(node) & Feature.MACHINE_ORDERS),
+            rng,
+        ),
         survive,
     )

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Collection, Iterator
 
 from mesh.gossip.events import Member
 from mesh.gossip.membership import Membership
 from mesh.identity.certificates import node_id_of
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.machines import hold_text
 from mesh.model.sites import is_in
 from mesh.model.status import NodeState, Stage
 from mesh.model.words import duration
@@ -54,6 +56,13 @@ class Directory:
         """Return whether `node` renders, as far as is known. Nodes started with `--no-render` do not."""
         member = self._membership.view(node)
         return member is None or bool(member.meta.slots)
+
+    def hold(self, node: NodeId) -> str:
+        """Return why `node` starts no rendering and until when, or an empty string."""
+        member = self._membership.view(node)
+        if member is None:
+            return ""
+        return hold_text(member.meta.hold, member.meta.hold_until_ms, time.time_ns() // 1_000_000)
 
     def sites(self) -> list[str]:
         """Return the paths of the sites that have a live node."""

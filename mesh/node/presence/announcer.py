@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from mesh.config.settings import NodeConfig
 from mesh.gossip.events import UpdateMeta
 from mesh.identity.keys import has_root_key
 from mesh.model.status import Stage
@@ -15,6 +16,7 @@ from mesh.node.rendering.engine_discovery import EngineDiscovery
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.installed import Installed
 from mesh.node.storage.stores import Stores
+from mesh.orders.events import HoldChanged
 from mesh.sites.events import ReachChanged
 
 
@@ -49,6 +51,18 @@ class Announcer:
         self.look()
         self._tell_others()
         self._revision.bump()
+
+    def hold(self, hold: HoldChanged) -> None:
+        """Announce that this node stops or resumes rendering."""
+        self._presence.hold = hold
+        self._tell_capacity()
+        self._tell_others()
+
+    def configure(self, config: NodeConfig) -> None:
+        """Apply and announce settings that an order has changed."""
+        self._presence.configure(config)
+        self._rendering.host.limit(config.render_threads, config.machine.memory)
+        self.offer(self._engine_discovery.configure(config.engines))
 
     def room_changed(self) -> None:
         """Announce that the disk has become full or writable again."""

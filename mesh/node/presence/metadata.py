@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import sys
 import time
 from collections.abc import Sequence
 from dataclasses import replace
@@ -14,6 +16,7 @@ from mesh.model.features import SUPPORTED
 from mesh.model.status import Stage
 from mesh.node.presence.relay_fitness import RelayFitness
 from mesh.node.rendering.installed import Installed
+from mesh.orders.events import HoldChanged
 from mesh.sched import events as sched
 from mesh.sched.view_types import ActivityView
 from mesh.sites.events import NOWHERE, ReachChanged
@@ -27,9 +30,9 @@ class NodeMetadata:
     """Holds the latest metadata. `refresh` updates it."""
 
     def __init__(self, config: NodeConfig, engines: Sequence[Installed]) -> None:
-        self._config = config
+        self.configure(config)
         self.offer(engines)
-        self._memory = resources.physical_memory()
+        self.hold = HoldChanged()
         self._fitness = RelayFitness(config.site.relay)
         self._reach = ReachChanged(config.site.path, NOWHERE, ())
         self._confined = replace(sandbox.confinement(), wrapped=sandbox.can_wrap()).to_byte()
@@ -39,6 +42,12 @@ class NodeMetadata:
         self._buckets_done = 0
         self._frames_done = 0.0
         self._root_key = False
+
+    def configure(self, config: NodeConfig) -> None:
+        self._config = config
+        # Gossip counts whole MiB. Round up, so that a machine limited to 16 GB gets the jobs that ask for 16 GB.
+        limit = math.ceil(config.machine.memory / 2**20) * 2**20
+        self._memory = min(resources.physical_memory(), limit or sys.maxsize)
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """Replace the set of offered engine builds."""
@@ -62,6 +71,8 @@ class NodeMetadata:
             threads=config.render_threads,
             exclusive=config.exclusive,
             full=full,
+            held=bool(self.hold.hold),
+            interrupt=self.hold.interrupt,
             lanes=self._lanes if config.slots else (),
         )
 
@@ -131,4 +142,6 @@ class NodeMetadata:
             gets_out=self._reach.gets_out,
             features=SUPPORTED,
             release=__version__,
+            hold=self.hold.hold.value,
+            hold_until_ms=self.hold.until_ms,
         )

@@ -34,9 +34,19 @@ class EngineDiscovery:
         self.done = False
         """Whether the first scan has finished."""
 
+    def configure(self, settings: Mapping[str, Mapping[str, object]]) -> tuple[Installed, ...]:
+        """Use other settings from now on, and return the builds that they allow."""
+        if settings != self._settings:
+            self._settings = settings
+            self.installed = installed_engines(settings, self._without)
+        return self.installed
+
     async def run(self) -> None:
         while True:
+            settings = self._settings
             found = await trio.to_thread.run_sync(self._explore, abandon_on_cancel=True)
+            if settings is not self._settings:
+                continue
             if not self.done or found != self.installed:
                 self.done, self.installed = True, found
                 self._offer(found)

@@ -13,6 +13,7 @@ from mesh.identity.warrants import expiry_of
 from mesh.model.features import UNANNOUNCED_RELEASE, feature_names
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.machines import hold_name
 from mesh.model.site_status import site_words
 from mesh.model.status import (
     ActivityStatus,
@@ -124,6 +125,10 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
         out_of_reach=here and member.out_of_reach,
         release=meta.release if meta.features else UNANNOUNCED_RELEASE,
         features=feature_names(meta.features),
+        hold=hold_name(meta.hold),
+        hold_text=node.directory.hold(member.node),
+        hold_until_ms=meta.hold_until_ms,
+        memory_bytes=meta.memory << 20,
     )
 
 
@@ -192,6 +197,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         node.directory.off_hours,
         node.directory.out_of_reach,
         partial(_stays_here, node),
+        hold=node.directory.hold,
     )
 
 

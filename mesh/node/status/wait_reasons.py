@@ -35,6 +35,8 @@ class WaitReasons:
     """Returns the unreachable sites."""
     stays_here: Callable[[JobView], bool] = lambda _view: False
     """Returns whether a local job can run only at sites whose links are outside their transfer hours."""
+    hold: Callable[[NodeId], str] = lambda _node: ""
+    """Returns why a node starts no rendering, and until when."""
 
     def why(self, view: JobView) -> str:
         """Return the explanation, or an empty string if nothing blocks the job."""
@@ -54,6 +56,8 @@ class WaitReasons:
         if waits.limited:
             edit = self.command(view, "edit", "--frames all")
             return f"only frames {view.limit} may be rendered for now; render the rest with: {edit}"
+        if waits.held:
+            return "" if view.activities else self._held(waits.held)
         if waits.obstacles and view.policy.site and (lost := self._within(view, self.out_of_reach())):
             return f"{lost} is unreachable; the job continues when that site is back"
         if waits.obstacles and view.on and not any(map(self.renders, view.on)):
@@ -83,6 +87,17 @@ class WaitReasons:
         if waits.behind != QueueView():
             return self._behind(view, waits.behind)
         return self._off_hours(view) if view.state is JobState.WAITING else ""
+
+    def _held(self, nodes: tuple[NodeId, ...]) -> str:
+        """Explain that every node that could render the job is on hold."""
+        alike: dict[str, list[str]] = {}
+        for node in nodes:
+            alike.setdefault(self.hold(node) or "not rendering", []).append(self.node_name(node))
+        parts = [
+            f"{listed(sorted(names)) if len(names) <= _NAMED else f'{len(names)} nodes'} {'is' if len(names) == 1 else 'are'} {text}"
+            for text, names in sorted(alike.items())
+        ]
+        return f"{', '.join(parts)}; the job continues when a node is available (see `mesh machine list`)"
 
     def _off_hours(self, view: JobView) -> str:
         if self.stays_here(view):
@@ -235,6 +250,8 @@ class WaitReasons:
                 return f"{count} {'is' if singular else 'are'} outside the site {view.policy.site}"
             case Obstacle.MEMORY:
                 return _memory(view, count)
+            case Obstacle.HELD:
+                return f"{count} {'is' if singular else 'are'} drained, in use or not scheduled to render"
             case Obstacle.FULL:
                 return f"{count} {'has a full disk' if singular else 'have full disks'}"
             case Obstacle.DISK:

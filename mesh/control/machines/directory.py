@@ -1,0 +1,153 @@
+"""Finds machines by name, tag or site. Gossip forgets a machine soon after it leaves, so the roster and profiles fill in."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from mesh.config.names import composed
+from mesh.control.machines.bodies import MachineRequest
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.gossip.events import Member
+from mesh.model.features import Feature
+from mesh.model.ids import NodeId, short
+from mesh.model.machines import Hold
+from mesh.model.sites import is_in
+from mesh.model.status import NodeState
+from mesh.model.words import listed
+from mesh.node.errors import AmbiguousNode, UnknownNode
+from mesh.node.runtime import Node
+from mesh.wire.orders import MAX_WAKERS, MachineProfile
+
+LOCAL = "local"
+
+
+class NoMachineChosen(MeshError):
+    """No machine is selected. Give names, `local` for this machine, --tag, --site or --all. `mesh machine list` shows all
+    machines."""
+
+    kind = "NoMachineChosen"
+    exit_code = ExitCode.USAGE
+
+
+class NoMachineMatches(MeshError):
+    """No machine {condition}. `mesh machine list` shows all machines with their tags and sites."""
+
+    kind = "NoMachineMatches"
+    exit_code = ExitCode.USAGE
+
+
+@dataclass(frozen=True, slots=True)
+class KnownMachine:
+    node: NodeId
+    name: str
+    member: Member | None
+    profile: MachineProfile | None
+
+    @property
+    def online(self) -> bool:
+        member = self.member
+        return (
+            member is not None
+            and member.state in (NodeState.ALIVE, NodeState.SUSPECT)
+            and not member.out_of_reach
+        )
+
+    @property
+    def too_old(self) -> bool:
+        return self.member is not None and not self.member.meta.features & Feature.MACHINE_ORDERS
+
+    @property
+    def forbids(self) -> bool:
+        return self.profile is not None and not self.profile.remote_control
+
+    @property
+    def stopped(self) -> bool:
+        if self.member is not None:
+            return self.member.state is NodeState.LEFT and self.member.meta.hold == Hold.STOPPING
+        return self.profile is not None and self.profile.stopped
+
+    @property
+    def site(self) -> str:
+        return self.member.meta.site if self.member else self.profile.site if self.profile else ""
+
+    @property
+    def tags(self) -> tuple[str, ...]:
+        """The profile comes first, because it carries the confirmation of a change."""
+        return (
+            self.profile.tags
+            if self.profile and not self.too_old
+            else self.member.meta.tags
+            if self.member
+            else ()
+        )
+
+    @property
+    def networks(self) -> set[str]:
+        return {adapter.network for adapter in self.profile.adapters} if self.profile else set()
+
+
+def known_machines(node: Node) -> list[KnownMachine]:
+    """Return all members: this machine, and then the others by name."""
+    standing, book = node.roster.standing, node.core.orders.book
+    members = {member.node: member for member in node.core.membership.members()}
+    machines = []
+    for one in (members.keys() | standing.admitted.keys()) - standing.removed.keys():
+        profile = book.profile(one)
+        name = profile.name if profile and one not in members else node.directory.node_name(one)
+        machines.append(KnownMachine(one, name, members.get(one), profile))
+    return sorted(machines, key=lambda one: (one.node != node.me, one.name, one.node))
+
+
+def select(machines: Sequence[KnownMachine], request: MachineRequest) -> dict[NodeId, bool]:
+    """Return the selected machines, and for each whether it was named. This machine must be the first of `machines`.
+
+    Raises NoMachineChosen, NoMachineMatches, UnknownNode and AmbiguousNode.
+    """
+    if not (request.names or request.tags or request.site or request.all):
+        raise NoMachineChosen
+    mistakes, chosen = Mistakes(), {}
+    for text in request.names:
+        with mistakes:
+            chosen[_find(machines, composed(text)).node] = True
+    if request.tags or request.site or request.all:
+        tags, site = [composed(tag) for tag in request.tags], request.site.strip("/")
+        found = [one for one in machines if set(tags) <= set(one.tags) and is_in(site, one.site)]
+        if not found:
+            conditions = [f"has the tag {tag}" for tag in tags] + [f"is at the site {site}"] * bool(site)
+            mistakes.add(NoMachineMatches(condition=listed(conditions)))
+        for one in found:
+            chosen.setdefault(one.node, False)
+    mistakes.tell()
+    return chosen
+
+
+def _find(machines: Sequence[KnownMachine], text: str) -> KnownMachine:
+    found = [one for one in machines if one.name == text]
+    if not found and text == LOCAL:
+        return machines[0]
+    # A machine that was set up again leaves a former member of the same name behind.
+    found = [one for one in found if one.online] or found
+    prefix = text.replace("-", "").lower()
+    found = found or [one for one in machines if len(prefix) > 1 and one.node.hex().startswith(prefix)]
+    if not found:
+        raise UnknownNode(text, (one.name for one in machines))
+    if len(found) > 1:
+        raise AmbiguousNode(text=text, candidates=", ".join(short(one.node) for one in found))
+    return found[0]
+
+
+def wakers_for(target: KnownMachine, machines: Sequence[KnownMachine], me: NodeId) -> list[KnownMachine]:
+    """Choose live nodes on the target's network. Its own site is preferred, because many sites use the same addresses."""
+    networks = target.networks
+    near = [
+        one
+        for one in machines
+        if one.online
+        and one is not target
+        and one.networks & networks
+        and (one.node == me or not one.forbids)
+    ]
+    return sorted((one for one in near if not one.too_old), key=lambda one: one.site != target.site)[
+        :MAX_WAKERS
+    ]

@@ -1,0 +1,59 @@
+"""The endpoints that manage machines."""
+
+from __future__ import annotations
+
+from mesh.control.handlers import Call
+from mesh.control.machines.bodies import (
+    BusyRequest,
+    MachineList,
+    MachineRequest,
+    OrderResult,
+    OrderResults,
+    SetMachinesRequest,
+)
+from mesh.control.route import Route
+from mesh.wire.orders import OrderKind
+
+
+async def _list(call: Call) -> MachineList:
+    return MachineList(call.service.machines.entries())
+
+
+async def _busy(call: Call) -> OrderResult:
+    return call.service.machines.busy(call.body)
+
+
+async def _free(call: Call) -> OrderResult:
+    return call.service.machines.free()
+
+
+def _order(kind: OrderKind, about: str, body: type = MachineRequest) -> Route:
+    async def handler(call: Call) -> OrderResults:
+        return OrderResults(await call.service.machines.order(kind, call.body))
+
+    return Route(f"{kind}_machines", "POST", f"/v1/machines/{kind}", about, handler, OrderResults, body=body)
+
+
+MACHINE_ROUTES = (
+    Route(
+        "machines",
+        "GET",
+        "/v1/machines",
+        "List all machines, including those that are off.",
+        _list,
+        MachineList,
+    ),
+    _order(OrderKind.DRAIN, "Order machines to render nothing until they are resumed."),
+    _order(
+        OrderKind.RESUME,
+        "Let drained machines render again, and cancel a stop or restart that has not happened yet.",
+    ),
+    _order(OrderKind.STOP, "Order machines to stop their nodes."),
+    _order(OrderKind.RESTART, "Order machines to restart their nodes."),
+    _order(OrderKind.WAKE, "Have a node on each machine's network send it a Wake-on-LAN packet."),
+    _order(OrderKind.SET, "Change the settings of machines.", SetMachinesRequest),
+    Route(
+        "busy", "POST", "/v1/busy", "Stop rendering on this machine.", _busy, OrderResult, body=BusyRequest
+    ),
+    Route("free", "POST", "/v1/free", "Let this machine render again after `busy`.", _free, OrderResult),
+)

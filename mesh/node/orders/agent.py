@@ -1,0 +1,178 @@
+"""Connects the orders machine to a real node."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Awaitable, Callable
+from itertools import count
+from pathlib import Path
+
+import trio
+
+from mesh.model.ids import NodeId
+from mesh.model.machines import hold_text
+from mesh.model.words import listed
+from mesh.node.machines.core import NodeCore
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.orders.descriptions import describe_order
+from mesh.node.orders.usage import UsageMeter
+from mesh.node.orders.wake import local_adapters, send_magic_packets
+from mesh.node.presence.announcer import Announcer
+from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.storage.order_file import save_orders
+from mesh.orders import events as ev
+from mesh.sites.events import ReachChanged
+from mesh.wire.orders import Adapter, MachineOrder, MachineProfile
+
+logger = logging.getLogger(__name__)
+
+SAMPLE_SECONDS = 0.4
+"""The interval between samples while the machine renders. It bounds how long the owner waits for the processor."""
+RESTING_SAMPLE_SECONDS = 1.0
+ADAPTER_SECONDS = 60
+
+
+class OrderAgent:
+    def __init__(
+        self,
+        core: NodeCore,
+        home: Path,
+        mesh: bytes,
+        announcer: Announcer,
+        rendering: RenderExecutor,
+        event_log: EventLog,
+        name: Callable[[NodeId], str],
+        feed: Callable[[object], None],
+    ) -> None:
+        """`mesh` is the mesh's fingerprint."""
+        self._orders = core.orders
+        self._membership = core.membership
+        self._home, self._mesh = home, mesh
+        self._announcer = announcer
+        self._rendering = rendering
+        self._event_log = event_log
+        self._name = name
+        self._feed = feed
+        self._hold = ""
+        self._unsaved: ev.SaveOrders | None = None
+        self._signed: tuple[MachineOrder, ...] = ()
+        self._ended = trio.Event()
+        self.restarts = False
+        """Whether the program must start again after the node has stopped."""
+
+    def start(self) -> None:
+        """Call this before the scheduler starts, so that a machine on hold begins no frame."""
+        self._announcer.configure(self._orders.local.config)
+        self._feed(ev.Start(_now_ms()))
+        for setting, text in self._orders.local.settings():
+            logger.info(
+                "%s is %r by an order; `mesh machine set local --reset %s` ends that.", setting, text, setting
+            )
+
+    def issue(self, drafts: tuple[MachineOrder, ...]) -> tuple[MachineOrder, ...]:
+        """Sign and publish orders, and return those that this node has the right to give."""
+        self._signed = ()
+        self._feed(ev.WallClock(_now_ms()))
+        self._feed(ev.IssueOrders(drafts))
+        return self._signed
+
+    async def run(self, leave: Callable[[], Awaitable[None]]) -> None:
+        """Run until cancelled. `leave` stops the node."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._tell_time)
+            nursery.start_soon(self._watch_owner)
+            await self._ended.wait()
+            await leave()
+
+    def notice(self, news: object) -> None:
+        match news:
+            case ev.SaveOrders():
+                self._save(news)
+            case ev.OrdersSigned(orders=orders):
+                self._signed = orders
+            case ev.OrdersLearned(orders=orders):
+                for order in orders:
+                    text = describe_order(order, self._name)
+                    self._event_log.say("machine-order", text, node=order.target, at_ms=order.at_ms)
+            case ev.OrderRefused(order=order, reason=reason):
+                text = f"this machine refused an order ({describe_order(order, self._name)}): {reason}"
+                self._event_log.warn("order-refused", text)
+            case ev.HoldChanged():
+                self._log_hold(hold_text(news.hold, news.until_ms, _now_ms()))
+                self._announcer.hold(news)
+            case ev.OverridesChanged():
+                self._announcer.configure(self._orders.local.config)
+            case ev.EndRenderers():
+                self._rendering.host.end_unused()
+            case ev.EndProcess(restart=restart):
+                self.restarts = restart
+                self._ended.set()
+            case ev.SendWakePackets(profile=profile):
+                self._wake(profile)
+            case ReachChanged(site=site):
+                self._feed(ev.Whereabouts(site, self._adapters()))
+
+    def _log_hold(self, text: str) -> None:
+        if text != self._hold:
+            self._hold = text
+            state = text or "available for rendering"
+            self._event_log.say("machine-hold", f"this machine is {state}")
+            logger.info("This machine is %s.", state)
+
+    def _save(self, news: ev.SaveOrders) -> None:
+        """If the disk is full, keep the content and try again later."""
+        failed_before, self._unsaved = self._unsaved is not None, None
+        try:
+            save_orders(self._home, self._mesh, news.saved)
+        except OSError as error:
+            self._unsaved = news
+            if not failed_before:
+                logger.warning("Machine orders cannot be saved in %s: %s.", self._home, error.strerror)
+
+    def _adapters(self) -> tuple[Adapter, ...]:
+        me = self._membership.view(self._membership.me)
+        try:
+            return local_adapters(self._orders.local.config.discovery, me.address[0] if me else "")
+        except (OSError, ValueError):
+            return ()
+
+    def _wake(self, profile: MachineProfile) -> None:
+        try:
+            send_magic_packets(profile.adapters, self._adapters())
+        except OSError as error:
+            self._event_log.warn(
+                "wake-failed", f"the packet to wake {profile.name} was not sent: {error.strerror}"
+            )
+
+    async def _tell_time(self) -> None:
+        for second in count():
+            self._feed(ev.WallClock(_now_ms()))
+            if second % ADAPTER_SECONDS == 0:
+                me = self._membership.view(self._membership.me)
+                self._feed(ev.Whereabouts(me.meta.site if me else "", self._adapters()))
+                if self._unsaved is not None:
+                    self._save(self._unsaved)
+            await trio.sleep(1)
+
+    async def _watch_owner(self) -> None:
+        meter: UsageMeter | None = None
+        sources: tuple[str, ...] = ()
+        while True:
+            if not self._orders.local.config.machine.only_when_idle:
+                if meter is not None:
+                    meter.input.close()
+                meter = None
+            else:
+                meter = meter or await trio.to_thread.run_sync(UsageMeter, abandon_on_cancel=True)
+                self._feed(await trio.to_thread.run_sync(meter.sample, abandon_on_cancel=True))
+                if meter.input.sources != sources:
+                    sources = meter.input.sources
+                    self._event_log.say(
+                        "input-sources", f"this machine detects input through {listed(sources)}"
+                    )
+            await trio.sleep(SAMPLE_SECONDS if self._rendering.is_working() else RESTING_SAMPLE_SECONDS)
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000
