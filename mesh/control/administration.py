@@ -24,7 +24,7 @@ from mesh.node.runtime import Node
 from mesh.orders.book import Receipt
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import name_of
-from mesh.wire.jobs import EditName
+from mesh.wire.jobs import BOOKKEEPING
 from mesh.wire.orders import MachineOrder, OrderKind
 from mesh.wire.roster import Deed
 
@@ -186,7 +186,7 @@ class Administration:
             )
             for job in views.jobs()
             for edit in views.edits(job)
-            if edit.name is not EditName.KEEPERS
+            if edit.name not in BOOKKEEPING
         ]
         for job, tombstone in views.tombstones().items():
             who = node.directory.node_name(tombstone.deletion.author)

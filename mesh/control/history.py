@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from mesh.control.bodies import AttemptEntry, AttemptList, ResultEntry, ResultPage, RunningEntry
 from mesh.model.ids import JobId
+from mesh.model.status import JobState
 from mesh.node.runtime import Node
 from mesh.node.status.report import job_status, node_statuses
+from mesh.sched.events import WantFrames
 from mesh.sched.view_types import JobView
 
 
@@ -28,10 +31,13 @@ def result_page(node: Node, view: JobView, after: int) -> ResultPage:
         )
         for result in results
     )
+    status = job_status(node, view)
+    if view.results_missing:
+        # A client stops reading results once the job has ended, so it must not see the end before it has them all.
+        node.feed(WantFrames(view.job))
+        status = replace(status, state=JobState.RUNNING)
     false, lost = views.false_results(view.job), views.lost_results(view.job)
-    return ResultPage(
-        cursor, entries, job_status(node, view), false, lost, picture, views.rerenders(view.job)
-    )
+    return ResultPage(cursor, entries, status, false, lost, picture, views.rerenders(view.job))
 
 
 def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:

@@ -16,6 +16,7 @@ from mesh.model.words import listed
 from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
 from mesh.node.runtime import Node
 from mesh.node.status.report import reasons
+from mesh.sched.events import WantFrames
 from mesh.sched.view_types import JobView
 
 
@@ -63,7 +64,8 @@ class Payloads:
             raise LogUnavailable(
                 names=" or ".join(map(self._node.directory.node_name, holders)), reason=reason
             )
-        if reason is not None:
+        if reason is not None and result is not None:
+            self._node.feed(WantFrames(view.job, result.unit.frame))
             retry = reasons(self._node).command(view, "retry")
             hint = f"Bring a node that has it back online, or render it again with: {retry}"
             raise BlobUnavailable(what, self._where(others) or reason, hint)
@@ -94,6 +96,7 @@ class Payloads:
         found = listed(
             f"{self._node.directory.node_name(node)}, {self._node.directory.absence(node) or 'which is not sending it'}"
             for node in holders
+            if not self._node.directory.is_removed(node)
         )
         return found and f"it is on {found}"
 

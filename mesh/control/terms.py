@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from mesh.model.delivery import Destination
 from mesh.model.policy import FrameOrder
 
 HERE = "local"
@@ -28,6 +29,10 @@ class JobTerms:
     paused: bool = False
     memory_bytes: int = 0
     site: str = ""
+    destination: Destination | None = None
+    """Where the frames are written on the node's machine. It is not part of the policy, so other nodes never see it."""
+    unlisted: bool = False
+    """Leave the job out of lists for people once it is done or cancelled."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,6 +39,8 @@ class Feature(IntEnum):
     """The node renders the Blender scenes correctly that 0.1.0 gets wrong (`corrected` in the engine's options)."""
     MACHINE_ORDERS = 1 << 7
     """The node obeys and replicates signed orders to machines (`mesh/orders`)."""
+    DELIVERY = 1 << 8
+    """The node knows which frames of a job are delivered, and how long the job took. No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

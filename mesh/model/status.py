@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 
+from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
 from mesh.model.words import duration
 
@@ -248,8 +249,26 @@ class JobStatus:
     """The nodes that may cancel it, retry it and the like, in words; empty where this one may."""
     files: tuple[str, ...] = ()
     """Those of every frame, such as `*.png`, where the renderer writes them itself."""
+    ended_ms: int = 0
+    """When the job ended, or 0. All nodes report the same time."""
+    frames_delivered: int = 0
+    """The frames that were written on the submitting machine. `frames_done` counts those that are rendered."""
+    delivery: DeliveryState = DeliveryState.NONE
+    delivered_ms: int = 0
+    """When the last frame was written. It is 0 until all frames are."""
+    delivery_waiting: str = ""
+    """Why rendered frames are not being written, and what to do about it."""
+    destination: str = ""
+    """The file name pattern of the frames. Only the submitting machine knows it."""
+    unlisted: bool = False
+    """Lists for people leave the job out once it is done or cancelled. The add-on submits single frames this way."""
 
     LEGACY_FIELDS = ("relieved",)
+
+    @property
+    def hidden(self) -> bool:
+        """Whether lists for people leave the job out."""
+        return self.unlisted and self.state in (JobState.DONE, JobState.CANCELLED)
 
     @property
     def relieved(self) -> int:

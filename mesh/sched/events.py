@@ -209,6 +209,15 @@ class GoOnWithout:
 
 
 @dataclass(frozen=True, slots=True)
+class WantFrames:
+    """A client of this node needs a delivered frame that could not be fetched. With `frame` None, it needs results that the
+    ledger lacks. What no online node has is rendered again."""
+
+    job: JobId
+    frame: int | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Watch:
     """Somebody on this node looks at the job (show, collect): keep its whole ledger here for a while."""
 

@@ -10,6 +10,7 @@ A deleted job is forgotten at once, and leaves a tombstone (`sync/tombstones.py`
 
 from __future__ import annotations
 
+from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.notifications import JobChanged, JobDropped, JobFinished
 from mesh.sched.running.runner import Runner
@@ -32,6 +33,8 @@ _OVER = (EndState.COMPLETE, EndState.CANCELLED)
 _MAX_DROPPED = 10_000
 _REMEMBERED_SECONDS = 90 * 86_400.0
 """As long as a node's certificate lasts: who was off for longer has to be let in anew."""
+_UNDELIVERED_SECONDS = 30 * 86_400.0
+"""How long a finished job is kept for a submitter that has not written its frames yet."""
 _HEARING_SECONDS = 30.0
 """After a start or a sleep nothing is forgotten for so long, for others may know that a job goes on again."""
 _WITNESSES = 2
@@ -122,6 +125,8 @@ class Lifecycle:
         core = self._core
         since = 0.0 if job.end.unix_ms is None else core.since(job.end.unix_ms)
         hearing = core.woke_at + _HEARING_SECONDS - core.now if core.knows_others else 0.0
+        if job.end.state is EndState.COMPLETE and job.delivered().summary().state in UNDER_WAY:
+            hearing = max(hearing, _UNDELIVERED_SECONDS - since)
         return max(core.config.retain_seconds - since, hearing)
 
     def on_forgotten(self, job: Job, by: NodeId) -> None:

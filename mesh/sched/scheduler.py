@@ -76,6 +76,7 @@ SchedEvent = (
     | ev.ReportWarning
     | ev.DeleteJob
     | ev.GoOnWithout
+    | ev.WantFrames
     | ev.Watch
     | ev.DiskDamaged
     | ev.Leave
@@ -283,6 +284,7 @@ class Scheduler:
                 self._presence.peer_vanished(node)
             case ev.Removed(nodes):
                 core.removed = nodes
+                self._components.availability.on_back()
                 self._components.audits.apply_distrust()
             case ev.SetCapacity():
                 core.capacity = event
@@ -291,7 +293,7 @@ class Scheduler:
                 self._components.thief.look_again()
                 for job in core.jobs.values():
                     core.touch(job)
-            case ev.ActOnJob() | ev.RetryJob() | ev.GoOnWithout() | ev.Watch():
+            case ev.ActOnJob() | ev.RetryJob() | ev.GoOnWithout() | ev.WantFrames() | ev.Watch():
                 self._wishes.hear(event)
             case ev.RerenderFrames() | ev.DeleteJob() | ev.ReplaceScene() | ev.ReportWarning():
                 self._wishes.hear(event)

@@ -7,6 +7,7 @@ from mesh.sched.components import Components
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.sync.durations import publish_duration
 
 
 class Settling:
@@ -46,6 +47,7 @@ class Settling:
         self._components.replication.plan_pulse(job)
         self._components.audits.choose(job)
         if job.ended:
+            publish_duration(core, self._components.dissemination, job)
             self._components.scenes.let_go(job)
             return
         self._components.runner.prune(job)

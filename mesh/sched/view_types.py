@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
+from mesh.model.delivery import Delivery
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
@@ -164,7 +165,7 @@ class WaitView:
     @property
     def on_others(self) -> bool:
         """Whether it waits for nodes that are away, and people may say not to."""
-        return bool(self.away) or self.elsewhere
+        return bool(self.away_frames) or self.elsewhere
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +181,7 @@ class JobView:
     buckets_done: int
     buckets_failed: int
     elapsed: float
-    """Seconds since this node learned of the job, until its end."""
+    """Seconds from the submission to the end, or to now."""
     eta: float | None
     """Seconds, at the pace of the nodes that render now."""
     durable_on: tuple[NodeId, ...]
@@ -217,6 +218,12 @@ class JobView:
     """Bytes that a node must have, as it was asked for, or as it turned out."""
     too_far: tuple[tuple[str, float], ...] = ()
     """Sites that are left out, and the seconds that the scene would take to get there."""
+    ended_ms: int = 0
+    """The Unix time of the end, which is the same on all nodes. It is 0 while the job has not ended."""
+    delivery: Delivery = Delivery()  # noqa: RUF009 - frozen
+    results_missing: bool = False
+    """The job is done because it was delivered, but the ledger here lacks some of its results."""
+    unlisted: bool = False
     rerendered: bool = False
     """Whether a user has asked to render frames again. Only nodes with that feature render the job from then on."""
     missing: tuple[MissingView, ...] = ()

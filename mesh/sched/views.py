@@ -26,6 +26,7 @@ from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
+from mesh.sched.sync.durations import ended_ms
 from mesh.sched.view_types import (
     ActivityView,
     AttemptView,
@@ -151,6 +152,8 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return FrameSet(()), FrameSet(())
+        if job.settled:
+            return FrameSet.of(job.manifest.frames), FrameSet(())
         return job.layout.whole(job.facts.done), job.layout.touched(job.facts.failed_for_good)
 
     def results(self, job_id: JobId, after: int, most: int = 1000) -> tuple[int, tuple[JobResult, ...]]:
@@ -237,6 +240,11 @@ class Views:
         job = self._core.jobs.get(job_id)
         return {} if job is None else job.facts.phases
 
+    def change_mark(self, job_id: JobId) -> object:
+        """A value that changes whenever the job's ledger, edits or end do. It is cheap, and None for an unknown job."""
+        job = self._core.jobs.get(job_id)
+        return job and (job.logs.count, job.edits.brief(), job.end.state, job.stored.absence is None)
+
     def ledger_sum(self, job_id: JobId) -> tuple[int, int]:
         """(entries, checksum): equal where two nodes have the same ledger."""
         job = self._core.jobs.get(job_id)
@@ -247,8 +255,9 @@ class Views:
         follows = core.follows(job)
         done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
         whole_frames = facts.frames_done if follows else done // job.layout.buckets
-        ended = core.now - (0.0 if job.end.unix_ms is None else core.since(job.end.unix_ms))
-        began = core.now - core.since(job.manifest.submitted_ms) if job.learned_at is None else job.learned_at
+        if job.settled:
+            done, whole_frames = job.layout.total, len(job.manifest.frames)
+        ended = ended_ms(job)
         holders = [node for node in facts.scene_holders if node != job.submitter]
         durable_on = tuple(job.stored.durable_on) if job.submitter == core.me else tuple(holders)
         return JobView(
@@ -264,7 +273,7 @@ class Views:
             buckets_failed=facts.failed.size
             if follows
             else max(facts.failed.size, job.replica.summary_failed),
-            elapsed=max(0.0, ended - began),
+            elapsed=max(0, (core.unix_ms() if ended is None else ended) - job.manifest.submitted_ms) / 1000,
             eta=seconds_to_end(job, job.layout.total - done - facts.failed.size, core.me, core.now),
             durable_on=durable_on,
             durable=job.stored.durable or 0 < min(core.config.scene_copies, len(core.peers)) <= len(holders),
@@ -306,6 +315,10 @@ class Views:
             after=dependencies(core, job),
             memory=memory_of(job),
             too_far=self._too_far(job),
+            ended_ms=ended or 0,
+            delivery=job.delivered().summary(),
+            results_missing=job.settled and not facts.complete,
+            unlisted=job.edits.number(EditName.UNLISTED) == 1,
             rerendered=bool(facts.rerenders),
             missing=self.missing(job.id),
             has_added_files=job.has_added_files,

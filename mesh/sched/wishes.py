@@ -19,6 +19,7 @@ Wish = (
     | ev.RerenderFrames
     | ev.DeleteJob
     | ev.GoOnWithout
+    | ev.WantFrames
     | ev.Watch
     | ev.ReplaceScene
     | ev.ReportWarning
@@ -56,6 +57,10 @@ class Wishes:
         elif isinstance(event, ev.GoOnWithout):
             self._components.dissemination.appoint(job)
             self._components.availability.insist(job)
+        elif isinstance(event, ev.WantFrames):
+            if self._components.availability.want(job, event.frame) and job.settled:
+                self._components.dissemination.write(job, EditName.WANTED)
+                self._components.thief.look_again()
         elif isinstance(event, ev.RetryJob):
             self._components.dissemination.write(job, EditName.RETRY)
             self._components.thief.look_again()

@@ -36,6 +36,10 @@ class EditName(OpenEnum):
     LIMIT = "limit"  # words: one frame set, outside of which nothing new is begun; none for no limit
     AFTER = "after"  # words: the jobs that must be done first, in hex; none for no wait
     KEEPERS = "keepers"  # nodes: who keeps the whole ledger
+    DELIVERED = "delivered", Feature.DELIVERY  # see `mesh/sched/ledger/delivery.py`
+    DURATION = "duration", Feature.DELIVERY  # number: see `mesh/sched/sync/durations.py`
+    WANTED = "wanted", Feature.DELIVERY  # nothing: delivered frames are needed, and no online node has them
+    UNLISTED = "unlisted", Feature.DELIVERY  # number: 1 to leave the job out of lists once it is over
     RERENDER = (
         "rerender",
         Feature.RERENDER,
@@ -48,6 +52,9 @@ class EditName(OpenEnum):
 
 REVIVING = (EditName.RETRY, EditName.RERENDER)
 """Edits that bring back a job that some nodes have forgotten, if they were written after it ended."""
+
+BOOKKEEPING = frozenset({EditName.KEEPERS, EditName.DELIVERED, EditName.DURATION, EditName.UNLISTED})
+"""The registers that nodes write by themselves. They are not part of a job's history."""
 
 
 class Participation(Enum):

@@ -52,6 +52,9 @@ class Directory:
             return f"the root key on {self.node_name(node_id_of(statement.behind))}"
         return self.node_name(node_id_of(statement.author))
 
+    def is_removed(self, node: NodeId) -> bool:
+        return node in self._trust.standing.removed
+
     def renders(self, node: NodeId) -> bool:
         """Return whether `node` renders, as far as is known. Nodes started with `--no-render` do not."""
         member = self._membership.view(node)

@@ -9,6 +9,7 @@ from mesh.config.values import write_endpoint
 from mesh.gossip import events as gossip
 from mesh.gossip.keyring import KeyInUse
 from mesh.identity.certificates import node_id_of
+from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.site_status import site_words
 from mesh.model.units import Unit
@@ -17,7 +18,7 @@ from mesh.node.monitoring.event_log import EventLog
 from mesh.roster.roster import RosterChanged
 from mesh.sched import notifications as sched
 from mesh.sched.state.constraints import jobs_in
-from mesh.wire.jobs import Edit, EditName, Participation
+from mesh.wire.jobs import BOOKKEEPING, Edit, EditName, Participation
 from mesh.wire.roster import Deed, Statement
 
 _HOW_DOWN = {
@@ -122,6 +123,10 @@ class EventFormatter:
             case sched.SpeculativeStart(job=job, unit=unit, node=node, helper=helper):
                 text = f"{self._node(node)} is slow on {self._what(job, unit)} of {self._job(job)}; {self._node(helper)} has started it as well"
                 self._event_log.say("speculative-start", text, node=node, job=job)
+            case sched.JobEdited(job=job, edit=edit) if edit.name in BOOKKEEPING:
+                if edit.name is EditName.DELIVERED and edit.words[:1] == (DeliveryState.DELIVERED,):
+                    text = f"{self._job(job)} is delivered: {count(edit.number, 'frame')} on {self._node(edit.author)}"
+                    self._event_log.say("job-delivered", text, job=job, at_ms=edit.counter)
             case sched.JobEdited(job=job, edit=edit):
                 text = self.edited(job, edit)
                 self._event_log.say("job-edited", text, node=edit.author, job=job, at_ms=edit.counter)
@@ -219,10 +224,12 @@ class EventFormatter:
                 return f"{who} resubmitted {what} as {listed(map(short, jobs_in(edit)))}"
             case EditName.SCENE:
                 return f"{who} updated the files of {what}"
+            case EditName.WANTED:
+                return f"{who} asked for frames of {what} that no online node has; they are rendered again"
             case EditName.KEEPERS:
                 return f"the ledger of {what} moved to other nodes"
             case _:
-                return f"{who} changed {what} in a way that needs a newer release ({edit.name})"  # type: ignore[unreachable]
+                return f"{who} changed {what} in a way that needs a newer release ({edit.name})"
 
     def done(self, one: Statement) -> str:
         """Describe an admin action."""

@@ -10,6 +10,7 @@ from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.renewal import warning
 from mesh.identity.warrants import expiry_of
+from mesh.model.delivery import DeliveryState
 from mesh.model.features import UNANNOUNCED_RELEASE, feature_names
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
@@ -197,6 +198,8 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         node.directory.off_hours,
         node.directory.out_of_reach,
         partial(_stays_here, node),
+        removed=node.directory.is_removed,
+        online=lambda one: one in node.core.membership.alive(),
         hold=node.directory.hold,
     )
 
@@ -273,6 +276,12 @@ def job_status(node: Node, view: JobView, told: WaitReasons | None = None) -> Jo
         waiting=waiting,
         steered_on=told.steered_on(view.submitter),
         files=picture.files,
+        ended_ms=view.ended_ms,
+        frames_delivered=view.delivery.frames,
+        delivery=view.delivery.state,
+        delivered_ms=view.delivery.unix_ms if view.delivery.state is DeliveryState.DELIVERED else 0,
+        delivery_waiting=told.why_undelivered(view),
+        unlisted=view.unlisted,
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.features import Feature, feature_names
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.sites import is_in
@@ -35,6 +36,9 @@ class WaitReasons:
     """Returns the unreachable sites."""
     stays_here: Callable[[JobView], bool] = lambda _view: False
     """Returns whether a local job can run only at sites whose links are outside their transfer hours."""
+    removed: Callable[[NodeId], bool] = lambda _node: False
+    """Returns whether a node was removed from the mesh. Advice never names such a node."""
+    online: Callable[[NodeId], bool] = lambda _node: True
     hold: Callable[[NodeId], str] = lambda _node: ""
     """Returns why a node starts no rendering, and until when."""
 
@@ -47,7 +51,7 @@ class WaitReasons:
             return ""
         if waits.forgotten:
             return f"it ended while this node was offline, and the other nodes have forgotten it; render it again with: {self.command(view, 'retry')}"
-        if waits.away:
+        if waits.away_frames:
             return self._away(view)
         if waits.elsewhere:
             return f"no other node answers, and others may be rendering it; continue it here with: mesh retry {short(view.job)}"
@@ -60,6 +64,9 @@ class WaitReasons:
             return "" if view.activities else self._held(waits.held)
         if waits.obstacles and view.policy.site and (lost := self._within(view, self.out_of_reach())):
             return f"{lost} is unreachable; the job continues when that site is back"
+        if waits.obstacles and view.on and all(map(self.removed, view.on)):
+            edit = self.command(view, "edit", "--on any")
+            return f"it may run only on nodes that were removed from the mesh; allow other nodes with: {edit}"
         if waits.obstacles and view.on and not any(map(self.renders, view.on)):
             return self._nothing_renders(view)
         if {one for one, _ in waits.obstacles} == {Obstacle.BUILD}:
@@ -68,7 +75,11 @@ class WaitReasons:
                 f"{view.manifest.build} any more; render it again with: mesh resubmit {short(view.job)}"
             )
         if {one for one, _ in waits.obstacles} == {Obstacle.FEATURES}:
-            newer = "this machine" if view.rerendered else self.node_name(view.submitter)
+            newer = (
+                "this machine"
+                if view.rerendered or self.removed(view.submitter)
+                else self.node_name(view.submitter)
+            )
             return (
                 f"it needs {_features(view)}, which no render node has; upgrade one to the release "
                 f"that {newer} runs (`mesh nodes` shows the releases)"
@@ -81,6 +92,11 @@ class WaitReasons:
             return (
                 f"its scene is damaged on the disk of {self.node_name(view.submitter)}, and no other online node has "
                 f"it; submit the same scene again to let both jobs continue, or cancel this one with: {self.command(view, 'cancel')}"
+            )
+        if waits.scene and self.removed(view.submitter):
+            return (
+                "no online node has its scene, and the node that submitted it was removed; submit the same scene "
+                f"again to let both jobs continue, or cancel this one with: {self.command(view, 'cancel')}"
             )
         if waits.scene:
             return f"no online node has its scene; bring back {self.node_name(view.submitter)}, which submitted it"
@@ -98,6 +114,23 @@ class WaitReasons:
             for text, names in sorted(alike.items())
         ]
         return f"{', '.join(parts)}; the job continues when a node is available (see `mesh machine list`)"
+
+    def why_undelivered(self, view: JobView) -> str:
+        """Explain why rendered frames are not being written, as far as other nodes than the submitter can tell."""
+        if view.delivery.state not in UNDER_WAY or view.delivery.frames >= view.frames_done:
+            return ""
+        job, submitter = short(view.job), self.node_name(view.submitter)
+        if self.removed(view.submitter):
+            return f"the node that was to write its frames was removed; fetch them with: mesh collect {job}"
+        if not self.online(view.submitter):
+            return f"its frames are written when {submitter} is back online; fetch them here with: mesh collect {job}"
+        if view.delivery.state is DeliveryState.HELD:
+            return f"{submitter} cannot write its frames; `mesh show {job}` on that machine has the reason"
+        return ""
+
+    def _members(self, nodes: Iterable[NodeId]) -> list[str]:
+        """The names of those nodes that have not been removed."""
+        return [self.node_name(node) for node in nodes if not self.removed(node)]
 
     def _off_hours(self, view: JobView) -> str:
         if self.stays_here(view):
@@ -121,7 +154,7 @@ class WaitReasons:
     def steered_on(self, submitter: NodeId) -> str:
         """Name the nodes that can manage the jobs of `submitter`. Returns an empty string if this node
         can."""
-        return "" if self.steers(submitter) else f"{self.node_name(submitter)} or an admin node"
+        return "" if self.steers(submitter) else " or ".join((*self._members([submitter]), "an admin node"))
 
     def _behind(self, view: JobView, behind: QueueView) -> str:
         """Explain which jobs occupy the nodes, how far they are, and which rule puts them first."""
@@ -156,9 +189,11 @@ class WaitReasons:
         """Explain that all frames are rendered, but some are only on offline nodes."""
         waits = view.waits
         frames = "a frame of it is" if waits.away_frames == 1 else f"{waits.away_frames} frames of it are"
-        names = listed(map(self.node_name, waits.away))
-        held = f"{frames} only on {names}, away for {duration(waits.away_for)}"
+        names = listed(self._members(waits.away))
         retry = f"mesh retry {short(view.job)}"  # any node may retry frames that are offline
+        if not names:
+            return f"{frames} only on nodes that were removed; render that again with: {retry}"
+        held = f"{frames} only on {names}, away for {duration(waits.away_for)}"
         if waits.obstacles:
             reasons = f"{self._obstacles(view)}{self._let_in(view)}"
             return f"{held}; bring one back, because no online node can render that again: {reasons}"
@@ -193,9 +228,9 @@ class WaitReasons:
     def _nothing_renders(self, view: JobView) -> str:
         """Explain that the job is restricted to nodes that do not render, as with `--on local` on such a
         node."""
-        names = listed(map(self.node_name, view.on))
-        verb = "renders" if len(view.on) == 1 else "render"
-        return f"it may run only on {names}, which {verb} nothing (mesh join --no-render); allow other nodes with: {self.command(view, 'edit', '--on any')}"
+        names = self._members(view.on)
+        verb = "renders" if len(names) == 1 else "render"
+        return f"it may run only on {listed(names)}, which {verb} nothing (mesh join --no-render); allow other nodes with: {self.command(view, 'edit', '--on any')}"
 
     def _let_in(self, view: JobView) -> str:
         """Return `, or: ` and a command that makes more nodes eligible, or an empty string if there is
@@ -239,7 +274,7 @@ class WaitReasons:
             case Obstacle.QUARANTINED:
                 return f"{count} {'is' if singular else 'are'} in quarantine for disconnecting repeatedly"
             case Obstacle.NODES:
-                names = listed(map(self.node_name, view.on))
+                names = listed(self._members(view.on)) or "removed nodes"
                 return (
                     f"{count} {'is' if singular else 'are'} left out because the job is restricted to {names}"
                 )

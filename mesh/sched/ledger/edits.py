@@ -13,11 +13,12 @@ from collections.abc import Callable, Iterable
 from hashlib import blake2b
 
 from mesh.model.extensible import features_of
+from mesh.model.frames import MAX_FRAMES
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
 from mesh.model.rerenders import Rerender, Rerenders
 from mesh.wire.codec import encode_record
-from mesh.wire.jobs import MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
+from mesh.wire.jobs import BOOKKEEPING, MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
 
 AHEAD_MS = 24 * 3600 * 1000
 """So far may a node's clock be ahead of another's without its writes being held back there."""
@@ -27,6 +28,9 @@ _NUMBERS = {
     EditName.PAUSED: range(2),
     EditName.PRIORITY: range(1, MOST_PRIORITY + 1),
     EditName.EXCLUDED: range(3),
+    EditName.DELIVERED: range(MAX_FRAMES + 1),
+    EditName.DURATION: range(2**31),
+    EditName.UNLISTED: range(2),
     EditName.SCENE: range(2),
 }
 _WORDS = {
@@ -34,6 +38,7 @@ _WORDS = {
     EditName.TAGS: MOST_TAGS,
     EditName.LIMIT: 1,
     EditName.AFTER: MOST_JOBS,
+    EditName.DELIVERED: 2,
     EditName.RERENDER: 1,
     EditName.SUCCESSOR: 1,
     EditName.SCENE: 1,
@@ -66,6 +71,10 @@ class Edits:
     def number(self, name: EditName, default: int = 0, subject: bytes = b"") -> int:
         edit = self._registers.get((name, subject))
         return default if edit is None else edit.number
+
+    def written_since(self, names: Iterable[EditName], counter: int) -> bool:
+        """Whether any of these registers has a write that is newer than `counter`."""
+        return any(edit is not None and edit.counter > counter for edit in map(self.get, names))
 
     def subjects(self, name: EditName) -> list[bytes]:
         """The subjects of all registers of that name whose number is not 0."""
@@ -106,7 +115,7 @@ class Edits:
                     self._extended[key] = size
                 self._registers[key] = edit
                 news.append(edit)
-                if mine is not None and mine.name is not EditName.KEEPERS and not _signs(edit, mine):
+                if mine is not None and mine.name not in BOOKKEEPING and not _signs(edit, mine):
                     self.replaced = (*self.replaced, mine)[-MOST_REPLACED:]
         if news:
             self._brief = self._released_brief = self._digest(self._registers)

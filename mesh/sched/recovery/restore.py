@@ -99,7 +99,6 @@ class Recovery:
             self._imports.restore(job, records)
 
     def _restore(self, job: Job, records: list[object]) -> None:
-        job.restored()
         for record in records:
             if isinstance(record, EndedRecord):
                 job.end.restore(record.unix_ms, forgotten=record.forgotten)

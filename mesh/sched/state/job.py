@@ -9,6 +9,7 @@ from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
+from mesh.sched.ledger.delivery import DeliveredFrames, is_settled
 from mesh.sched.ledger.edits import Edits
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.intervals import IntervalSet
@@ -36,8 +37,6 @@ class Job:
     signature: bytes
     layout: Layout
     facts: Facts
-    learned_at: float | None
-    """None where that was in an earlier life."""
     features: int = 0
     """The features that a node needs to render the job, keep its ledger or hold its data."""
     edits: Edits = field(default_factory=Edits)
@@ -52,13 +51,8 @@ class Job:
     stored: Stored = field(default_factory=Stored)
     end: End = field(default_factory=End)
 
-    def restored(self) -> None:
-        """It was read from the disk."""
-        self.learned_at = None
-
     def succeed(self, before: Job) -> None:
         """What `before`, the same job, knew beside its ledger and its work."""
-        self.learned_at = before.learned_at
         self.stored.succeed(before.stored)
         self.replica.succeed(before.replica)
 
@@ -137,10 +131,21 @@ class Job:
         allowed = self.allowed()
         return self.facts.missing if allowed is None else self.facts.missing.common(allowed)
 
+    def delivered(self) -> DeliveredFrames:
+        return DeliveredFrames(self.edits, self.submitter, self.facts.rerenders, self.manifest.frames)
+
+    @property
+    def settled(self) -> bool:
+        """Whether the job is done because it was delivered. That holds even if its results or its keepers are gone, but not
+        once a result may be incorrect."""
+        return is_settled(self.edits, self.submitter, self.facts.rerenders) and not (
+            self.facts.verdicts.convicted or self.barred.distrusted
+        )
+
     @property
     def complete(self) -> bool:
-        """Nothing is missing any more, by the ledger here or by the word of a keeper."""
-        return self.facts.complete or self.replica.summary_complete
+        """Whether nothing is missing, according to the ledger here, a keeper's summary or the submitter's delivery."""
+        return self.facts.complete or self.replica.summary_complete or self.settled
 
     @property
     def ended(self) -> bool:
@@ -166,6 +171,8 @@ class Job:
     def state(self, follows: bool) -> JobState:
         """How it stands. To a node that `follows` the ledger it is done once all results are known here, so that
         they can be had; others take a keeper's word."""
+        if self.settled:
+            return JobState.DONE
         if self.facts.complete and self.stored.absence is not None:
             return JobState.RUNNING
         if self.facts.complete or (self.replica.summary_complete and not follows):

@@ -74,6 +74,8 @@ class Stored:
     """Pixels of results that nobody sent when they were last asked for here, whatever is said of who holds them."""
     insisted: bool = False
     """People here said to go on without those who are away."""
+    asked_at: float | None = None
+    """When a client first asked for the results of a delivered job whose ledger lacks some."""
 
     def succeed(self, before: Stored) -> None:
         """What cannot be found out again after a life that a mistake of ours ended."""

@@ -1,13 +1,13 @@
-"""Results all of whose holders are away: the job waits for them for a while, then they are rendered again by themselves.
+"""Decides what happens to results whose holders are all offline.
 
-A node that is away may be starting anew, with its disk as it was. So for `away_seconds` its results still count, though the
-job is not called done meanwhile. Then a keeper writes down which results are given up (`AwayFact`): from there on they are
-missing, and missing work is rendered. A node that comes back says what it still has, and that counts again. People who say
-retry need not wait.
+An offline node may be restarting with its disk intact, so its results still count for `away_seconds`. The job is not called
+done during that time. A keeper then records the loss (`AwayFact`), and the frames are rendered again. A node that returns
+reports what it still has, and that counts again. Nothing waits for a removed node, or after `mesh retry`.
 
-A laptop that was carried home must not render there what is safe in the office. So a node takes itself to be the one that
-is away where it has heard from nobody since it started or slept, or where more nodes are missing than are with it, and more
-than two.
+A delivered frame is safe on the submitter's disk. It is rendered again only if a client asks for it and no online node has it.
+
+A laptop that was carried home must not render what is safe in the office. A node therefore assumes that it is the absent one
+if it has heard no other node since it started or woke, or if it misses more than two nodes and more than it sees.
 """
 
 from __future__ import annotations
@@ -25,6 +25,9 @@ _SURVIVED = 2
 """Nodes that may die at one time without anything being lost."""
 _TOGETHER_SECONDS = 30.0
 """Between two deaths that may have one cause."""
+_WANTED_SECONDS = 10.0
+"""How long a holder must have been offline before a delivered frame is rendered again for a client. A node that has just
+started needs this time to find its peers."""
 
 Absent = dict[tuple[NodeId, ...], list[int]]
 """By holders, all of whom are away: indices of results that count and that no other stands in for."""
@@ -56,7 +59,7 @@ class Availability:
             core.wake((Alarm.AWAY, job.id), soon if due is None or due <= core.now else min(due, soon))
 
     def on_back(self) -> None:
-        """Somebody is here again."""
+        """Reviews the absent results after a node has returned or was removed."""
         for job in self._core.jobs.values():
             if job.stored.absence is not None:
                 self.review(job)
@@ -82,37 +85,73 @@ class Availability:
         job.stored.unobtainable.clear()
         self._core.wake((Alarm.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
 
+    def want(self, job: Job, frame: int | None) -> bool:
+        """Handles `WantFrames`. Returns whether anything has to be rendered again."""
+        core, facts = self._core, job.facts
+        if not core.follows(job) or job.cancelled or core.config.away_seconds <= 0:
+            return False
+        if frame is None:
+            if job.stored.asked_at is None:
+                job.stored.asked_at = core.now
+            return not facts.complete and core.now - job.stored.asked_at >= _WANTED_SECONDS
+        if frame not in job.delivered():
+            return False
+        absent: Absent = {}
+        for index in filter(facts.counts, facts.results_of(job.layout.place(frame))):
+            holders = facts.holders.of(*facts.results[index])
+            if all(
+                not core.here(node) and core.now - core.away_since(node) >= _WANTED_SECONDS
+                for node in holders
+            ):
+                absent.setdefault(holders, []).append(index)
+        self._give_up(job, absent)
+        return bool(absent)
+
     def _tell(self, job: Job, before: Absence | None) -> None:
         core, now = self._core, job.stored.absence
         if (before is None) == (now is None):
             return
         core.touch(job)
         core.notify(JobChanged(job.id))
-        if now is not None and now.due is not None:
+        if now is not None and now.due is not None and now.nodes:
             core.notify(ResultsAway(job.id, now.frames, now.nodes, max(0.0, now.due - core.now)))
-        elif before is not None and not job.facts.complete and not any(map(core.here, before.nodes)):
+        elif before and before.nodes and not job.facts.complete and not any(map(core.here, before.nodes)):
             core.notify(ResultsGivenUp(job.id, before.frames, before.nodes))
 
     def _absent(self, job: Job) -> Absent:
         absent: Absent = {}
+        delivered = job.delivered()
         for index in job.facts.out_of_reach(self._core.here):
-            absent.setdefault(job.facts.holders.of(*job.facts.results[index]), []).append(index)
+            author, result = job.facts.results[index]
+            frame = result.unit.frame
+            # A delivered frame that is being rendered again needs its pieces like any other.
+            if not (
+                frame in delivered and job.facts.done.covers(*job.layout.bounds(job.layout.place(frame)))
+            ):
+                absent.setdefault(job.facts.holders.of(author, result), []).append(index)
         return absent
 
     def _absence(self, job: Job, absent: Absent, cut_off: bool) -> Absence:
         results = [job.facts.results[index][1] for found in absent.values() for index in found]
-        nodes = tuple(dict.fromkeys(node for holders in absent for node in holders))
+        nodes = tuple(dict.fromkeys(node for holders in absent for node in self._awaited(holders)))
         return Absence(
             frames=len({result.unit.frame for result in results}),
             nodes=nodes,
             pixels=tuple(result.pixels for result in results),
-            since=min(map(self._core.away_since, nodes)),
+            since=min(map(self._core.away_since, nodes), default=self._core.now),
             due=None if cut_off else min(map(self._due, absent)),
         )
 
+    def _awaited(self, holders: tuple[NodeId, ...]) -> list[NodeId]:
+        """The holders that may come back."""
+        return [node for node in holders if node not in self._core.removed]
+
     def _due(self, holders: tuple[NodeId, ...]) -> float:
         """When what only these hold is given up, unless one of them comes back."""
-        return max(map(self._core.away_since, holders)) + self._core.config.away_seconds
+        awaited = self._awaited(holders)
+        if not awaited:
+            return self._core.now
+        return max(map(self._core.away_since, awaited)) + self._core.config.away_seconds
 
     def _cut_off(self, absent: Absent) -> bool:
         """Whether this node had rather wait for the others, for it may be itself that is away."""
@@ -121,12 +160,12 @@ class Availability:
             return True
         if not core.peers and not core.heard:
             return True
-        missed = {node for holders in absent for node in holders}
+        missed = {node for holders in absent for node in self._awaited(holders)}
         times = {core.away_since(node) for node in missed}
         missed |= {
             node
             for node, at in core.gone.items()
-            if any(abs(at - time) <= _TOGETHER_SECONDS for time in times)
+            if node not in core.removed and any(abs(at - time) <= _TOGETHER_SECONDS for time in times)
         }
         return len(missed) > max(_SURVIVED, 1 + len(core.peers))
 

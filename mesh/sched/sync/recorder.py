@@ -76,7 +76,6 @@ class Recorder:
             signature=record.signature,
             layout=layout,
             facts=Facts(layout, core.config.attempts),
-            learned_at=core.now,
             features=record.manifest.features | features_of(record),
         )
         job.replica.worked(core.now)
