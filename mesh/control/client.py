@@ -121,6 +121,8 @@ class Client(MachineClient, JobsClient, BaseClient):
 
     def attempts(self, job: str, frame: int | None = None) -> AttemptList:
         """All tries at one frame, failed ones first, or every failed try of the job; and those under way."""
+        if frame is not None and frame < 0:  # in the query, -1 means the whole job
+            return self._get(AttemptList, f"{job_path(job)}/frames/{frame}/attempts")
         query = {} if frame is None else {"frame": frame}
         return self._get(AttemptList, f"{job_path(job)}/attempts", **query)
 

@@ -106,6 +106,10 @@ async def attempts(call: Call) -> AttemptList:
     return call.service.attempts(call.service.find_job(call.path["id"]), None if frame < 0 else frame)
 
 
+async def frame_attempts(call: Call) -> AttemptList:
+    return call.service.attempts(call.service.find_job(call.path["id"]), int(call.path["frame"]))
+
+
 async def put_blob(call: Call) -> StoredBlob:
     blob, size = await call.service.put_blob(call.body, call.query["name"], call.query["mark"])
     return StoredBlob(blob, size)

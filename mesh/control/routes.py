@@ -187,7 +187,15 @@ ROUTES: tuple[Route, ...] = (
         "List the attempts at one frame, failed ones first, or every failed attempt of the job. Running attempts are included.",
         handlers.attempts,
         AttemptList,
-        query=(Query("frame", int, -1, "The frame number. Omit it for the whole job.", low=-1),),
+        query=(Query("frame", int, -1, "The frame number, from 0. Omit it for the whole job.", low=-1),),
+    ),
+    Route(
+        "frame_attempts",
+        "GET",
+        "/v1/jobs/{id}/frames/{frame}/attempts",
+        "List the attempts at one frame, whose number may be negative. Running attempts are included.",
+        handlers.frame_attempts,
+        AttemptList,
     ),
     Route(
         "change",
@@ -338,7 +346,7 @@ DOCUMENT_PATH = "/v1/openapi.json"
 
 PATH_PATTERNS = {
     "digest": "[0-9a-f]{64}",
-    "frame": "[0-9]{1,9}",
+    "frame": "-?[0-9]{1,9}",
     "action": "|".join(action.value for action in JobAction),
 }
 """The pattern of each path parameter. Those not listed accept any text without slashes."""
