@@ -5,7 +5,7 @@ at later, when all is settled (`lifecycle.py`).
 
 from __future__ import annotations
 
-from mesh.model.ids import NodeId
+from mesh.model.ids import Digest, NodeId
 from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.facts import Change
 from mesh.sched.notifications import FrameGivenUp, ResultKnown, UnitFailed
@@ -35,6 +35,7 @@ class Consequences:
         core = self._core
         if change.result is not None:
             self._rendered(job, change.result)
+            self._copy_log(job, author, change.result.log)
         elif entry.holder is not None and author == core.me:
             held = job.facts.result_of(entry.holder.pixels)
             if held is not None:
@@ -63,15 +64,17 @@ class Consequences:
         self._copies.recall(job, known)
 
     def _failed(self, job: Job, author: NodeId, fact: FailureFact) -> None:
-        """The submitter keeps a copy of every log, for the node that failed may be about to die."""
         core = self._core
         core.notify(UnitFailed(job.id, fact.unit, author, fact.reason, fact.log))
-        if fact.log is not None and core.me == job.submitter != author:
-            core.out.append(Pin(job.id, fact.log))
-            core.out.append(Fetch(fact.log, (author,)))
+        self._copy_log(job, author, fact.log)
         reconsider_blocked(core, job)
         frame = job.layout.bounds(job.layout.place(fact.unit.frame))
         job.work.release(job.facts.failed.within(*frame))
+
+    def _copy_log(self, job: Job, author: NodeId, log: Digest | None) -> None:
+        """The submitter keeps a copy of every log, because its author may be gone by the time someone reads it."""
+        if log is not None and self._core.me == job.submitter != author:
+            self._core.out.extend((Pin(job.id, log), Fetch(log, (author,))))
 
     def _may_be_away(self, author: NodeId, entry: Entry, change: Change) -> bool:
         """Whether an entry may tell of results that only nodes hold which are away, or the reverse."""

@@ -217,14 +217,16 @@ class Views:
         if frame is None or frame not in job.manifest.frames:
             return failed
         done = (facts.results[index] for index in facts.results_of(job.layout.place(frame)))
-        return failed + tuple(AttemptView(node, fact.unit, fact.seconds) for node, fact in done)
+        return failed + tuple(AttemptView(node, fact.unit, fact.seconds, log=fact.log) for node, fact in done)
 
     def log_holders(self, job_id: JobId, log: Digest) -> tuple[NodeId, ...]:
-        """Who should have the log of a failed try; empty where it is none of the job's."""
+        """Return the nodes that should have the log of an attempt, or none if the log is not the job's."""
         job = self._core.jobs.get(job_id)
-        authors = () if job is None else (node for node, fact in job.facts.failures.all if fact.log == log)
-        found = dict.fromkeys(authors)
-        return () if job is None or not found else tuple(dict.fromkeys((*found, job.submitter)))
+        if job is None:
+            return ()
+        authors = [node for node, fact in job.facts.failures.all if fact.log == log]
+        authors += (node for node, fact in job.facts.results if fact.log == log)
+        return tuple(dict.fromkeys((*authors, job.submitter))) if authors else ()
 
     def activities(self) -> tuple[ActivityView, ...]:
         """Everything being rendered, here and elsewhere, as far as known."""

@@ -7,9 +7,9 @@ from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.sched.events import PeerDown
 from mesh.sched.notifications import WorkReassigned
-from mesh.wire.effects import Fetch, Pin, RenderFailed
+from mesh.wire.effects import Fetch, Pin, RenderDone, RenderFailed
 from mesh.wire.jobs import Edit, EditName, JobOffer
-from mesh.wire.ledger import ClaimSet, Entry, FailureFact, LedgerDelta
+from mesh.wire.ledger import ClaimSet, Entry, FailureFact, LedgerDelta, ResultFact
 from mesh.wire.stealing import StealGrant, WorkAdopted
 from tests.support.sched_bench import ME, A, B, Bench, log_run, sent, told
 from tools.sim.farm import job_id, manifest
@@ -62,3 +62,21 @@ def test_the_log_of_a_failure_is_kept_where_it_failed_and_where_the_job_was_subm
     assert Fetch(log, (A,)) in effects
     assert submitter.machine.views.log_holders(job, log) == (A, ME)
     assert submitter.machine.views.log_holders(job, Digest(b"x" * 32)) == ()
+
+
+def test_the_log_of_a_success_is_kept_where_it_was_rendered_and_where_the_job_was_submitted() -> None:
+    log, pixels = Digest(b"l" * 32), Digest(b"p" * 32)
+    worker = Bench()
+    job = worker.submit(manifest(frames=1))
+    render = worker.render()
+    assert Pin(job, log) in worker.tell(RenderDone(job, render.unit, render.attempt, pixels, 9, 1.0, log=log))
+    assert [one.log for one in worker.machine.views.attempts(job, 1)] == [log]
+
+    submitter = Bench(slots=0)
+    submitter.peer(A)
+    job = submitter.submit(manifest(frames=4))
+    entry = Entry(result=ResultFact(Unit(1, 0, 16), pixels, 9, 1.0, log=log))
+    effects = submitter.hear(A, LedgerDelta(job, (log_run(A, Boot(1), 1, (entry,)),), ()))
+    assert Pin(job, log) in effects
+    assert Fetch(log, (A,)) in effects
+    assert submitter.machine.views.log_holders(job, log) == (A, ME)
