@@ -5,6 +5,7 @@ The arguments after `--` are a folder and case names. Each case gets `NAME/shot.
 
 import ctypes
 import os
+import shutil
 import sys
 from itertools import pairwise
 
@@ -68,6 +69,17 @@ def moving_cube(first=1, last=3):
     key(add(bpy.ops.mesh.primitive_cube_add), "location", (first, (-2, 0, 0)), (last, (2, 0, 0)))
 
 
+def _texture(file):
+    """Paints the active object with an image, and returns the texture node."""
+    material = bpy.data.materials.new("painted")
+    material.use_nodes = True
+    bpy.context.object.data.materials.append(material)
+    texture = material.node_tree.nodes.new("ShaderNodeTexImage")
+    texture.image = bpy.data.images.load(os.path.abspath(file))
+    material.node_tree.links.new(texture.outputs[0], material.node_tree.nodes["Principled BSDF"].inputs[0])
+    return texture
+
+
 @case
 def plain(scene):
     moving_cube()
@@ -98,14 +110,9 @@ def negative(scene):
         image.filepath_raw, image.file_format = os.path.abspath(f"step.{number}.png"), "PNG"
         image.save()
         bpy.data.images.remove(image)
-    material = bpy.data.materials.new("steps")
-    material.use_nodes = True
-    bpy.context.object.data.materials.append(material)
-    texture = material.node_tree.nodes.new("ShaderNodeTexImage")
-    texture.image = bpy.data.images.load(os.path.abspath("step.1.png"))
+    texture = _texture("step.1.png")
     texture.image.source = "SEQUENCE"
     texture.image_user.frame_start, texture.image_user.frame_duration = -3, len(COLORS)
-    material.node_tree.links.new(texture.outputs[0], material.node_tree.nodes["Principled BSDF"].inputs[0])
     tree, passes, _ = compositor(scene)
     write_files(tree, "//take#2", {"light": passes["Image"]})
     save()
@@ -142,11 +149,16 @@ def keyed_samples(scene):
 # --- output formats ---------------------------------------------------------------------------------------------
 
 
+def _as_movie(scene):
+    scene.render.image_settings.color_mode = "RGB"
+    alone(scene)
+    set_format(scene, "FFMPEG", "VIDEO")
+
+
 @case
 def old_movie_format(scene):
     moving_cube()
-    alone(scene)
-    set_format(scene, "FFMPEG", "VIDEO")
+    _as_movie(scene)
     # Python can no longer choose Xvid. Its number is 32, and FFmpeg's is 24.
     fields = (ctypes.c_ubyte * 2).from_address(scene.render.image_settings.as_pointer())
     fields[list(fields).index(24)] = 32
@@ -161,8 +173,7 @@ def movie_over9999(scene):
     color = scene.world.node_tree.nodes["Background"].inputs[0]
     key(color, "default_value", *((frame, (*one, 1)) for frame, one in enumerate(COLORS, 9998)))
     scene.view_settings.view_transform = "Standard"
-    alone(scene)
-    set_format(scene, "FFMPEG", "VIDEO")
+    _as_movie(scene)
     save()
 
 
@@ -207,7 +218,7 @@ def _geometry_nodes(*kinds):
     return nodes[1:-1]
 
 
-# --- the compositor of 5.2 and later ----------------------------------------------------------------------------
+# --- features of 5.2 and later ----------------------------------------------------------------------------------
 
 
 @case
@@ -227,6 +238,21 @@ def effect_stack(scene):
     for name, tree in trees.items():
         tree.nodes["File Output"].directory = os.path.abspath(f"alone/{name}")
     alone(scene)
+
+
+@case
+def texture_cache(scene):
+    """Cycles writes mipmaps beside the textures, and renders from those. The frame is large enough to be split."""
+    grid = bpy.data.images.new("grid", 1024, 1024)
+    grid.generated_type = "COLOR_GRID"
+    grid.save_render(os.path.abspath("grid.png"))
+    add(bpy.ops.mesh.primitive_plane_add, size=9)
+    _texture("grid.png")
+    scene.render.resolution_x, scene.frame_end = 264, 1
+    scene.render.use_texture_cache = scene.render.use_auto_generate_texture_cache = True
+    save()
+    alone(scene)
+    shutil.rmtree("blender_tx")
 
 
 @case
@@ -275,14 +301,12 @@ def _save_and_bake(scene, *, blur):
     scene.render.use_motion_blur, scene.render.motion_blur_shutter = blur, 1
     save()
     scene = reopen()
-    scene.frame_start, scene.frame_end = 1, 20
     bpy.ops.ptcache.bake_all()
     for thing in scene.objects:
         for bake in (bake for modifier in thing.modifiers for bake in getattr(modifier, "bakes", ())):
             bpy.ops.object.geometry_node_bake_single(
                 session_uid=thing.session_uid, modifier_name="chain", bake_id=bake.bake_id
             )
-    scene.frame_end, scene.frame_start = 14, 12
     alone(scene)
 
 

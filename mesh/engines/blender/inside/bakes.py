@@ -16,7 +16,7 @@ from .files import Name, seen_modifiers
 
 _PACKED_AT = 48
 """Where a `NodesModifierBake` points to what is packed into the file, of which Python is told nothing."""
-_KNOWN = (4, 3), (5, 1)
+_KNOWN = (4, 3), (5, 4)
 """The first version that packs bakes, and the first in which nobody has looked for that place. There a packed simulation is played
 by one node, which takes longer and gives the same."""
 

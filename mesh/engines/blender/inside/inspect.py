@@ -17,6 +17,7 @@ from .request_checks import against_layers, against_size, empty_layers
 from .sequencer import is_sequence, shot_of
 from .settle import (
     check_camera,
+    generates_mipmaps,
     knows_format,
     open_file,
     saves_output,
@@ -63,7 +64,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "movie": movie,
         "unknown_format": unknown_format,
         "unsaved": unsaved,
-        "corrected": corrected or len(getattr(scene, "compositor_effects", ())) > 1,
+        "corrected": corrected or generates_mipmaps() or len(getattr(scene, "compositor_effects", ())) > 1,
         "sound": any(strip.type == "SOUND" for strip in strips(scene))
         or any(thing.type == "SPEAKER" for thing in scene.objects),
         "moved": moved,

@@ -160,3 +160,15 @@ def _named(things: Any, name: str, what: str) -> Any:
             return thing
     known = ", ".join(sorted(thing.name for thing in things)) or "none"
     raise RuntimeError(f"This file has no {what} named {name!r}. Available: {known}.")
+
+
+def generates_mipmaps() -> bool:
+    """Since 5.2, Cycles can write mipmaps beside the textures. If it cannot, it renders a different image without them."""
+    return any(getattr(scene.render, "use_auto_generate_texture_cache", False) for scene in bpy.data.scenes)
+
+
+def keep_mipmaps_in(folder: str) -> None:
+    """Have Cycles generate its mipmaps in `folder`, because the scene's files are read-only."""
+    paths = bpy.context.preferences.filepaths
+    if hasattr(paths, "texture_cache_directory"):
+        paths.texture_cache_directory = folder if generates_mipmaps() else ""
