@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import types
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import Field, fields
 from enum import Enum
 from pathlib import Path
@@ -98,21 +98,26 @@ def options_of(renderer: Engine[Any]) -> Iterator[EngineOption]:
     hints = get_type_hints(renderer.options, include_extras=True)
     for field in fields(renderer.options):
         if is_for_people(field):
-            yield _option(field, hints[field.name], how_of(field))
+            yield _option(field, hints[field.name], how_of(field), field.name == renderer.scene_option)
 
 
-def read_options(renderer: Engine[Any], given: dict[str, Any]) -> Any:
-    """The engine's options, from a command's parameters."""
+def chosen_scenes(renderer: Engine[Any], given: Mapping[str, Any]) -> tuple[str, ...]:
+    """The scenes that a command chooses within each file. Empty means the file's default."""
+    return tuple(given[_PREFIX + renderer.scene_option] or ()) if renderer.scene_option else ()
+
+
+def read_options(renderer: Engine[Any], given: Mapping[str, Any], scene: str = "") -> Any:
+    """The engine's options for one of the `chosen_scenes`, from a command's parameters."""
     return renderer.options(
         **{
-            field.name: given[_PREFIX + field.name]
+            field.name: scene if field.name == renderer.scene_option else given[_PREFIX + field.name]
             for field in fields(renderer.options)
             if is_for_people(field)
         }
     )
 
 
-def _option(field: Field[Any], hint: Any, how: How) -> EngineOption:
+def _option(field: Field[Any], hint: Any, how: How, chooses_scene: bool) -> EngineOption:
     settings: dict[str, Any] = {"help": how.help, "default": field.default, "section": how.section}
     if field.default and "Default:" not in how.help and isinstance(field.default, int | float | Enum):
         settings["show_default"] = True
@@ -133,6 +138,12 @@ def _option(field: Field[Any], hint: Any, how: How) -> EngineOption:
         settings["multiple"] = True
     elif kind is not str:
         settings["type"] = _Member(kind)
+    if chooses_scene:
+        settings |= {
+            "multiple": True,
+            "default": (),
+            "help": f"{how.help} Repeat it to submit a job for each.",
+        }
     flag = how.flag or field.name.replace("_", "-")
     return EngineOption([f"--{flag}", _PREFIX + field.name], **settings)
 

@@ -84,6 +84,8 @@ class Following:
     whole_mesh: bool = False
     """Whether every node stops with this command and discards its data. Ctrl-C then offers no choice and no collect command."""
     existing: Existing = Existing.REFUSE
+    in_farm: bool = False
+    """Whether the temporary node is connected to other machines, which continue the job without it."""
 
     @property
     def after_joining(self) -> str:
@@ -162,7 +164,7 @@ def _follow(following: Following) -> ExitCode:
             else:
                 report.note(_how_to_collect(following, name))
             return ExitCode.INTERRUPTED
-        if following.own_node and (others := _others(following)):
+        if following.own_node and not following.in_farm and (others := _others(following)):
             report.note(f"not finished yet: {others}; to continue rendering, start a node with `mesh join`")
         report.close(Closing(job, collector.written, str(pattern), time.monotonic() - started))
     return ExitCode.DONE if job.state is JobState.DONE else ExitCode.FRAMES_FAILED
@@ -170,6 +172,8 @@ def _follow(following: Following) -> ExitCode:
 
 def _company(following: Following) -> str:
     """The note that a temporary node is rendering, and which other jobs it has."""
+    if following.in_farm:
+        return "no node is running here, so this command joins the mesh with a temporary one"
     others = _others(following)
     together = f", together with {others}" if others else ""
     return f"no node is running here, so this command renders on a temporary one{together}"
@@ -213,7 +217,8 @@ def _ask(following: Following, name: str) -> Choice:
     """Ask what to do after Ctrl-C. Detaches if there is no terminal or no real choice."""
     if following.whole_mesh or isinstance(following.report, JsonReport) or not _can_ask():
         return Choice.DETACH
-    leave = "[d]etach until a node runs here" if following.own_node else "[d]etach and let it run"
+    stops = following.own_node and not following.in_farm
+    leave = "[d]etach until a node runs here" if stops else "[d]etach and let it run"
     click.echo(f"\n{name}: {leave}, [c]ancel it, or [g]o back to watching?", nl=False)
     answers = {choice.value: choice for choice in Choice}
     while True:
@@ -235,6 +240,10 @@ def _how_to_collect(following: Following, name: str) -> str:
     if following.whole_mesh:
         return f"the nodes stop with this command; the frames written so far are in {following.pattern}"
     command = _command(following, name)
+    if following.in_farm:
+        return (
+            f"{name} continues on the other machines; run `mesh join`, then fetch the frames with: {command}"
+        )
     if following.own_node:
         return f"the temporary node stops with this command; resume with `mesh join`, then fetch the frames with: {command}"
     return f"{name} keeps running; fetch its frames with: {command}"

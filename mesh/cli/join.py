@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import sys
 from collections.abc import Callable
+from dataclasses import replace
 from logging.handlers import RotatingFileHandler
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ from mesh.cli.admission import Admitted, Wanted, admit
 from mesh.cli.earlier import recall, recalled, remember
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.numbers import Whole
+from mesh.cli.solo import is_farm_member
 from mesh.config.aside import clear_way, make_folder
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
@@ -199,7 +201,7 @@ def join(
     with mistakes:
         config = load_config(config_file or paths.config_file, flags, _OPTIONS, warnings.append)
     mistakes.tell()
-    if solo and not config.slots:
+    if solo and not config.slots and not is_farm_member(paths):
         raise RendersNothing()
     _start_logging(config, paths)
     for warning in warnings:
@@ -249,6 +251,8 @@ def _run(
         if has_code and code is None:
             code = ask("Invite code") if can_ask else sys.stdin.readline(_LONGEST_LINE).strip()
         admitted = admit(paths, config, Wanted(code, at, found, life.solo, ask if can_ask else None))
+        if life.solo and life.ephemeral and is_farm_member(paths):
+            life = replace(life, solo=False, leaves=True)
         return _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)
 
 

@@ -25,7 +25,7 @@ def misuse(error: click.ClickException) -> Misuse:
     """Convert any of click's usage errors to one message format, which points to the command's help."""
     match error:
         case click.MissingParameter(param=click.Parameter() as param):
-            said = f"{param.make_metavar(_context(error)).strip('[]')} is missing"
+            said = f"{param.make_metavar(_context(error)).strip('[].')} is missing"
         case click.BadParameter():
             said = f"{_parameter(error)}{error.message}"
         case click.NoSuchOption(option_name=name):
@@ -137,7 +137,7 @@ class MeshCommand(click.Command):
         values, defaults = self._read(ctx, typed), self._read(ctx, [])
         ctx.params = {name: defaults[name] if value is None else value for name, value in values.items()}
         return sure and all(
-            ctx.params[str(param.name)] is not None for param in self.get_params(ctx) if param.required
+            ctx.params[str(param.name)] not in (None, ()) for param in self.get_params(ctx) if param.required
         )
 
     def _as_meant(self, ctx: click.Context, typed: list[str], found: Slips) -> tuple[list[str], bool]:
@@ -147,8 +147,9 @@ class MeshCommand(click.Command):
         """Words that are either arguments or values of unknown options."""
         while True:
             try:
-                _, rest, _ = self.make_parser(ctx).parse_args(list(typed))
-                if rest and values:
+                given, rest, _ = self.make_parser(ctx).parse_args(list(typed))
+                lists = (given.get(str(param.name)) for param in self.params if param.nargs == -1)
+                if values and (rest or any(isinstance(one, tuple) and len(one) > 1 for one in lists)):
                     typed.remove(values.pop())  # there are enough arguments without it
                     continue
                 return typed, not values

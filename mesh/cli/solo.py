@@ -53,10 +53,17 @@ class _Overtaken(Exception):
 def any_node(paths: Paths) -> Iterator[tuple[Client, bool]]:
     """Yield a client of this machine's node, and whether that node is temporary.
 
-    If a node is starting, wait for it. If none is running, start a private one, which stops when the last command that uses
-    it exits for any reason. Raises NodeNotStarted, NodeStillStarts or NodeAsks."""
+    If a node is starting, wait for it. If none is running, start one that stops when the last command that uses
+    it exits for any reason. It opens no port to the network unless this machine is a member of a farm. Raises NodeNotStarted, NodeStillStarts or NodeAsks."""
     with using(paths.home) as use, ExitStack() as stack:
         yield _reach(paths, use, stack)
+
+
+def is_farm_member(paths: Paths) -> bool:
+    """Whether this machine's mesh has other machines. Its temporary node then connects to them."""
+    from mesh.node.membership.local_member import has_let_in  # loads the cryptography library
+
+    return has_let_in(paths.identity)
 
 
 def for_commands() -> bool:

@@ -13,13 +13,13 @@ from mesh.cli.completers import complete_engines
 from mesh.cli.misuse import slips
 from mesh.cli.submitting.command import Resolution, SubmitCommand
 from mesh.cli.submitting.flags import read_flags
-from mesh.cli.submitting.planning import plan_job
+from mesh.cli.submitting.planning import plan_jobs
 from mesh.cli.submitting.sending import submit_and_follow, submit_detached
 from mesh.cli.terms import terms_options
 
 
 @click.command(cls=SubmitCommand, checks=True)
-@click.argument("scene", type=click.Path(path_type=Path))
+@click.argument("scene", nargs=-1, required=True, type=click.Path(path_type=Path))
 @click.option(
     "--frames",
     metavar="SET",
@@ -37,7 +37,10 @@ from mesh.cli.terms import terms_options
     help="The renderer to use. `mesh submit --engine NAME --help` lists its options. Default: chosen by the file extension of SCENE.",
 )
 @click.option(
-    "--name", default="", metavar="NAME", help="The name of the job. Default: the scene file's name."
+    "--name",
+    default="",
+    metavar="NAME",
+    help="The name of the job, or a prefix for several jobs. Default: the scene file's name, followed by --scene if the file has several.",
 )
 @click.option(
     "--wait-for-files",
@@ -61,12 +64,14 @@ from mesh.cli.terms import terms_options
 )
 @terms_options
 @output_options
-def submit(scene: Path, **given: Any) -> None:
+def submit(scene: tuple[Path, ...], **given: Any) -> None:
     """Render a scene on the mesh and save the frames here.
 
     SCENE is a file of type {kinds}. The files that it refers to are uploaded with it. Frames are written as they finish.
     Ctrl-C asks whether to detach from the job or cancel it. If no node is running on this machine, the command starts a
-    temporary one, so it works without any setup.
+    temporary one, so it works without any setup. On a member of a mesh, that node uses the other machines.
+
+    Each SCENE becomes a job of its own, and so does each --scene. Nothing is submitted unless all of them pass the checks.
 
     Each renderer has its own options. To list them, name a scene: `mesh submit shot.blend --help`.
 
@@ -80,11 +85,12 @@ def submit(scene: Path, **given: Any) -> None:
     """
     mistakes = slips()
     flags = read_flags(given, mistakes)
-    planned = plan_job(scene, flags, mistakes)
+    planned = plan_jobs(scene, flags, mistakes)
     mistakes.tell()
-    assert planned is not None, "an error would have been raised"
-    for warning in planned.order.warnings:
-        click.echo(f"Note: {warning}", err=True)
+    for job in planned:
+        about = f"{job.order.name}: " if len(planned) > 1 else ""
+        for warning in job.order.warnings:
+            click.echo(f"Note: {about}{warning}", err=True)
     if flags.detach:
         submit_detached(planned, flags)
     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from pathlib import PurePosixPath
 
 from mesh.config.names import composed
 from mesh.control.pending import PendingJobs
@@ -55,6 +56,7 @@ def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
         found += [job for job in jobs if job not in found and _began(node, job, text)]
     found = found or [job for job in jobs if node.directory.job_name(job) == text]
     found = found or [job for job in waiting if pending.name(job) == text]
+    found = found or [job for job in jobs if _is_scene_of(node, job, text)]
     if not found:
         _check_not_deleted(node, text)
         names = (pending.name(job) or "" for job in waiting)
@@ -62,6 +64,16 @@ def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
     if len(found) > 1:
         raise AmbiguousJob(text=text, candidates=", ".join(_candidate(node, job) for job in found))
     return found[0]
+
+
+def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
+    """Whether the job is named after the file `text` and one of its scenes, as `shot-Night` is for `shot`."""
+    manifest = node.core.scheduler.views.manifest(job)
+    return (
+        manifest is not None
+        and PurePosixPath(manifest.entry).stem == text
+        and manifest.name.startswith(f"{text}-")
+    )
 
 
 def _check_not_deleted(node: Node, text: str) -> None:

@@ -41,6 +41,12 @@ class BadOutput(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class FormatHasNoEffect(BadOutput):
+    """The renderer writes {endings} itself, so --format has no effect. Leave that option out{hint}."""
+
+    kind = "BadOutput"
+
+
 class OutputExists(MeshError):
     """{names} in {folder} would be overwritten. Add --overwrite to replace them, or --skip-existing to keep them."""
 
@@ -140,10 +146,7 @@ def parse_output(
     ending = path.suffix.lower()
     own = tuple(file[1:] for file in finished)
     if own and formats:
-        raise BadOutput(
-            text=str(path),
-            reason=f"the renderer writes {' and '.join(own)} itself, so --format has no effect{_OWN_FORMATS}",
-        )
+        raise FormatHasNoEffect(endings=" and ".join(own), hint=_OWN_FORMATS)
     chosen = own or tuple(f".{form.value}" for form in formats or Format)
     is_image = ending in (own or [f".{form.value}" for form in Format])
     if ending in _FOREIGN and not is_image:

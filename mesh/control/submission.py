@@ -180,6 +180,7 @@ def prepare(job: JobWish) -> Prepared:
         plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
     mistakes.tell()
     assert plan is not None, "there would be a mistake"
+    name = job.name or plan.name or name
     notes, terms = plan.notes, job.terms
     if plan.memory > terms.memory_bytes:
         terms = replace(terms, memory_bytes=plan.memory)

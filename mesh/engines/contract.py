@@ -119,6 +119,8 @@ class Plan(Generic[Options]):
     """Additional files of every frame that have their own names, so that the output folder can be checked in advance.
     Frame padding stands for the frame number: `masks/####.png`.
     """
+    name: str = ""
+    """The job's name unless the user gives one. Empty means the name of the scene file."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -261,6 +263,9 @@ class Engine(ABC, Generic[Options]):
     options: type[Options]
     examples: ClassVar[tuple[str, ...]] = ()
     """Commands for the help of `mesh submit`, without the first two words."""
+    scene_option: ClassVar[str] = ""
+    """The field of its options that chooses one of the scenes in a file. `mesh submit` accepts that option several times,
+    and submits a job for each value."""
     knows_frames: ClassVar[bool] = False
     """Its scene files specify their frame range."""
     frame_range: ClassVar[range] = range(MAX_FRAME + 1)

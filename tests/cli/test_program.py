@@ -66,7 +66,7 @@ def test_a_command_s_own_help_begins_with_its_line_in_the_list(name: str) -> Non
         (["submit", "a.glb", "--tags", "a,,b"], "'a,,b' contains an empty name"),
         (["submit", "a.glb", "--order", "backward"], "'backward' is not one of"),
         (["edit", "a"], "Nothing to change. Specify --priority"),
-        (["exclude", "a"], "NODE... is missing."),
+        (["exclude", "a"], "NODE is missing."),
         (["join", "--at", "a:b"], "'a:b' is not HOST or HOST:PORT"),
         (["show"], "JOB is missing."),
     ],

@@ -228,6 +228,7 @@ FACTS = {
     **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "missing_bakes", "whole"), ()),
     "empty_layers": (),
     "beside": (),
+    "scenes": ["Scene"],
     **dict.fromkeys(("unknown_format", "unsaved", "corrected"), False),
     **dict.fromkeys(
         ("draws", "denoises", "flows", "gpu", "absolute", "movie", "sound", "stamps_path"), False

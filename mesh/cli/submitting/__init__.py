@@ -2,6 +2,8 @@
 
 command    adds the renderer's own options to the command, and reports what Ctrl-C left behind
 flags      the parsed options, which apply to every scene
-planning   inspects one scene and checks its output, before anything is uploaded
+targets    one entry for each job: the files, and the scenes chosen within them
+planning   inspects each scene and checks its output, before anything is uploaded
+farm       has a member's temporary node find the other machines, and leave a job with them
 sending    uploads and submits the planned jobs, then detaches from them or follows them
 """

@@ -1,17 +1,20 @@
-"""Inspects one scene and checks its output. Nothing is uploaded or submitted here."""
+"""Inspects each scene and checks its output. Nothing is uploaded or submitted here."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
 
 from mesh.cli.common import connect, telling
-from mesh.cli.engine_options import chosen_engine, read_options
+from mesh.cli.engine_options import chosen_engine, chosen_scenes, read_options
 from mesh.cli.look import check_look
 from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
+from mesh.cli.solo import is_farm_member
 from mesh.cli.submitting.flags import SubmitFlags
+from mesh.cli.submitting.targets import SceneTarget, scene_targets
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.bodies import CheckRequest
@@ -20,7 +23,9 @@ from mesh.control.errors import NoNode
 from mesh.control.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
 from mesh.control.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.engines.contract import Wish
+from mesh.engines.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.migration.formats import check_formats
 
 
 class NoNodeToDetach(MeshError):
@@ -35,6 +40,19 @@ class FramesUnknown(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class MixedEngines(MeshError):
+    """{file} needs the renderer {engine}, but the options of this command are those of {other}. Submit it with a separate command."""
+
+    exit_code = ExitCode.USAGE
+
+
+class SameFileNames(MeshError):
+    """{first} and {second} would both write {pattern}. Give -o a folder, in which frames are named after their job, or submit
+    the scenes one by one with different folders."""
+
+    exit_code = ExitCode.USAGE
+
+
 @dataclass(frozen=True, slots=True)
 class PlannedJob:
     """A scene that is ready to be submitted, and where its frames go."""
@@ -45,37 +63,65 @@ class PlannedJob:
     """The frames to render. With --skip-existing, those that are already on disk are left out."""
 
 
-def plan_job(scene: Path, flags: SubmitFlags, mistakes: Mistakes) -> PlannedJob | None:
-    """Check everything about one scene, and add each error to `mistakes`. The result is valid only if there are none."""
+def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> list[PlannedJob]:
+    """Check everything about all scenes, and add each error to `mistakes`. The result is valid only if there are none."""
+    scenes = chosen_scenes(chosen_engine(click.get_current_context()), flags.given)
+    planned = [_plan_job(target, flags, mistakes) for target in scene_targets(files, scenes, flags.name)]
+    jobs = [job for job in planned if job is not None]
+    with mistakes:
+        _check_names_differ(jobs)
+    return jobs
+
+
+def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:
+    """Raises SameFileNames if two jobs would write the same file. Case is ignored, as some file systems do."""
+    writers: dict[str, list[PlannedJob]] = {}
+    for job in jobs:
+        for pattern in (job.pattern, *map(job.pattern.beside, job.order.beside)):
+            others = writers.setdefault(str(pattern.folder / pattern.stem).casefold(), [])
+            for other in others:
+                if other is not job and not set(job.order.frames).isdisjoint(other.order.frames):
+                    raise SameFileNames(first=other.order.name, second=job.order.name, pattern=pattern)
+            others.append(job)
+
+
+def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> PlannedJob | None:
     job: JobWish | None = None
     order: JobOrder | None = None
     planned: PlannedJob | None = None
     with mistakes:
-        job = _request(scene, flags)
+        job = _request(target, flags)
         order = _order(job, flags)
     with mistakes:
         check_look(flags.look, () if order is None else order.files)
     with mistakes:
-        pattern, frames = _output(scene, order, flags)
+        pattern, frames = _output(target, order, flags)
         planned = None if order is None else PlannedJob(order, pattern, frames)
     with mistakes:
         _ask_node(job, order, flags)
     return planned
 
 
-def _request(scene: Path, flags: SubmitFlags) -> JobWish:
-    renderer = chosen_engine(click.get_current_context()) if flags.engine else engine_of(scene)
+def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
+    scene, name = target.file, target.name
+    renderer = chosen_engine(click.get_current_context())
+    if not flags.engine and (own := engine_of(scene)).name != renderer.name:
+        raise MixedEngines(file=scene, engine=own.name, other=renderer.name)
+    if (
+        flags.wait_for_files and target.scene and not name
+    ):  # the file cannot be asked whether it has other scenes
+        name = scene_job_name(scene.stem, target.scene)
     config = load_config(Paths.locate().config_file)
     wish = Wish(
         scene,
-        read_options(renderer, dict(flags.given)),
+        read_options(renderer, flags.given, target.scene),
         flags.frames,
         flags.resolution,
         Path.cwd(),
         flags.allow_missing,
         config.engines.get(renderer.name, {}),
     )
-    return JobWish(renderer, wish, flags.name, flags.terms, flags.allow_outside, config.libraries)
+    return JobWish(renderer, wish, name, flags.terms, flags.allow_outside, config.libraries)
 
 
 def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:
@@ -89,11 +135,14 @@ def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:
     return LateOrder(job)
 
 
-def _output(scene: Path, order: JobOrder | None, flags: SubmitFlags) -> tuple[OutputPattern, tuple[int, ...]]:
+def _output(
+    target: SceneTarget, order: JobOrder | None, flags: SubmitFlags
+) -> tuple[OutputPattern, tuple[int, ...]]:
     """The names of the files, and the frames to render. `order` is None if the scene could not be inspected."""
     frames = flags.frames or (1,) if order is None else order.frames
     files = () if order is None else order.files
-    pattern = parse_output(flags.output, flags.name or scene.stem, flags.formats, len(frames), files)
+    name = target.name or target.file.stem if order is None else order.name
+    pattern = parse_output(flags.output, name, flags.formats, len(frames), files)
     if not flags.detach:
         frames = frames_to_write(pattern, frames, flags.existing, () if order is None else order.beside)
         with work_folder(pattern) as work:
@@ -103,7 +152,7 @@ def _output(scene: Path, order: JobOrder | None, flags: SubmitFlags) -> tuple[Ou
 
 def _ask_node(job: JobWish | None, order: JobOrder | None, flags: SubmitFlags) -> None:
     """Have the node check the request against the nodes and jobs that it knows. If no node is running, the check happens
-    when one has started. Raises every validation error together, or NoNodeToDetach."""
+    when one has started. Raises every validation error together, NewerFormat or NoNodeToDetach."""
     # A job that waits for files may depend on jobs that are still waiting for their own.
     terms = replace(flags.terms, after=()) if flags.wait_for_files else flags.terms
     try:
@@ -116,5 +165,6 @@ def _ask_node(job: JobWish | None, order: JobOrder | None, flags: SubmitFlags) -
                 elif order is None and job and (options := job.engine.glance(job.wish)) is not None:
                     find_build(job.engine, options, (), client)
     except NoNode as error:
-        if flags.detach:
+        check_formats(Paths.locate().home)
+        if flags.detach and (flags.wait_for_files or not is_farm_member(Paths.locate())):
             raise NoNodeToDetach() from error

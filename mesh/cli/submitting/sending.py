@@ -2,60 +2,106 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import click
 
 from mesh.cli.collect import nothing_to_write
-from mesh.cli.common import connect, telling
+from mesh.cli.common import telling
 from mesh.cli.orders import JobOrder
 from mesh.cli.printed import collect_command
-from mesh.cli.solo import any_node, for_commands
+from mesh.cli.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.command import note_submitting
+from mesh.cli.submitting.farm import find_farm, hand_over
 from mesh.cli.submitting.flags import SubmitFlags
-from mesh.cli.submitting.planning import NoNodeToDetach, PlannedJob
+from mesh.cli.submitting.planning import PlannedJob
 from mesh.config.paths import Paths
 from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
-from mesh.control.errors import NoNode
-from mesh.errors import ExitCode
+from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import short
 
 
-def submit_detached(planned: PlannedJob, flags: SubmitFlags) -> None:
-    """Submit the job, print the command that collects its frames, and return without waiting."""
+class FarmUnreachable(MeshError):
+    """--detach leaves the job to the mesh, but no node is running on this machine and no other machine answers. Start this
+    machine's node with `mesh join`, which keeps the job until they are back."""
+
+    exit_code = ExitCode.NO_MESH
+
+
+def submit_detached(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> None:
+    """Submit the jobs, print the commands that collect their frames, and return without waiting for them."""
+    with any_node(Paths.locate()) as (client, temporary):
+        started_for_farm = temporary and is_farm_member(Paths.locate())
+        if started_for_farm and not find_farm(client, flags.terms.after):
+            raise FarmUnreachable()
+        for planned in jobs:
+            receipt = _send(planned.order, client)
+            stranded = temporary and not (started_for_farm and hand_over(client, receipt.job.hex()))
+            _report_detached(client, planned, receipt, flags, stranded=stranded)
+
+
+def _report_detached(
+    client: Client, planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags, *, stranded: bool
+) -> None:
+    """`stranded` means that only a temporary node has the job."""
     from mesh.cli.reports import JsonReport
 
-    order = planned.order
-    try:
-        client = connect()
-    except NoNode as error:
-        raise NoNodeToDetach() from error
-    with client:
-        receipt = _send(order, client)
-        waiting = client.job(receipt.job.hex()).status.waiting
-    name = short(receipt.job)
+    order, name = planned.order, short(receipt.job)
+    waiting = client.job(receipt.job.hex()).status.waiting
     if flags.as_json:
         JsonReport().submitted(receipt.job, receipt.durable_on, name=order.name, waiting=waiting)
         return
     if waiting:
         click.echo(f"Note: {waiting}.", err=True)
     safe = f", also stored on {' and '.join(receipt.durable_on)}" if receipt.durable_on else ""
-    ends = (
-        "The temporary node stops with the last command that uses it; resume the job then with `mesh join`. "
-        if for_commands()
-        else ""
-    )
+    ends = ""
+    if stranded:
+        ends = "The temporary node stops with the last command that uses it; resume the job then with `mesh join`. "
+    elif for_commands():
+        ends = "The other machines render it. This machine needs `mesh join` before it can fetch anything. "
     command = collect_command(name, flags.output, flags.formats, flags.look, flags.existing)
     click.echo(f"{order.name} is submitted as {name}{safe}. {ends}Fetch its frames with: {command}")
 
 
-def submit_and_follow(planned: PlannedJob, flags: SubmitFlags) -> ExitCode:
-    """Submit the frames that are needed, and wait until they are written."""
-    if not planned.frames:
-        nothing_to_write(None, planned.pattern, flags.as_json)
+def submit_and_follow(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> ExitCode:
+    """Submit the frames that are needed, and wait until they are written. All jobs render at once, and are followed in turn."""
+    for planned in jobs:
+        if not planned.frames:
+            nothing_to_write(None, planned.pattern, flags.as_json)
+    jobs = [planned for planned in jobs if planned.frames]
+    if not jobs:
         return ExitCode.DONE
     with any_node(Paths.locate()) as (client, temporary):
-        receipt = _send(planned.order.only(planned.frames), client)
-        return _follow(client, temporary, planned, receipt, flags)
+        farm = temporary and is_farm_member(Paths.locate())
+        if farm and not find_farm(client, flags.terms.after):
+            click.echo(
+                "Note: no other machine of the mesh answers. They join in when they are back.", err=True
+            )
+        receipts: list[SubmitReceipt] = []
+        code, followed = ExitCode.DONE, 0
+        try:
+            receipts.extend(_send(planned.order.only(planned.frames), client) for planned in jobs)
+            while followed < len(jobs) and code is not ExitCode.INTERRUPTED:
+                followed += 1
+                planned, receipt = jobs[followed - 1], receipts[followed - 1]
+                code = max(code, _follow(client, planned, receipt, flags, temporary=temporary, farm=farm))
+        finally:
+            for planned, receipt in list(zip(jobs, receipts, strict=False))[followed:]:
+                _report_left(planned, receipt, flags)
+        if farm and not all([hand_over(client, receipt.job.hex()) for receipt in receipts]):  # noqa: C419 - each must run
+            click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
+        return code
+
+
+def _report_left(planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags) -> None:
+    """Name a job that was submitted, but that the command ended before following."""
+    name = short(receipt.job)
+    command = collect_command(name, flags.output, flags.formats, flags.look, flags.existing)
+    click.echo(
+        f"{planned.order.name} stays submitted. Stop it with `mesh cancel {name}`, or fetch its frames with: {command}",
+        err=True,
+    )
 
 
 def _send(order: JobOrder, client: Client) -> SubmitReceipt:
@@ -68,7 +114,13 @@ def _send(order: JobOrder, client: Client) -> SubmitReceipt:
 
 
 def _follow(
-    client: Client, temporary: bool, planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags
+    client: Client,
+    planned: PlannedJob,
+    receipt: SubmitReceipt,
+    flags: SubmitFlags,
+    *,
+    temporary: bool,
+    farm: bool,
 ) -> ExitCode:
     from mesh.cli.follow import Following, follow
     from mesh.cli.reports import choose_report
@@ -86,5 +138,6 @@ def _follow(
             receipt,
             own_node=temporary,
             existing=flags.existing,
+            in_farm=farm,
         )
     )

@@ -21,6 +21,7 @@ class Blender(Engine[Options]):
     name = "blender"
     about = ".blend files, with Cycles, Eevee or Workbench"
     scenes = "Blender"
+    scene_option = "scene"
     endings = (".blend",)
     options = Options
     examples = (

@@ -13,7 +13,7 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from hashlib import blake2b
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Any
 
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
@@ -24,6 +24,7 @@ from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
 from mesh.engines.contract import Build, Needed, Plan, Wish
+from mesh.engines.job_names import default_job_name
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import counted, listed
@@ -75,7 +76,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
     notes = list(_notes(facts, missing))
-    notes += _output_notes(facts, scene, (first, last, min(frames), max(frames)))
+    name = default_job_name(scene.stem, options.scene, facts["scenes"])
+    notes += _output_notes(facts, name or scene.stem, (first, last, min(frames), max(frames)))
     if older := older_than_file(options):
         notes.append(older)
     is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
@@ -108,6 +110,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         problems=tuple(NotAsItIs(file=scene.name, reason=problem) for problem in problems),
         needs=tuple(_needs(facts, options)),
         beside=tuple(facts["beside"]),
+        name=name,
     )
 
 
@@ -149,11 +152,11 @@ def _bucket_side(about: Any, pixels: int) -> int:
     return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
 
-def movie_note(scene: str, rate: float, numbers: Sequence[int], *, has_sound: bool) -> str:
+def movie_note(job: str, rate: float, numbers: Sequence[int], *, has_sound: bool) -> str:
     """Explain how to encode the images of a file that asks for a movie. `numbers` includes the lowest and highest frame."""
-    name = shlex.quote(f"{PurePosixPath(scene).stem}.mp4")
+    name = shlex.quote(f"{job}.mp4")
     # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
-    frames = re.sub(r"[^\w.+-]+", "?", PurePosixPath(scene).stem) + ".*.png"
+    frames = re.sub(r"[^\w.+-]+", "?", job) + ".*.png"
     if all(0 <= number <= 9999 for number in numbers):
         reading = f"ffmpeg -framerate {rate:g} -pattern_type glob -i {shlex.quote(frames)}"
     else:  # ffmpeg sorts names alphabetically
@@ -253,11 +256,11 @@ def _notes(facts: Any, missing: list[str]) -> Iterator[str]:
         yield f"files that File Output nodes write to {said} are saved {where}"
 
 
-def _output_notes(facts: Any, scene: Path, frames: Sequence[int]) -> Iterator[str]:
+def _output_notes(facts: Any, job: str, frames: Sequence[int]) -> Iterator[str]:
     if facts["unsaved"]:
         yield "the file has its main output turned off, but the farm writes that image for every frame too"
     if facts["movie"]:
-        yield movie_note(scene.name, facts["movie"], frames, has_sound=facts["sound"])
+        yield movie_note(job, facts["movie"], frames, has_sound=facts["sound"])
     elif facts["unknown_format"]:
         yield "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
 

@@ -11,6 +11,7 @@ from mesh.engines.builtin.advice import advice, framed_size
 from mesh.engines.builtin.errors import BadCombination
 from mesh.engines.builtin.settings import Options, RenderSettings
 from mesh.engines.contract import Needed, Plan, Wish
+from mesh.engines.job_names import default_job_name
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.render.layers import channels_of
@@ -57,6 +58,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes=(*info.warnings, *advice(info, frames, RenderSettings.of(settled, picture))),
         problems=tuple(_problems(options, info)),
         memory=info.least_memory if info.least_memory > _EVERYBODY_HAS else 0,
+        name=default_job_name(wish.scene.stem, options.scene, info.scenes),
     )
 
 

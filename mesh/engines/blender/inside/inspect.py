@@ -62,6 +62,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "scenes": [one.name for one in bpy.data.scenes],
         "unknown_format": unknown_format,
         "unsaved": unsaved,
         "corrected": corrected or generates_mipmaps() or len(getattr(scene, "compositor_effects", ())) > 1,

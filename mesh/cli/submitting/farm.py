@@ -1,0 +1,57 @@
+"""Has the temporary node of a member find the other machines, and leave a job with them before it stops."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+
+from mesh.cli.common import telling
+from mesh.control.client import Client
+from mesh.errors import MeshError
+from mesh.model.status import ENDED, MeshStatus, NodeState, NodeStatus
+
+_FIND_SECONDS = 8.0
+"""Long enough to dial another site through a proxy."""
+_IDLE_SECONDS = 20.0
+"""How long to wait for a copy of the scene while no node reports that it is fetching one."""
+_POLL_SECONDS = 0.2
+
+
+def find_farm(client: Client, jobs: Sequence[str]) -> bool:
+    """Wait until another node answers and `jobs` are known here, or for a few seconds. Returns whether any node answers."""
+    deadline = time.monotonic() + _FIND_SECONDS
+    mesh = client.status()
+    with telling(f"Looking for the other machines of {mesh.name}."):
+        while time.monotonic() < deadline and not (
+            _others(mesh) and all(_knows(client, job) for job in jobs)
+        ):
+            mesh = client.wait_status(mesh.revision, _POLL_SECONDS)
+    return bool(_others(mesh))
+
+
+def hand_over(client: Client, job: str) -> bool:
+    """Wait until the job no longer needs this node, because other nodes have its scene or it has ended. Returns False if
+    no node takes it."""
+    deadline = time.monotonic() + _IDLE_SECONDS
+    with telling("Waiting until other machines have the scene."):
+        while True:
+            mesh, status = client.status(), client.job(job).status
+            if status.durable or status.state in ENDED:
+                return True
+            if any(node.preparing.startswith("fetching") for node in _others(mesh)):
+                deadline = time.monotonic() + _IDLE_SECONDS
+            if not _others(mesh) or time.monotonic() > deadline:
+                return False
+            client.wait_status(mesh.revision, _POLL_SECONDS)
+
+
+def _others(mesh: MeshStatus) -> list[NodeStatus]:
+    return [node for node in mesh.nodes if not node.is_me and node.state is NodeState.ALIVE]
+
+
+def _knows(client: Client, job: str) -> bool:
+    try:
+        client.job(job)
+    except MeshError:  # submitting reports it, if the job does not turn up
+        return False
+    return True

@@ -1,0 +1,51 @@
+"""Expands a command line into the jobs that it asks for: one for each file, or for each scene chosen in each file."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.engines.job_names import scene_job_name
+
+
+@dataclass(frozen=True, slots=True)
+class SceneTarget:
+    file: Path
+    scene: str = ""
+    """The scene within the file, or empty for its default."""
+    name: str = ""
+    """The job's name, or empty to let the engine choose it."""
+
+
+def scene_targets(files: Sequence[Path], scenes: Sequence[str], name: str) -> list[SceneTarget]:
+    """`name` is the user's --name. With several jobs it is a prefix, so that each job has its own name."""
+    stems = _distinct_stems(files)
+    chosen = tuple(dict.fromkeys(scenes)) or ("",)
+    targets = []
+    for file, stem in stems.items():
+        base = name if name and len(stems) == 1 else "-".join(filter(None, (name, stem)))
+        for scene in chosen:
+            if not name and stem == file.stem:
+                targets.append(SceneTarget(file, scene))
+            elif len(chosen) > 1:
+                targets.append(SceneTarget(file, scene, scene_job_name(base, scene, chosen)))
+            else:
+                targets.append(SceneTarget(file, scene, base))
+    return targets
+
+
+def _distinct_stems(files: Sequence[Path]) -> dict[Path, str]:
+    """Each file once, with its name. Files of the same name get the folders that tell them apart, as in `sh010-light`."""
+    unique: dict[Path, Path] = {}
+    for file in files:
+        unique.setdefault(Path(os.path.abspath(file)), file)
+    counts = Counter(path.stem for path in unique)
+    stems = {}
+    for path, file in unique.items():
+        alike = [other.parent for other in unique if other.stem == path.stem] if counts[path.stem] > 1 else []
+        folders = path.parent.relative_to(os.path.commonpath(alike)).parts if alike else ()
+        stems[file] = "-".join((*folders, path.stem))
+    return stems

@@ -1,0 +1,115 @@
+"""One command submits several files, or several scenes of one file, and no two jobs write the same names."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from mesh.cli.submitting.targets import scene_targets
+from mesh.control.outputs import BadOutput, Format, parse_output
+from mesh.engines.job_names import default_job_name
+from mesh.errors import ExitCode
+from tests.support.command_line import TRIANGLE
+
+pytest_plugins = ("tests.support.cli_fixtures",)
+
+
+@pytest.fixture
+def two(home):
+    """`two.gltf` has the scenes Day and Night."""
+    scenes = [{"name": name, "nodes": [0]} for name in ("Day", "Night")]
+    Path("two.gltf").write_text(json.dumps(TRIANGLE | {"scenes": scenes}))
+
+
+def frames():
+    return sorted(file.name for file in Path("renders").iterdir())
+
+
+def test_each_file_becomes_a_job_and_all_are_written(mesh, node, two):
+    outcome = mesh("submit", "triangle.gltf", "two.gltf", "./triangle.gltf", "--format", "png")
+    assert outcome.code == ExitCode.DONE, outcome.err
+    assert [request.name for request in node.requests] == ["triangle", "two"]
+    assert frames() == ["triangle.0001.png", "two.0001.png"]
+
+
+@pytest.mark.parametrize("commands", [[("Day", "Night")], [("Day",), ("Night",)]], ids=["together", "apart"])
+def test_scenes_of_one_file_get_their_own_names(mesh, node, two, commands):
+    for scenes in commands:
+        outcome = mesh("submit", "two.gltf", "--format", "png", *(f"--scene={scene}" for scene in scenes))
+        assert outcome.code == ExitCode.DONE, outcome.err
+    assert frames() == ["two-Day.0001.png", "two-Night.0001.png"]
+    assert node.requests[0].options != node.requests[1].options
+
+
+@pytest.mark.parametrize(
+    ("arguments", "words"),
+    [
+        (
+            "two.gltf --scene Day --scene Night -o out/a.####",
+            "two-Day and two-Night would both write out/a.####",
+        ),
+        ("triangle.gltf missing.gltf", "There is no scene file missing.gltf"),
+        ("triangle.gltf shot.blend", "shot.blend needs the renderer blender"),
+    ],
+)
+def test_nothing_is_submitted_unless_every_scene_can_be(mesh, node, two, arguments, words):
+    shutil.copy("two.gltf", "shot.blend")
+    outcome = mesh("submit", *arguments.split(), "--detach")
+    assert outcome.code == ExitCode.USAGE
+    assert words in outcome.err
+    assert not node.requests
+
+
+def test_an_interrupted_command_says_how_to_fetch_every_job(mesh, node, two, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr("mesh.cli.follow._run", interrupt)
+        outcome = mesh("submit", "triangle.gltf", "two.gltf")
+    assert outcome.code == ExitCode.INTERRUPTED
+    assert "keeps running" in outcome.out + outcome.err
+    left = next(line for line in outcome.err.splitlines() if line.startswith("two stays submitted"))
+    assert mesh(*left.rpartition("with: mesh ")[2].split()).code == ExitCode.DONE
+    assert mesh(*left.split("`")[1].split()[1:]).code == ExitCode.DONE
+    assert len(frames()) == 2
+
+
+@pytest.mark.parametrize(
+    ("paths", "scenes", "name", "names"),
+    [
+        ("a.blend", (), "mine", ["mine"]),
+        ("a.blend", ("Day",), "mine", ["mine"]),
+        ("a.blend b.blend", (), "v2", ["v2-a", "v2-b"]),
+        ("a.blend", ("Day", "Night", "Day"), "v2", ["v2-Day", "v2-Night"]),
+        ("ep1/sh1/light.blend ep1/sh2/light.blend b.blend", (), "", ["sh1-light", "sh2-light", ""]),
+    ],
+)
+def test_the_jobs_of_one_command_have_different_names(paths, scenes, name, names):
+    targets = scene_targets([Path(path) for path in paths.split()], scenes, name)
+    assert [target.name for target in targets] == names
+
+
+def test_scene_names_that_look_alike_as_file_names_stay_apart():
+    scenes = ("a/b", "A b", "Küche")
+    assert [default_job_name("s", one, scenes) for one in scenes] == ["s-a_b-1", "s-A_b-2", "s-Küche"]
+    assert default_job_name("s", "Scene", ("Scene",)) == default_job_name("s", "", scenes) == ""
+    assert len(default_job_name("s" * 100, "Küche", scenes)) == 100
+
+
+@pytest.mark.parametrize("options", [(), ("--detach",)])
+def test_a_data_folder_of_a_newer_release_is_refused_and_left_alone(mesh, home, options):
+    home.home.mkdir()
+    (home.home / "formats.json").write_text('{"release": "9.0", "formats": {"records": 99}}')
+    outcome = mesh("submit", "triangle.gltf", *options)
+    assert outcome.code == ExitCode.REFUSED
+    assert "written by a newer release" in outcome.err
+    assert [file.name for file in home.home.iterdir()] == ["formats.json"]
+
+
+def test_format_is_named_as_the_error_if_the_renderer_writes_its_own_files():
+    with pytest.raises(BadOutput, match=r"^The renderer writes \.png itself, so --format has no effect\."):
+        parse_output("renders", "shot", (Format.EXR,), 1, ("*.png",))
