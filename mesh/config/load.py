@@ -138,7 +138,8 @@ def _read_setting(into: dict[str, Any], known: Field[Any], value: object, name: 
     try:
         into[known.name] = known.metadata["read"](value)
     except ValueError as error:
-        report.error(name, f"it is {_shown(value)}", f"Allowed: {error}.")
+        shown = "not valid" if known.metadata.get("secret") else _shown(value)
+        report.error(name, f"it is {shown}", f"Allowed: {error}.")
 
 
 def _shown(value: object) -> str:

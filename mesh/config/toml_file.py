@@ -17,6 +17,8 @@ from typing import Any
 import mesh
 
 _LOGIN = re.compile(r"[^\s/\"']*:(?!//)[^\s]*@|(?<=//)[^/@]*@")
+_URL_TOKENS = re.compile(r"""(\bhttp://[^\s/?"']*[/?]|\b(?!http:)\w{1,32}://)[^\s"']+""")
+"""The part of a URL that may hold a token. Notification services also put them where a host would be."""
 _SINCE = re.compile(r"^[ \t]*#\[since (\d{1,9}(?:\.\d{1,9})*)\]", re.MULTILINE)
 _WINDOWS_PATH = r'(?:[A-Za-z]:|\\\\[\w.-]+)\\(?!\\)[^"\n]*'
 # Comments and valid strings are matched whole, so that nothing inside them is changed.
@@ -42,8 +44,8 @@ class BadToml(ValueError):
 
 
 def without_passwords(text: str) -> str:
-    """Hide the logins in URLs, for text that an error repeats."""
-    return _LOGIN.sub("…@", text)
+    """Hide the logins and tokens in URLs, for text that an error repeats."""
+    return _URL_TOKENS.sub(r"\1…", _LOGIN.sub("…@", text))
 
 
 def parse_toml(data: bytes, warn: Callable[[str], None]) -> dict[str, Any]:

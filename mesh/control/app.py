@@ -86,6 +86,8 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
         if route.answer is BYTES:
             chunks = cast(AsyncGenerator[bytes, None], answer)
             return _Bytes(await anext(chunks, b""), chunks)  # an error of the first is still a refusal
+        if route.media_type:
+            return Response(answer, media_type=route.media_type)
         return JSONResponse(to_json(answer))
 
     return StarletteRoute(route.path, endpoint, methods=[route.method])

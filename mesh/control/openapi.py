@@ -61,13 +61,14 @@ def document() -> Json:
 
 
 def _operation(route: Route, components: dict[str, Json]) -> Json:
+    answer = {route.media_type: {}} if route.media_type else _content(route.answer, components)
     operation: dict[str, Json] = {
         "summary": route.about,
         "operationId": route.operation,
         "parameters": [_path(name) for name in re.findall(r"\{(\w+)\}", route.path)]
         + [_query(query) for query in route.query],
         "responses": {
-            "200": {"description": "The request succeeded.", "content": _content(route.answer, components)},
+            "200": {"description": "The request succeeded.", "content": answer},
             "default": {
                 "description": "The request was refused.",
                 "content": _content(ErrorAnswer, components),

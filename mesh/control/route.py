@@ -38,3 +38,5 @@ class Route:
     body: Any = None
     legacy_body: Any = None
     """The body's form in release b57ee70, which has `settings` in place of `options`."""
+    media_type: str = ""
+    """If set, the handler returns text of this type instead of a dataclass."""

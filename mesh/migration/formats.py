@@ -43,6 +43,7 @@ PARTS: Mapping[str, Part] = {
     "records": Part(2, ("records.sqlite*",)),
     "blocks": Part(2, ("blocks/**/*",)),
     "orders": Part(2, ("orders",)),
+    "journal": Part(2, ("journal.sqlite*",)),
     "boot": Part(2, ("boot",)),
     "runtime": Part(2, ("lock", "commands", "control/*", "control.*", "spool/*", "logs/*")),
     "engines": Part(2, ("engines/*", "kernels/*")),

@@ -41,6 +41,8 @@ class Feature(IntEnum):
     """The node obeys and replicates signed orders to machines (`mesh/orders`)."""
     DELIVERY = 1 << 8
     """The node knows which frames of a job are delivered, and how long the job took. No job needs this."""
+    JOURNAL = 1 << 9
+    """The node replicates alerts and history (`mesh/journal`), and answers `mesh doctor`. No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -10,8 +10,8 @@ import logging
 import random
 import secrets
 import time
-from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager, ExitStack
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack
 from functools import partial
 from itertools import count
 
@@ -122,7 +122,12 @@ class Node:
         self.config = config
         self.paths = paths
         self.me = identity.node_id
+        self.boot = boot
         self.stopping = trio.Event()
+        self.listeners: list[Callable[[object], None]] = []
+        """Called with every event that the node is fed, and with every notification of its state machines."""
+        self.before_leaving: list[Callable[[], Awaitable[None]]] = []
+        """Awaited before the node stops in order."""
         self.revision = Revision()
         self.blob_waiters = BlobWaiters(self.feed)
         advertised_address = AdvertisedAddress(
@@ -446,8 +451,14 @@ class Node:
     async def leave(self) -> None:
         """Hand back unfinished work, announce the departure, and stop."""
         self.feed(sched.Leave())
+        await self.wind_down()
         self.feed(gossip.Leave())
         await self.stopping.wait()
+
+    async def wind_down(self) -> None:
+        """Let the services that run beside the node complete what they have begun."""
+        for finish in self.before_leaving:
+            await finish()
 
     # --- events in, effects out -----------------------------------------------------------------------
 
@@ -462,6 +473,19 @@ class Node:
         for effect in effects:
             with self._internal_errors.survived(effect):
                 self._dispatcher.carry_out(effect)
+        self._tell_listeners(event.events if isinstance(event, Together) else (event,))
+
+    def _tell_listeners(self, events: Sequence[object]) -> None:
+        for event in events:
+            try:
+                for listener in self.listeners:
+                    listener(event)
+            except Exception as error:  # noqa: BLE001 - any bug must cost only this event
+                self._survive(error, event)
+
+    def survived(self, of: object) -> AbstractContextManager[None]:
+        """Report an exception in the block as an internal error, and continue."""
+        return self._internal_errors.survived(of)
 
     def _survive(self, error: Exception, of: object) -> None:
         self._internal_errors.survive(error, of)
@@ -473,6 +497,7 @@ class Node:
         self._announcer.offer(engines)
 
     def _notice(self, news: object) -> None:
+        self._tell_listeners((news,))
         match news:
             case BlobReady() | BlobFailed():
                 self.blob_waiters.settle(news)

@@ -8,6 +8,7 @@ ones go to the end of a range.
 120-129  roster        mesh/wire/roster.py
 130-139  relays        mesh/wire/relays.py
 160-169  orders        mesh/wire/orders.py
+170-179  journal       mesh/wire/journal.py
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_MESSAGES
 from mesh.wire.codec import Codec
 from mesh.wire.gossip import GOSSIP_MESSAGES
+from mesh.wire.journal import DOCTOR_MESSAGES, JOURNAL_MESSAGES
 from mesh.wire.orders import ORDER_MESSAGES
 from mesh.wire.relays import RELAY_MESSAGES
 from mesh.wire.roster import ROSTER_MESSAGES
@@ -37,6 +39,8 @@ MESSAGES: dict[int, type[Message]] = {
     **ROSTER_MESSAGES,
     **RELAY_MESSAGES,
     **ORDER_MESSAGES,
+    **JOURNAL_MESSAGES,
+    **DOCTOR_MESSAGES,
 }
 
 _CODEC = Codec(MESSAGES)

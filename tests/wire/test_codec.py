@@ -355,6 +355,8 @@ def test_every_registered_number_lies_in_the_range_of_its_module() -> None:
         "admission": (100, 119),
         "roster": (120, 129),
         "relays": (130, 139),
+        "orders": (160, 169),
+        "journal": (170, 179),
     }
     ranges |= dict.fromkeys(("jobs", "ledger", "stealing", "copies", "trust"), (40, 79))
     for number, cls in MESSAGES.items():
