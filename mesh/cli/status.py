@@ -33,8 +33,9 @@ _RARELY = 20.0
 def status(once: bool, as_json: bool, follow: bool) -> None:
     """Show a live view of nodes, jobs and events.
 
-    The view shows what each node is rendering, each job's progress and remaining time, and the latest events. Press Ctrl-C
-    to exit; rendering continues.
+    The view shows what each node is rendering, each job's progress and remaining time, and the latest events. Select a
+    machine or a job with the arrow keys; the last line lists the keys that manage it. Press q or Ctrl-C to exit; rendering
+    continues.
 
     \b
     Examples:
@@ -56,7 +57,7 @@ def status(once: bool, as_json: bool, follow: bool) -> None:
             return
         from rich.console import Console
 
-        from mesh.ui.status_view import WIDE, print_once, watch
+        from mesh.ui.status_view import WIDE, print_once
 
         console = Console()
         if not console.is_terminal and not os.environ.get("COLUMNS"):
@@ -64,7 +65,10 @@ def status(once: bool, as_json: bool, follow: bool) -> None:
         if once or not console.is_terminal:
             print_once(console, client.status())
         else:
-            watch(console, _statuses(client))
+            from mesh.ui.status_screen import watch
+
+            # The view may end during a long poll, so that has a connection of its own.
+            watch(console, _statuses(connect()), connect)
 
 
 def _statuses(client: Client, seconds: float = _REFRESH) -> Iterator[MeshStatus]:

@@ -177,11 +177,11 @@ class LocalOrders:
         if self.ending is not None:
             hold = Hold.STOPPING if self.ending.kind is OrderKind.STOP else Hold.RESTARTING
             yield HoldChanged(hold, interrupt=PROCESS in self._interrupting)
-        if self.drained:
-            yield HoldChanged(Hold.DRAINED, interrupt=WORK in self._interrupting)
         busy = self._in_effect(OWNER, OrderKind.BUSY)
         if busy is not None and not 0 < busy.until_ms <= unix_ms:
             yield HoldChanged(Hold.BUSY, busy.until_ms, busy.now)
+        if self.drained:
+            yield HoldChanged(Hold.DRAINED, interrupt=WORK in self._interrupting)
         if machine.schedule is not None and not machine.schedule.covers(unix_ms / 1000, self._zone):
             if not self._opens[0] <= unix_ms < self._opens[1]:
                 self._opens = (

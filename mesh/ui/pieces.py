@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from rich.console import Console
+from rich.table import Table
 from rich.text import Text
 
 from mesh.model.status import ActivityStatus, EventStatus, JobState, NodeState, NodeStatus
@@ -41,6 +42,30 @@ def write_trimmed(console: Console, shown: str) -> None:
     """Write text without trailing spaces, which get in the way when output is saved or searched."""
     lines = [line.rstrip() for line in shown.splitlines()]
     console.file.write("\n".join(lines).rstrip() + "\n")
+
+
+def widened(table: Table, width: int) -> Table:
+    """Let a table use up to `width` cells before it truncates. Spare cells go to the columns with a maximum width."""
+    needs = [max(Text(str(cell)).cell_len for cell in (one.header, *one.cells)) for one in table.columns]
+    gaps = len(needs) + 1
+    spare = (
+        width
+        - gaps
+        - sum(min(need, one.max_width or need) for need, one in zip(needs, table.columns, strict=True))
+    )
+    for need, column in zip(needs, table.columns, strict=True):
+        if column.max_width is not None:
+            extra = max(0, min(spare, need - column.max_width))
+            column.max_width += extra
+            spare -= extra
+    table.width = min(width, max(table.width or 0, gaps + sum(needs)))
+    return table
+
+
+def window(ids: Sequence[str], count: int, selected: str) -> slice:
+    """Return the first `count` rows, scrolled far enough to include the selected one."""
+    start = max(0, ids.index(selected) + 1 - count) if selected in ids else 0
+    return slice(start, start + count)
 
 
 def node_dot(state: NodeState) -> Text:

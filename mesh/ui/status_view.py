@@ -1,16 +1,15 @@
 """The live view of the whole mesh, drawn from one MeshStatus: header, nodes, jobs, recent events.
 
-Rendering is pure: the same status, width and height give the same picture. `watch` is the loop around it.
+Rendering is pure: the same status, width and height give the same picture. `status_screen.py` is the loop around it.
 """
 
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from rich.console import Console, Group, RenderableType
-from rich.live import Live
 from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
@@ -32,6 +31,8 @@ from mesh.ui.pieces import (
     bar,
     event_line,
     node_dot,
+    widened,
+    window,
     write_trimmed,
 )
 
@@ -40,7 +41,7 @@ WIDE = 120
 _WIDEST = 140
 """From this width, it also shows how many nodes are working on each job."""
 _ENOUGH = 160
-"""The maximum width. Beyond it, a bar would be too far from its label."""
+"""Tables are wider than this only if their text needs it, so that a bar stays near its label."""
 _NARROW = 60
 """Below this width, bars, loads and counts are dropped to leave space for names."""
 _REASONS = 3
@@ -54,13 +55,14 @@ _EVENTS = 4
 """The number of lines reserved for events."""
 
 
-def render_status(status: MeshStatus, width: int, height: int | None = None) -> RenderableType:
+def render_status(
+    status: MeshStatus, width: int, height: int | None = None, selected: str = ""
+) -> RenderableType:
     """The whole view for a terminal of `width` columns; with `height`, cut to fit into so many lines, the
-    busiest nodes and newest jobs first. Without, everything is shown."""
-    width = min(width, _ENOUGH)
+    busiest nodes and newest jobs first. Without, everything is shown. `selected` is the id of the highlighted row."""
     nodes = _by_interest(status.nodes)
     sites = _sites(status.nodes, width)
-    jobs, events = sorted(status.jobs, key=lambda job: job.state in ENDED), list(status.events)
+    jobs, events = _listed_jobs(status), list(status.events)
     reasons = _reasons(jobs, width, None if height is None else max(_REASONS, height // 8))
     key_trouble = [node.key_trouble for node in nodes if node.key_trouble][
         : None if height is None else _EXPIRING
@@ -84,14 +86,15 @@ def render_status(status: MeshStatus, width: int, height: int | None = None) -> 
         shown_jobs = min(len(jobs), max(1, room // 3))
         shown_nodes = min(len(nodes), max(1, room - shown_jobs))
         shown_jobs = min(len(jobs), max(1, room - shown_nodes))
-        nodes, jobs = nodes[:shown_nodes], jobs[:shown_jobs]
+        nodes = nodes[window([node.node for node in nodes], shown_nodes, selected)]
+        jobs = jobs[window([job.job for job in jobs], shown_jobs, selected)]
         left = room - shown_nodes - shown_jobs + min(len(events), _EVENTS)
         events = events[-max(1, left) :]
     parts: list[RenderableType] = [
         _header(status, width),
         *sites,
         Text(),
-        nodes_table(nodes, width, hidden=len(status.nodes) - len(nodes)),
+        nodes_table(nodes, width, hidden=len(status.nodes) - len(nodes), selected=selected),
         *(Text(f" {verdict}.", "red") for node in nodes for verdict in node.distrusted),
         *(Text(f" {sentence}.", "yellow") for sentence in key_trouble),
         *(Text(f" {line}", "yellow") for line in alone),
@@ -99,7 +102,7 @@ def render_status(status: MeshStatus, width: int, height: int | None = None) -> 
     ]
     if jobs:
         parts += [
-            jobs_table(jobs, width, hidden=len(status.jobs) - len(jobs)),
+            jobs_table(jobs, width, hidden=len(status.jobs) - len(jobs), selected=selected),
             *(Text(f" {line}", "yellow", no_wrap=True, overflow="ellipsis") for line in reasons),
             Text(),
         ]
@@ -108,6 +111,15 @@ def render_status(status: MeshStatus, width: int, height: int | None = None) -> 
     if events:
         parts.append(Padding(Group(*(event_line(event) for event in events)), (0, 1)))
     return Group(*parts)
+
+
+def rows_of(status: MeshStatus) -> list[NodeStatus | JobStatus]:
+    """Return the rows that can be selected, in the order of the view."""
+    return [*_by_interest(status.nodes), *_listed_jobs(status)]
+
+
+def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
+    return sorted(status.jobs, key=lambda job: job.state in ENDED)
 
 
 def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[str]:
@@ -182,11 +194,18 @@ def _header(status: MeshStatus, width: int) -> RenderableType:
 
 def _table(width: int) -> Table:
     return Table(
-        box=None, width=width, padding=(0, 1), header_style=QUIET, collapse_padding=True, pad_edge=True
+        box=None,
+        width=min(width, _ENOUGH),
+        padding=(0, 1),
+        header_style=QUIET,
+        collapse_padding=True,
+        pad_edge=True,
     )
 
 
-def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> RenderableType:
+def nodes_table(
+    nodes: Sequence[NodeStatus], width: int, hidden: int = 0, selected: str = ""
+) -> RenderableType:
     """The table of nodes and what each is rendering."""
     wide, narrow = width >= WIDE, width < _NARROW
     with_sites = wide or (not narrow and len({node.site for node in nodes}) > 1)
@@ -224,11 +243,11 @@ def nodes_table(nodes: Sequence[NodeStatus], width: int, hidden: int = 0) -> Ren
         else:
             load = Text("") if gone else bar(node.load, 8 if wide else 5, "green")
             cells += [load, *doing, str(node.frames_done)]
-        table.add_row(*cells)
-    return _with_rest(table, hidden, "node")
+        table.add_row(*cells, style="reverse" if node.node == selected else None)
+    return _with_rest(widened(table, width), hidden, "node")
 
 
-def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0) -> RenderableType:
+def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected: str = "") -> RenderableType:
     """The table of jobs and their progress."""
     wide, narrow = width >= WIDE, width < _NARROW
     table = _table(width)
@@ -264,8 +283,8 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0) -> Render
         else:
             done = Text.assemble(bar(job.fraction, 20 if wide else 12, style), " ", percent(job.fraction))
             cells += [done, frames, duration(job.eta_seconds)]
-        table.add_row(*cells)
-    return _with_rest(table, hidden, "job")
+        table.add_row(*cells, style="reverse" if job.job == selected else None)
+    return _with_rest(widened(table, width), hidden, "job")
 
 
 def _with_rest(table: Table, hidden: int, word: str) -> RenderableType:
@@ -290,13 +309,3 @@ def print_once(console: Console, status: MeshStatus) -> None:
         for event in status.events[-_PRINTED_EVENTS:]:
             console.print(Text.assemble(" ", event_line(event)), soft_wrap=True)
     write_trimmed(console, shown.get())
-
-
-def watch(console: Console, statuses: Iterator[MeshStatus]) -> None:
-    """Draw each status in place of the one before, until there is none or Ctrl-C."""
-    with Live(console=console, screen=True, auto_refresh=False) as live:
-        try:
-            for status in statuses:
-                live.update(render_status(status, console.width, console.height), refresh=True)
-        except KeyboardInterrupt:
-            return

@@ -41,8 +41,10 @@ def test_an_admin_drains_configures_restarts_and_stops_another_machine(tmp_path,
             assert until(admin, "grace", lambda node: node.hold == "drained").activities
             assert "until you run `mesh free`" in grace.does("mesh busy")
             wait_until(lambda: not process.children(), lambda: f"renderers remain: {process.children()}")
-            waiting = wait_for(admin, lambda status: "grace is" in status.jobs[0].waiting).jobs[0].waiting
-            assert "grace is drained until resumed" in waiting
+            waiting = (
+                wait_for(admin, lambda status: "grace is busy" in status.jobs[0].waiting).jobs[0].waiting
+            )
+            assert "grace is busy until its user frees it" in waiting
             ada.does(drained.proposed("machine resume"))
             assert until(admin, "grace", lambda node: node.hold == "busy").engines
 

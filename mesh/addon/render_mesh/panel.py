@@ -8,7 +8,7 @@ from itertools import zip_longest
 
 import bpy
 
-from . import autostart_switch, edits, session
+from . import autostart_switch, busy_switch, edits, session
 from .settings import checkbox
 from .words import (
     SETTINGS,
@@ -63,6 +63,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         column = layout.column()
         column.prop(context.scene.render_mesh, "wait")
         column.operator("render_mesh.show", icon="IMAGE_DATA")
+        busy_switch.draw(layout)
         if mesh.word:
             _write(context, layout, mesh.word, icon="INFO")
         for sending in mesh.sent:

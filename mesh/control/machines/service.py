@@ -190,6 +190,7 @@ class MachineService:
         profile, member = machine.profile or MachineProfile(), machine.member
         if machine.online and member is not None:
             state = hold_text(member.meta.hold, member.meta.hold_until_ms, _now_ms()) or "available"
+            state += ", drained" * (profile.drained and member.meta.hold != Hold.DRAINED)
         elif member is not None and member.out_of_reach:
             state = "out of reach"
         else:

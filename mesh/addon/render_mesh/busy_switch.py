@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The checkbox "Render for the Farm", which does what `mesh busy` and `mesh free` do."""
+
+import bpy
+
+from . import session
+
+
+def _this_machine():
+    """Return this machine's entry in the status, or None if it never renders or its release has no such switch."""
+    status = session.session.farm.status
+    me = next((node for node in status["nodes"] if node["is_me"]), None) if status else None
+    return me if me and me["engines"] and "hold" in me else None
+
+
+def draw(layout):
+    me = _this_machine()
+    if me is None:
+        return
+    busy = me["hold"] == "busy"
+    row = layout.row()
+    row.alignment = "LEFT"
+    row.operator("render_mesh.busy", icon="CHECKBOX_DEHLT" if busy else "CHECKBOX_HLT", emboss=False)
+    if me["hold"] and (not busy or me["hold_until_ms"]):
+        layout.label(text=me["hold_text"][0].upper() + me["hold_text"][1:], icon="PAUSE")
+
+
+class RENDER_MESH_OT_busy(bpy.types.Operator):
+    """Let the farm render on this machine. If you turn this off, other machines take over its work at once"""
+
+    bl_idname = "render_mesh.busy"
+    bl_label = "Render for the Farm"
+
+    @classmethod
+    def poll(cls, _context):
+        return _this_machine() is not None
+
+    def execute(self, _context):
+        if _this_machine()["hold"] == "busy":
+            session.session.ask("free", "/v1/free")
+        else:
+            session.session.ask("busy", "/v1/busy", {})
+        return {"FINISHED"}
+
+
+def register():
+    bpy.utils.register_class(RENDER_MESH_OT_busy)
+
+
+def unregister():
+    bpy.utils.unregister_class(RENDER_MESH_OT_busy)
