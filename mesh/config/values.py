@@ -98,6 +98,14 @@ def tuple_of(read_one: Reader) -> Reader:
     return read
 
 
+def command(value: object) -> str | tuple[str, ...]:
+    """Read a line for the shell, or a list of a program and its arguments."""
+    words = value if isinstance(value, list) else [value]
+    if not all(isinstance(word, str) and "\0" not in word for word in words):
+        raise ValueError("a shell command, or a list of a program and its arguments")
+    return value.strip() if isinstance(value, str) else tuple(words)
+
+
 def tables(value: object) -> Mapping[str, Mapping[str, object]]:
     if not isinstance(value, dict) or not all(isinstance(table, dict) for table in value.values()):
         raise ValueError("a table for each engine, such as [engines.blender]")

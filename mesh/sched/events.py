@@ -38,6 +38,8 @@ class PeerInfo:
     features: int = SUPPORTED
     held: bool = False
     """It starts no rendering for now (`mesh.model.machines.Hold`)."""
+    temporary: bool = False
+    """It is a cloud machine, whose disk goes away with it."""
 
 
 @dataclass(frozen=True, slots=True)

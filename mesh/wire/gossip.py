@@ -116,6 +116,10 @@ class Meta:
     """Why it starts no rendering: a `Hold`, or a later release's reason."""
     hold_until_ms: Time = added(0)
     """When the hold ends by itself, or 0."""
+    temporary: bool = added(False)
+    """It is a cloud machine, whose disk goes away with it."""
+    cloud_pool: Annotated[int, Range(0, 65535)] = added(0)
+    """The cloud machines that it can start, as `CloudConfig.pool`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -119,7 +119,7 @@ def test_flags_go_before_the_file_and_none_is_no_flag(tmp_path: Path) -> None:
         ("[listen]\nport = true", "listen.port", "a whole number"),
         ("relay = 'never'", "relay", "It belongs under [site]."),
         ("[site]\nmax_rate = 3", "site.max_rate", "It belongs under [[site.links]]."),
-        ("site = 'paris'", "site", "Write [site], and under it path, relay, links."),
+        ("site = 'paris'", "site", "Write [site], and under it path, relay, links, cloud."),
         ("listen = 3", "listen", "Write [listen]"),
         ("name = 'two words'", "name", "letters, digits"),
         ("headless = 'yes'", "headless", "true or false"),

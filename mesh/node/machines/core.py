@@ -328,6 +328,7 @@ class NodeCore:
             meta.stage == Stage.FULL,
             meta.features,
             bool(meta.hold),
+            meta.temporary,
         )
         dialled = meta.outside != sites.NOWHERE
         self._inbox.append((MachineKind.BLOCKS, blocks.PeerAt(node, meta.site, dialled)))

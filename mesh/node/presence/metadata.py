@@ -142,6 +142,8 @@ class NodeMetadata:
             gets_out=self._reach.gets_out,
             features=SUPPORTED,
             release=__version__,
+            temporary=config.site.cloud.temporary,
+            cloud_pool=config.site.cloud.pool,
             hold=self.hold.hold.value,
             hold_until_ms=self.hold.until_ms,
         )

@@ -76,6 +76,14 @@ class Peers:
     def nodes(self) -> list[NodeId]:
         return list(self._order)
 
+    def is_temporary(self, node: NodeId) -> bool:
+        info = self._infos.get(node)
+        return info is not None and info.temporary
+
+    def lasting(self, nodes: Iterable[NodeId]) -> list[NodeId]:
+        """The nodes that are not cloud machines. Those stop at about the same time, so they are no backup for each other."""
+        return [node for node in nodes if not self.is_temporary(node)]
+
     def infos(self) -> Iterable[PeerInfo]:
         return self._infos.values()
 

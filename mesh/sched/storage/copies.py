@@ -211,7 +211,7 @@ class Copies:
         if job.submitter not in not_these and core.here(job.submitter):
             return job.submitter
         free = [node for node in core.possible_holders(job) if node not in not_these and core.here(node)]
-        chosen = rendezvous(pixels, free, 1)
+        chosen = rendezvous(pixels, core.peers.lasting(free) or free, 1)
         return chosen[0] if chosen else None
 
     # --- the copier's side --------------------------------------------------------------------------
@@ -335,7 +335,12 @@ class Copies:
         return tuple(sorted(filter(self._core.here, job.stored.copies[pixels].others)))
 
     def _has_other(self, job: Job, pixels: Digest) -> bool:
-        return any(map(self._core.here, job.stored.copies[pixels].others))
+        """Whether another live node holds the pixels. Cloud machines count only if no other node could."""
+        core = self._core
+        others = list(filter(core.here, job.stored.copies[pixels].others))
+        if not others or core.peers.lasting(others):
+            return bool(others)
+        return not any(map(core.here, core.peers.lasting(core.possible_holders(job))))
 
 
 def _unit_key(record: StoredRecord) -> str:

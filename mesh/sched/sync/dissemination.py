@@ -261,4 +261,10 @@ class Dissemination:
         if len(chosen) < count:
             free = [node for node in core.peers.nodes() if node not in chosen and core.may_keep(job, node)]
             chosen += rendezvous(job.id, free, count - len(chosen))
-        return chosen[: max(count, 1)]
+        chosen = chosen[: max(count, 1)]
+        if len(chosen) > 1 and not core.peers.lasting(node for node in chosen if node != core.me):
+            free = core.peers.lasting(node for node in core.peers.nodes() if core.may_keep(job, node))
+            if free:  # or the ledger would end with the cloud machines
+                chosen.remove(next(node for node in reversed(chosen) if node != core.me))
+                chosen += rendezvous(job.id, free, 1)
+        return chosen

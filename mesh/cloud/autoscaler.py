@@ -1,0 +1,233 @@
+"""Starts cloud machines for waiting work, and stops every machine that has left, is lost or never joined.
+
+A pool has a fixed set of names, and the owner's stop command must succeed for a machine that does not exist. A node that takes
+over therefore needs nothing from its predecessor: it stops every name that has no running node. A name is started again only
+after a successful stop, so the pool never exceeds its maximum.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import Enum
+
+from mesh.cloud.demand import Demand, more_machines
+from mesh.model.ids import JobId
+
+SETTLE_SECONDS = 5.0
+"""How long a node that takes over listens to gossip before it stops names that it has not heard."""
+STOP_RETRY_SECONDS = 60.0
+FIRST_BACKOFF, MAX_BACKOFF = 300.0, 6 * 3600.0
+"""The pause after a machine fails to start or to join. It doubles with each failure in a row."""
+
+
+class Sighting(Enum):
+    """What gossip says about the node with a machine's name."""
+
+    IDLE = "idle"
+    WORKING = "working"
+    LEFT = "left"
+
+
+@dataclass(frozen=True, slots=True)
+class PoolSurvey:
+    """The state of the farm. It is sent every few seconds, and takes the place of timers."""
+
+    is_leader: bool
+    demands: tuple[Demand, ...] = ()
+    local: int = 0
+    """How many machines outside the pool are rendering."""
+    seen: Mapping[str, Sighting] = field(default_factory=dict)
+    productive: frozenset[str] = frozenset()
+    """The machines that have finished some work."""
+    believed_running: frozenset[str] = frozenset()
+    """The machines whose start is in the history, but not their stop. They may still be booting."""
+
+
+@dataclass(frozen=True, slots=True)
+class PoolCommandEnded:
+    name: str
+    succeeded: bool
+
+
+@dataclass(frozen=True, slots=True)
+class StartMachine:
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class StopMachine:
+    name: str
+    problem: str = ""
+    """What went wrong, if the machine did not leave in order."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobsPassedOver:
+    """A machine rendered nothing of the jobs that it was started for, so no more are started for them."""
+
+    name: str
+    jobs: tuple[JobId, ...]
+
+
+class SlotState(Enum):
+    UNKNOWN = "unknown"
+    OFF = "off"
+    STARTING = "starting"
+    BOOTING = "booting"
+    UP = "up"
+    STOPPING = "stopping"
+
+
+_NEXT = {
+    SlotState.UNKNOWN: (SlotState.UP, SlotState.STOPPING),
+    SlotState.OFF: (SlotState.UNKNOWN, SlotState.STARTING, SlotState.UP),
+    SlotState.STARTING: (SlotState.BOOTING, SlotState.STOPPING),
+    SlotState.BOOTING: (SlotState.UNKNOWN, SlotState.UP, SlotState.STOPPING),
+    SlotState.UP: (SlotState.UNKNOWN, SlotState.STOPPING),
+    SlotState.STOPPING: (SlotState.UNKNOWN, SlotState.OFF),
+}
+_IN_COMMAND = (SlotState.STARTING, SlotState.STOPPING)
+_RUNNING = (SlotState.STARTING, SlotState.BOOTING, SlotState.UP)
+
+
+@dataclass(slots=True)
+class _Slot:
+    state: SlotState = SlotState.UNKNOWN
+    since: float = 0.0
+    not_before: float = 0.0
+    """When a failed stop is tried again."""
+    seen_at: float = 0.0
+    worked_at: float = 0.0
+    started_for: tuple[JobId, ...] = ()
+    """The jobs that were waiting at its start. It is emptied when the machine finishes some work."""
+
+    def become(self, state: SlotState, now: float) -> None:
+        assert state in _NEXT[self.state], f"{self.state} cannot become {state}"
+        self.state, self.since = state, now
+
+
+class Autoscaler:
+    def __init__(self, names: tuple[str, ...], *, period: float, patience: float) -> None:
+        """`period` is the billing period, and `patience` how long a machine may take to join, or stay unreachable."""
+        self._slots = {name: _Slot() for name in names}
+        self._period = period
+        self._patience = patience
+        self._is_leader = False
+        self._boot = 0.0
+        self._backoff = 0.0
+        self._paused_until = 0.0
+        self._passed_over: set[JobId] = set()
+
+    def handle(self, event: PoolSurvey | PoolCommandEnded, now: float) -> list[object]:
+        if isinstance(event, PoolCommandEnded):
+            return self._on_ended(event, now)
+        if event.is_leader and not self._is_leader:
+            self._take_over(now)
+        self._is_leader = event.is_leader
+        if not event.is_leader:
+            return []
+        effects = [effect for name in self._slots for effect in self._check(name, event, now)]
+        return effects + self._start_more(event, now)
+
+    def _take_over(self, now: float) -> None:
+        for slot in self._slots.values():
+            if slot.state is SlotState.UNKNOWN:
+                slot.since = now
+            elif slot.state not in _IN_COMMAND:
+                slot.become(SlotState.UNKNOWN, now)
+
+    def _on_ended(self, ended: PoolCommandEnded, now: float) -> list[object]:
+        slot = self._slots[ended.name]
+        if slot.state is SlotState.STOPPING:
+            slot.become(SlotState.OFF if ended.succeeded else SlotState.UNKNOWN, now)
+            slot.not_before = 0.0 if ended.succeeded else now + STOP_RETRY_SECONDS
+        elif ended.succeeded:
+            slot.become(SlotState.BOOTING, slot.since)
+        else:  # the command may have created the machine before it failed
+            self._back_off(now)
+            return self._stop(ended.name, now)
+        return []
+
+    def _check(self, name: str, survey: PoolSurvey, now: float) -> list[object]:
+        slot, seen = self._slots[name], survey.seen.get(name)
+        if slot.state in _IN_COMMAND:
+            return []
+        if seen in (Sighting.IDLE, Sighting.WORKING):
+            return self._check_present(name, seen, survey, now)
+        match slot.state:
+            case SlotState.UNKNOWN:
+                may_boot = name in survey.believed_running and seen is not Sighting.LEFT
+                wait = self._patience if may_boot else SETTLE_SECONDS
+                if now >= (slot.not_before or slot.since + wait):
+                    return self._stop(name, now)
+            case SlotState.BOOTING if now - slot.since >= self._patience:
+                self._back_off(now)
+                return self._stop(name, now, "it did not join in time")
+            case SlotState.UP if seen is Sighting.LEFT:
+                return self._pass_over(name, survey) + self._stop(name, now)
+            case SlotState.UP if now - slot.seen_at >= self._patience:
+                return self._stop(name, now, "it is unreachable")
+        return []
+
+    def _check_present(self, name: str, seen: Sighting, survey: PoolSurvey, now: float) -> list[object]:
+        slot = self._slots[name]
+        if slot.state is SlotState.OFF and now - slot.since < self._patience:
+            return []  # gossip has not yet noticed the stop
+        if slot.state is SlotState.BOOTING:
+            self._boot, self._backoff = now - slot.since, 0.0
+        if slot.state is not SlotState.UP:
+            slot.become(SlotState.UP, now)
+            slot.worked_at = now
+        slot.seen_at = now
+        if name in survey.productive:
+            slot.started_for = ()
+        if seen is Sighting.WORKING:
+            slot.worked_at = now
+        elif now - slot.worked_at >= self._period + self._patience:
+            return self._pass_over(name, survey) + self._stop(
+                name, now, "it is idle and has not stopped by itself"
+            )
+        return []
+
+    def _stop(self, name: str, now: float, problem: str = "") -> list[object]:
+        self._slots[name].become(SlotState.STOPPING, now)
+        self._slots[name].started_for = ()
+        return [StopMachine(name, problem)]
+
+    def _pass_over(self, name: str, survey: PoolSurvey) -> list[object]:
+        """Without this, machines that cannot render a job would be started for it for ever."""
+        waiting = {one.job for one in survey.demands} - self._passed_over
+        jobs = tuple(job for job in self._slots[name].started_for if job in waiting)
+        self._passed_over.update(jobs)
+        return [JobsPassedOver(name, jobs)] if jobs else []
+
+    def _back_off(self, now: float) -> None:
+        if now >= self._paused_until:  # machines that were started together count as one failure
+            self._backoff = min(MAX_BACKOFF, 2 * self._backoff or FIRST_BACKOFF)
+            self._paused_until = now + self._backoff
+
+    def _start_more(self, survey: PoolSurvey, now: float) -> list[object]:
+        self._passed_over &= {one.job for one in survey.demands}
+        demands = [one for one in survey.demands if one.job not in self._passed_over]
+        running = sum(
+            slot.state in _RUNNING or (slot.state is SlotState.UNKNOWN and name in survey.believed_running)
+            for name, slot in self._slots.items()
+        )
+        count = more_machines(
+            demands, local=survey.local, cloud=running, period=self._period, boot=self._boot
+        )
+        if self._backoff:  # try one machine at a time until one has joined
+            is_trying = any(
+                slot.state in (SlotState.STARTING, SlotState.BOOTING) for slot in self._slots.values()
+            )
+            count = 0 if is_trying or now < self._paused_until else min(count, 1)
+        free = [
+            name
+            for name, slot in self._slots.items()
+            if slot.state is SlotState.OFF and survey.seen.get(name) in (None, Sighting.LEFT)
+        ]
+        for name in free[:count]:
+            self._slots[name].become(SlotState.STARTING, now)
+            self._slots[name].started_for = tuple(one.job for one in demands)
+        return [StartMachine(name) for name in free[:count]]

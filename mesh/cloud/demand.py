@@ -1,0 +1,31 @@
+"""How many more machines the waiting work would keep busy for a whole billing period."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from mesh.model.ids import JobId
+
+
+@dataclass(frozen=True, slots=True)
+class Demand:
+    """What is left of a job that cloud machines may render."""
+
+    job: JobId
+    frames: int
+    seconds: float | None
+    """The time that one machine would need, or None before anything has been rendered."""
+    is_stranded: bool = False
+    """No running node may render it."""
+
+
+def more_machines(demands: Sequence[Demand], *, local: int, cloud: int, period: float, boot: float) -> int:
+    """`local` machines are rendering, and `cloud` ones are running or starting. A new one needs `boot` seconds to join."""
+    working = local + cloud
+    measured = [one for one in demands if one.seconds is not None]
+    left = sum(one.seconds or 0.0 for one in measured) - working * boot
+    wanted = min(int(left // period), sum(one.frames for one in measured)) - working
+    # Nothing is known about a job until one machine has begun it.
+    must_measure = cloud == 0 and any(one.seconds is None and one.is_stranded for one in demands)
+    return max(wanted, int(must_measure))
