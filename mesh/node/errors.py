@@ -75,7 +75,7 @@ class UnknownJob(MeshError):
 class JobWasDeleted(MeshError):
     """{name} ({job}) was deleted on {node}. Files that were already written are kept."""
 
-    kind = UnknownJob.kind
+    kind = "UnknownJob"
     exit_code = ExitCode.USAGE
 
     def __init__(self, name: str, job: str, node: str) -> None:
