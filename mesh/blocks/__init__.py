@@ -13,7 +13,13 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
 **Storage** (synchronous; the node calls it from threads). Start at `store.py`:
 
     store                              blobs and scenes
-    disk_cache, index, syncs, disk     blocks on disk, with pins and eviction
+    importing, marks                   stores files of this machine, and recognises unchanged ones
+    unpacking                          creates a scene's folder from links or copies
+    disk_cache, retention              blocks on disk, with pins and eviction
+    index, block_files                 blocks that are stored separately
+    whole_files, file_index            blocks that are stored inside the files of scenes
+    compaction                         removes second copies of blocks
+    syncs, disk                        durability, and the file operations
     records                            the scheduler's durable records
     database, salvage                  SQLite access, and recovery from a damaged file
     memory_cache                       recently transferred blocks

@@ -42,7 +42,7 @@ TABLE_MAX = 2 << 20
 
 _HEADER = struct.Struct("<4sIQQ")
 _MAGIC = b"MBF1"
-_WINDOW = 1 << 20
+_WINDOW = 1 << 18
 _LEAST = 1 << 22
 """What is less is no address: no system has memory there, and small numbers are all over a file."""
 _HINT_BITS = 22
@@ -122,17 +122,22 @@ class _Swap:
 
     def __call__(self, data: bytes | bytearray) -> bytes:
         """For whole words; raises ValueError for others."""
-        words = np.frombuffer(data, "<u8").copy()
-        places = np.flatnonzero(self._hints[self._hint(words)])
+        words = np.frombuffer(data, "<u8")
+        places = np.flatnonzero(self._hints.take(self._hint(words)))
         found = np.searchsorted(self._keys, words[places])
         is_known = self._keys.take(found, mode="clip") == words[places]
+        if not is_known.any():
+            return bytes(data)
+        words = words.copy()
         words[places[is_known]] = self._others[found[is_known]]
         return words.tobytes()
 
     @staticmethod
     def _hint(words: Words) -> NDArray[np.intp]:
         """A hash that few words have in common with an address, so that most need no search (Knuth's multiplicative one)."""
-        return (words * np.uint64(0x9E3779B97F4A7C15) >> np.uint64(64 - _HINT_BITS)).view(np.intp)
+        mixed = words * np.uint64(0x9E3779B97F4A7C15)
+        mixed >>= np.uint64(64 - _HINT_BITS)
+        return mixed.view(np.intp)
 
 
 class _Skeleton:
@@ -207,9 +212,14 @@ class _Skeleton:
         return np.ravel(np.add.outer(starts, within[within < length] // 8))
 
 
-def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:
+def put_together(
+    read: Callable[[int], Iterable[bytes]], found: Callable[[int, int, int], None] = lambda *_run: None
+) -> Iterator[bytes]:
     """The file's bytes, by what reads the blob's from an offset on. Raises ValueError where they are not as `take_apart`
-    gives them. Holds the tables and a few megabytes."""
+    gives them. Holds the tables and a few megabytes.
+
+    `found(in_blob, in_file, length)` is called with the offsets of each piece of long data.
+    """
     front = Stream(read(0))
     magic, loose_count, count, size = _HEADER.unpack(_exactly(front, _HEADER.size))
     if magic != _MAGIC or max(loose_count, count) > TABLE_MAX or size > SKELETON_MAX:
@@ -227,6 +237,7 @@ def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:
 
     layout = layout_of(bytes(skeleton.peek(32)))
     gathered = bytearray(_exactly(skeleton, layout.header + -layout.header % 8)[: layout.header])
+    in_blob, in_file = begin + size, layout.header
     while skeleton.peek(1):
         head = _exactly(skeleton, layout.head.size)
         length = layout.read(head, 0).length
@@ -235,6 +246,10 @@ def put_together(read: Callable[[int], Iterable[bytes]]) -> Iterator[bytes]:
             gathered.clear()
         gathered += head
         data = skeleton if length <= SHORT else long
+        if data is long:
+            found(in_blob, in_file + len(head), length)
+            in_blob += length + -length % 8
+        in_file += len(head) + length
         while length:
             taken = min(length, _WINDOW)
             gathered += _exactly(data, taken + -taken % 8)[:taken]

@@ -8,6 +8,7 @@ segments that never share a block. Data that cannot be parsed is one segment.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
@@ -15,8 +16,8 @@ from mesh.blocks.formats import Grain, Segment, head_wanted, plan
 from mesh.blocks.recipe import BLOCK_MAX
 from mesh.blocks.stream import Stream
 
-_WINDOW = 4 << 20
-"""Bytes that are scanned at a time."""
+_WINDOW = 3 << 19
+"""Bytes that are scanned at a time. It exceeds `BLOCK_MAX`, but larger buffers would need fresh pages from the system."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,25 +67,35 @@ def _cut_whole(stream: Stream, segment: Segment) -> Iterator[bytes]:
 
 
 def _cut_by_content(stream: Stream, segment: Segment) -> Iterator[bytes]:
-    from mesh.blocks.gear import find_candidates  # loads numpy, which many nodes never need
-
     sizes = _SIZES[segment.grain]
     while window := stream.peek(stream.room(_WINDOW, segment.stop)):
-        is_last = len(window) < _WINDOW
-        ends, hashes = find_candidates(window)
-        hard = ends[hashes < (1 << 32) // sizes.hard]
-        easy = ends[hashes < (1 << 32) // sizes.easy]
-        start = 0
-        while start < len(window) and (is_last or len(window) - start >= sizes.most):
-            stop = start + sizes.most
-            for marks, first, last in (
-                (hard, start + sizes.least, start + sizes.normal),
-                (easy, start + sizes.normal, stop),
-            ):
-                index = int(marks.searchsorted(first))
-                if index < len(marks) and marks[index] < last:
-                    stop = int(marks[index])
-                    break
-            block = stream.take(min(stop, len(window)) - start)
-            yield block
-            start += len(block)
+        yield from map(stream.take, _lengths(window, sizes, is_last=len(window) < _WINDOW))
+
+
+def _lengths(window: memoryview, sizes: _Sizes, *, is_last: bool) -> Iterator[int]:
+    """Yield the lengths of the blocks whose ends the bytes in `window` determine."""
+    if len(window) <= sizes.least:
+        yield len(window)
+        return
+    from mesh.blocks.gear import find_candidates  # loads numpy, which many nodes never need
+
+    ends, hashes = find_candidates(window)
+    hard = ends[hashes < (1 << 32) // sizes.hard].tolist()
+    easy = ends[hashes < (1 << 32) // sizes.easy].tolist()
+    start = 0
+    while start < len(window):
+        stop = (
+            _first(hard, start + sizes.least, start + sizes.normal)
+            or _first(easy, start + sizes.normal, start + sizes.most)
+            or start + sizes.most
+        )
+        if stop > len(window) and not is_last:
+            return
+        yield min(stop, len(window)) - start
+        start = stop
+
+
+def _first(ends: list[int], low: int, high: int) -> int | None:
+    """Return the first of the ascending `ends` with `low <= end < high`."""
+    index = bisect_left(ends, low)
+    return ends[index] if index < len(ends) and ends[index] < high else None

@@ -24,6 +24,8 @@ class FetchConfig:
     only_way_factor: int = 3
     """Both waits and the growth are so many times as much for a far peer whose blocks no other site hands on. All that counts
     then is that the link never runs dry, however busy its ends are."""
+    max_open: int = 8192
+    """Blocks of one blob that are scheduled at a time. The rest wait in a list, which takes far less memory."""
     batch: int = 4
     """Blocks that one peer is given before the next one has its turn."""
     pulled_most: int = 64

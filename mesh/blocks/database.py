@@ -10,10 +10,10 @@ from __future__ import annotations
 import errno
 import os
 import sqlite3
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import chain
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from mesh.blocks import salvage
 from mesh.blocks.disk import fault, objection
@@ -184,6 +184,14 @@ def execute_rows(
     for some in _pieces(rows):
         marks = ", ".join([f"({', '.join('?' * len(some[0]))})"] * len(some))
         connection.execute(statement.format(marks), (*first, *chain.from_iterable(some)))
+
+
+def select_in(connection: sqlite3.Connection, query: str, keys: Collection[bytes]) -> list[Any]:
+    """Return the rows of `query` followed by `IN (keys)`, for any number of keys."""
+    rows = []
+    for some in _pieces(list(keys)):
+        rows += connection.execute(f"{query} IN ({','.join('?' * len(some))})", some).fetchall()
+    return rows
 
 
 def _pieces(rows: Sequence[T]) -> Iterator[Sequence[T]]:

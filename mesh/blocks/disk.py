@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -52,6 +52,18 @@ class Disk:
             make_folder(path.parent)
             files.write(path, data)
 
+    def write_at(
+        self, path: str, pieces: Sequence[tuple[int, bytes]]
+    ) -> tuple[os.stat_result, os.stat_result]:
+        """Write pieces at their offsets, and return the file's status before and after."""
+        try:
+            return files.write_at(path, pieces)
+        except (FileNotFoundError, NotADirectoryError):
+            make_folder(Path(path).parent)
+        except IsADirectoryError:
+            shutil.rmtree(path)
+        return files.write_at(path, pieces)
+
     def rename(self, source: Path, target: Path) -> None:
         """Replaces `target` in one step."""
         try:
@@ -73,6 +85,13 @@ class Disk:
         """Make a file's bytes, or a folder's names, survive a power cut. Nothing to do where it is gone."""
         with suppress(FileNotFoundError):
             files.sync(path)
+
+    def sync_volume(self, folder: Path) -> bool:
+        """Sync everything on the file system of `folder`. Returns False if the system cannot do that."""
+        return files.sync_volume(folder)
+
+    def read_at(self, path: str, offset: int, size: int) -> bytes:
+        return files.read_at(path, offset, size)
 
     def read(self, path: Path) -> bytes:
         return files.read(path)

@@ -1,10 +1,10 @@
 """A size-limited cache of blocks on disk, addressed by digest. It knows about blobs only through pins.
 
-Small blocks are stored in the SQLite index. Each larger block is written to a temporary file and renamed
-to its digest, with `.zst` appended if it is compressed. `flush` makes many blocks durable at once by
-syncing their files, their folders and the index's log. Correctness does not depend on write order, because
-every block is verified against its digest when it is read. After a crash the index only has to be
-reconciled with the files, and a damaged or missing index is rebuilt from them.
+A block is stored in one of three ways. Small blocks are rows of the SQLite index. A larger block is written to a temporary
+file and renamed to its digest (`block_files.py`). The blocks of a scene's files are ranges of those files
+(`whole_files.py`). `flush` makes many blocks durable at once. Correctness does not depend on write order, because every
+block is verified against its digest when it is read. After a crash the indexes only have to be reconciled with the files,
+and a damaged or missing index is rebuilt from them.
 
 One lock protects the index and is held only briefly. File reads, hashing, compression and syncs run
 concurrently outside it.
@@ -13,31 +13,35 @@ concurrently outside it.
 from __future__ import annotations
 
 import threading
-from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import count
 from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from mesh.blocks.compression import from_form, to_form
+from mesh.blocks.block_files import BlockFiles
+from mesh.blocks.compression import to_form
 from mesh.blocks.disk import Disk, fault
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, DiskFull, WrongBytes
+from mesh.blocks.file_index import Extent, FileIndex
 from mesh.blocks.index import BlockIndex, Row
 from mesh.blocks.recipe import BLOCK_MAX, digest_of
+from mesh.blocks.retention import Retention
 from mesh.blocks.syncs import Syncs
-from mesh.blocks.walk import present_blocks
+from mesh.blocks.whole_files import Placed, WholeFiles
 from mesh.config.aside import make_folder
-from mesh.model.ids import DIGEST_SIZE, Digest
-from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm
+from mesh.model.ids import Digest
+from mesh.wire.blocks import BlockData, BlockForm
 
 SMALL = 8192
 """Blocks up to this stored size in bytes are kept in the index."""
 _GATHER = 8 << 20
 """Bytes of blocks to collect before adding them to the index in one batch."""
-_ENDINGS = {BlockForm.PLAIN: "", BlockForm.ZSTD: ".zst"}
+_DROPPED_AT_ONCE = 256
+_COPIES_TRIED = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,19 +71,27 @@ class DiskCache:
         self.capacity = capacity
         self._disk = disk or Disk()
         self._lock = threading.RLock()
-        self._guarded: Counter[Digest] = Counter()
+        self.complete: set[Digest] = set()
+        """Files of scenes that are known to have all their blocks. The set is replaced when any block is lost, so get it
+        before you check a file, and add to that same set."""
         self._crowded_until = 0
-        self._serial = 0
+        self._serials = count(1)
         self._damaged = damaged
         self._rots = False
         """Whether any damage has been found since the cache was opened."""
-        self._files = folder / "blocks"
+        self._block_files = BlockFiles(folder / "blocks", self._disk)
         self._partial = folder / "partial"
         try:
-            make_folder(self._files)
+            make_folder(self._block_files.folder)
             make_folder(self._partial)
-            self._index = BlockIndex(folder / "index.sqlite", self._in_files, self._tell)
-            self._syncs = Syncs(self._disk, self._files, self._index.sync_path)
+            self._index = BlockIndex(folder / "index.sqlite", self._block_files.rows, self._tell)
+            self._syncs = Syncs(self._disk, self._block_files.folder, self._index.sync_path)
+            file_index = FileIndex(folder / "index-files.sqlite", self._tell)
+            self._index.continue_after(file_index.last_use())
+            self.files = WholeFiles(
+                folder / "files", file_index, self._disk, self._index.tick, self._syncs.placed
+            )
+            self._retention = Retention(self, self._index, self.files)
             self._mend()
         except OSError as error:
             raise fault(folder, error) from error
@@ -97,6 +109,7 @@ class DiskCache:
             self.flush()
         with self._lock:
             self._index.close()
+            self.files.close()
 
     # --- blocks ---------------------------------------------------------------------------------------
 
@@ -109,23 +122,83 @@ class DiskCache:
 
     def get(self, digest: Digest) -> bytes:
         """Return a block's verified bytes. Raises BlockAbsent, or drops the block and raises BlockCorrupt."""
-        return self._read(digest)[1]
+        return self._read(digest, self._locate((digest,)).get(digest))[1]
 
     def get_data(self, digest: Digest) -> BlockData:
-        """Return a verified block in its stored form, ready to send. Raises BlockAbsent or BlockCorrupt."""
-        return self._read(digest)[0]
+        """Return a verified block, ready to send. Raises BlockAbsent or BlockCorrupt."""
+        return _to_send(digest, *self._read(digest, self._locate((digest,)).get(digest)))
+
+    def get_many(self, digests: Collection[Digest]) -> Iterator[BlockData]:
+        """Yield those of the blocks that can be read, in order, with one lookup for all of them."""
+        found = self._locate(digests)
+        for digest in filter(found.__contains__, digests):
+            with suppress(BlockAbsent, BlockCorrupt):
+                yield _to_send(digest, *self._read(digest, found[digest]))
 
     def has(self, digest: Digest) -> bool:
         return not self.absent((digest,))
 
     def absent(self, digests: Collection[Digest]) -> set[Digest]:
         with self._lock:
-            return set(digests) - self._index.present(digests)
+            rest = set(digests) - self._index.present(digests)
+            return rest - self.files.find(rest).keys()
 
-    def touch(self, digests: Iterable[Digest]) -> None:
-        """Mark blocks as recently used, so that others are evicted first."""
+    def touch(self, digests: Collection[Digest]) -> None:
+        """Mark blocks, and files with these roots, as recently used, so that others are evicted first."""
         with self._lock:
             self._index.touch(digests)
+        self.files.touch(digests)
+
+    def add_blocks(self, blocks: Mapping[Digest, bytes]) -> None:
+        """Store blocks separately. They are durable after `flush`. Raises DiskFault."""
+        self._add([self._row(digest, data) for digest, data in blocks.items()])
+
+    def add_placed(self, blocks: Sequence[Placed]) -> None:
+        """Store blocks in the files that they belong to. They are durable after `flush`. Raises DiskFault."""
+        if blocks:
+            needed = sum(len(data) for _, _, data in blocks)
+            with self.guarding({place.root for place, _, _ in blocks}):
+                self.make_room(needed)
+                self.with_room(partial(self.files.write, blocks), needed)
+
+    @contextmanager
+    def adding(self) -> Iterator[Callable[[bytes], Digest]]:
+        """Yield a function that stores blocks separately, in batches. None of them is evicted before the context exits."""
+        added: list[Digest] = []
+        batch: dict[Digest, bytes] = {}
+        gathered = 0
+
+        def store() -> None:
+            nonlocal gathered
+            guards.enter_context(self.guarding(list(batch)))
+            self._add([self._row(digest, batch[digest]) for digest in self._lacking(batch)])
+            batch.clear()
+            gathered = 0
+
+        def add(data: bytes) -> Digest:
+            nonlocal gathered
+            added.append(digest_of(data))
+            batch[added[-1]] = data
+            gathered += len(data)
+            if gathered >= _GATHER:
+                store()
+            return added[-1]
+
+        with ExitStack() as guards:
+            yield add
+            store()
+            with self._lock:
+                self._index.touch(added)
+
+    def temporary(self) -> Path:
+        """Return an unused path on the store's disk. Whatever is left there is removed at the next start."""
+        return self._partial / str(self.next_serial())
+
+    def next_serial(self) -> int:
+        return next(self._serials)
+
+    def forget_complete(self) -> None:
+        self.complete = set()
 
     def flush(self) -> None:
         """Make everything stored so far durable. Threads that arrive during a flush share the next one.
@@ -147,9 +220,30 @@ class DiskCache:
     def pin_all(self, pins: Sequence[tuple[bytes, Digest | None]]) -> None:
         """Apply pins in order. A root of None unpins everything for that owner."""
         with self._lock:
-            self._with_room(partial(self._index.pin_all, pins), 1)
+            self.with_room(partial(self._index.pin_all, pins), 1)
             if any(root is None for _, root in pins):
                 self._crowded_until = 0
+
+    def hold(self, holder: object, roots: Collection[Digest]) -> None:
+        """Keep these blobs, and those that are added to `roots` later, until `release(holder)` or a restart."""
+        with self._lock:
+            self._retention.held[holder] = roots
+
+    def release(self, holder: object) -> None:
+        with self._lock:
+            self._retention.held.pop(holder, None)
+            self._crowded_until = 0
+
+    @contextmanager
+    def guarding(self, digests: Collection[Digest]) -> Iterator[None]:
+        """Keep these blocks, and the files with these roots, until the context exits."""
+        with self._lock:
+            self._retention.guard(digests)
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._retention.unguard(digests)
 
     def owners(self) -> tuple[bytes, ...]:
         """Return all owners that have pins."""
@@ -158,53 +252,28 @@ class DiskCache:
 
     def usage(self) -> CacheUsage:
         """Return the usage without taking the lock, so that the event loop never waits for a batch."""
-        return CacheUsage(self._index.total, self._index.count, self.capacity)
+        return CacheUsage(self._total, self._index.count, self.capacity)
 
     def evictable(self) -> int:
-        """Return the total size of the blocks that could be evicted."""
+        """Return the total size of what could be evicted."""
         with self._lock:
-            kept = self._kept()
-            return sum(size for digest, size, _ in self._index.by_use() if digest not in kept)
+            return sum(victim.size for victim in self._retention.victims())
 
     def give_back(self, wanted: int) -> int:
         """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed."""
         return self._evict(wanted)
 
-    def _kept(self) -> set[Digest]:
-        return present_blocks(self, self._index.pinned()) | set(self._guarded)
-
-    def _make_room(self, needed: int) -> None:
+    def make_room(self, needed: int) -> None:
         """Evict blocks before `needed` bytes are added. Frees an extra 5% of the capacity, so that the
         walk over pinned blobs is rare."""
         slack = self.capacity // 20
         with self._lock:
-            above = self._index.total + needed - self.capacity
-            if above > 0 and self._index.total >= self._crowded_until:
+            above = self._total + needed - self.capacity
+            if above > 0 and self._total >= self._crowded_until:
                 freed = self._evict(above + slack)
-                self._crowded_until = self._index.total + slack if freed < above else 0
+                self._crowded_until = self._total + slack if freed < above else 0
 
-    def _evict(self, wanted: int) -> int:
-        """Evict unpinned blocks, least recently used first, until `wanted` bytes are free. Returns the
-        bytes freed.
-
-        Files are deleted before their rows, because on a full disk the index cannot be written either.
-        """
-        with self._lock:
-            kept = self._kept()
-            victims: list[tuple[Digest, int]] = []
-            freed = 0
-            for digest, size, form in self._index.by_use():
-                if freed >= wanted:
-                    break
-                if digest not in kept:
-                    if form is not None:
-                        self._disk.remove(self._path(digest, form))
-                    victims.append((digest, size))
-                    freed += size
-            self._index.remove(victims)
-            return freed
-
-    def _with_room(self, action: Callable[[], None], needed: int) -> None:
+    def with_room(self, action: Callable[[], None], needed: int) -> None:
         """Run `action`. If the disk is full, evict blocks and retry once. Raises DiskFault."""
         for is_last in (False, True):
             try:
@@ -217,47 +286,70 @@ class DiskCache:
                 if is_last or not self._evict(needed + _GATHER):
                     raise
 
+    def drop_separate(self, digests: Sequence[Digest]) -> None:
+        """Delete the block files of those blocks that are also in whole files. Raises OSError and DiskFault."""
+        if digests:
+            self.flush()
+        for start in range(0, len(digests), _DROPPED_AT_ONCE):
+            with self._lock:
+                in_files = self.files.find(digests[start : start + _DROPPED_AT_ONCE])
+                self._remove(row.summary for row in self._index.find(in_files).values() if row.data is None)
+
+    def drop_file(self, root: Digest) -> bool:
+        """Delete a whole file if nothing uses it and all of its blocks are stored elsewhere too. Returns whether it was
+        deleted. Raises OSError and DiskFault."""
+        with self._lock:
+            with self.files.index() as index:
+                own = {extent.digest for extent in index.own_extents(root)}
+            if self._retention.is_in_use(root) or own - self._index.present(own):
+                return False
+            self.files.remove([root])
+            return True
+
     # --- internals ------------------------------------------------------------------------------------
 
-    @contextmanager
-    def _guarding(self) -> Iterator[Callable[[bytes], Digest]]:
-        """Yield a function that adds blocks in batches, and protect them from eviction until the context
-        exits."""
-        guarded: list[Digest] = []
-        rows: dict[Digest, Row] = {}
-        gathered = 0
+    @property
+    def _total(self) -> int:
+        return self._index.total + self.files.total
 
-        def add(data: bytes) -> Digest:
-            nonlocal gathered
-            digest = digest_of(data)
-            guarded.append(digest)
-            with self._lock:
-                self._guarded[digest] += 1
-            if digest not in rows and self._lacks(digest):
-                rows[digest] = self._row(digest, data)
-                gathered += rows[digest].size
-            if gathered >= _GATHER:
-                self._add(list(rows.values()))
-                rows.clear()
-                gathered = 0
-            return digest
+    def _evict(self, wanted: int) -> int:
+        """Evict what is not pinned, least recently used first, until `wanted` bytes are free. Returns the bytes freed."""
+        with self._lock:
+            victims = []
+            freed = 0
+            for victim in self._retention.victims():
+                if freed >= wanted:
+                    break
+                victims.append(victim)
+                freed += victim.size
+            if victims:
+                self.forget_complete()
+                self.files.remove([victim.digest for victim in victims if victim.is_whole_file])
+                self._remove(victim[1:4] for victim in victims if not victim.is_whole_file)
+            return freed
 
-        try:
-            yield add
-            self._add(list(rows.values()))
-        finally:
-            with self._lock:
-                self._guarded.subtract(guarded)
-                self._guarded = +self._guarded
-                self._index.touch(guarded)
+    def _remove(self, blocks: Iterable[tuple[Digest, int, BlockForm | None]]) -> None:
+        """Remove separate blocks, each given by its digest, its size and the form of its file.
 
-    def _lacks(self, digest: Digest) -> bool:
-        """Return whether a block must be stored. Once damage has been seen, existing blocks are verified
+        Files are deleted before their rows, because on a full disk the index cannot be written either.
+        """
+        removed = []
+        for digest, size, form in blocks:
+            if form is not None:
+                self._disk.remove(self._block_files.path(digest, form))
+            removed.append((digest, size))
+        self._index.remove(removed)
+
+    def _lacking(self, digests: Collection[Digest]) -> list[Digest]:
+        """Return the blocks that have no separate copy. Once damage has been seen, existing blocks are verified
         first, so that a user who resubmits a scene is not asked for it a third time."""
         if self._rots:
-            with suppress(BlockAbsent, BlockCorrupt):
-                self.get(digest)
-        return not self.has(digest)
+            for digest in digests:
+                with suppress(BlockAbsent, BlockCorrupt):
+                    self.get(digest)
+        with self._lock:
+            present = self._index.present(digests)
+        return [digest for digest in digests if digest not in present]
 
     def _row(self, digest: Digest, data: bytes) -> Row:
         if len(data) > BLOCK_MAX:
@@ -266,22 +358,22 @@ class DiskCache:
         return Row(digest, form, len(stored), stored)
 
     def _add(self, rows: Sequence[Row]) -> None:
-        """Store blocks. No partial file remains after a failure."""
+        """Store blocks separately. No partial file remains after a failure."""
         with self._lock:
-            absent = self.absent([row.digest for row in rows])
-            self._index.touch(row.digest for row in rows if row.digest not in absent)
-        fresh = [row for row in rows if row.digest in absent]
+            present = self._index.present([row.digest for row in rows])
+            self._index.touch(row.digest for row in rows if row.digest in present)
+        fresh = [row for row in rows if row.digest not in present]
         if not fresh:
             return
         needed = sum(row.size for row in fresh)
-        self._make_room(needed)
+        self.make_room(needed)
         partials: dict[Digest, Path] = {}
         try:
             for row in fresh:
                 if row.size > SMALL and row.data is not None:
-                    path = partials[row.digest] = self._partial / str(self._next_serial())
-                    self._with_room(partial(self._disk.write, path, row.data), needed)
-            self._with_room(partial(self._place, fresh, partials), needed)
+                    path = partials[row.digest] = self.temporary()
+                    self.with_room(partial(self._disk.write, path, row.data), needed)
+            self.with_room(partial(self._place, fresh, partials), needed)
         finally:
             for path in partials.values():
                 with suppress(OSError):  # the next start removes it
@@ -302,7 +394,7 @@ class DiskCache:
                     if row.digest in known:
                         continue
                     if row.digest in partials:
-                        source, target = partials[row.digest], self._path(row.digest, row.form)
+                        source, target = partials[row.digest], self._block_files.path(row.digest, row.form)
                         self._disk.rename(source, target)
                         moved.append((source, target))
                         placed.append(replace(row, data=None))
@@ -314,47 +406,56 @@ class DiskCache:
                     with suppress(OSError):
                         self._disk.rename(target, source)
                 raise
-            self._syncs.placed(target for _, target in moved)
+            self._syncs.placed(str(target) for _, target in moved)
         for row in placed:
             partials.pop(row.digest, None)
 
-    def _read(self, digest: Digest) -> tuple[BlockData, bytes]:
+    def _locate(self, digests: Collection[Digest]) -> dict[Digest, Row | Extent]:
+        """Find where blocks are stored, and mark them as used."""
         with self._lock:
-            row = self._index.find(digest)
-            if row is not None:
-                self._index.touch((digest,))
-        if row is None:
-            raise BlockAbsent(digest=digest.hex()[:16])
-        try:
-            stored, plain = self._load(row)
-        except FileNotFoundError as error:
-            self._drop(row)
-            raise BlockAbsent(digest=digest.hex()[:16]) from error
-        except (WrongBytes, OSError) as error:
-            self._drop(row)
-            raise BlockCorrupt(digest=digest.hex()[:16], folder=self.folder) from error
-        return BlockData(digest, row.form, stored), plain
+            rows = self._index.find(digests)
+            self._index.touch(rows)
+            extents = self.files.find([digest for digest in digests if digest not in rows])
+        self.files.touch(extent.root for extent in extents.values())
+        return {**rows, **extents}
 
-    def _load(self, row: Row) -> tuple[bytes, bytes]:
-        """Return a block's stored bytes and its verified plain bytes. Raises OSError or WrongBytes."""
-        stored = self._disk.read(self._path(row.digest, row.form)) if row.data is None else row.data
-        plain = from_form(row.form, stored)
-        if digest_of(plain) != row.digest:
-            raise WrongBytes("a block that changed on disk")
-        return stored, plain
+    def _read(self, digest: Digest, copy: Row | Extent | None) -> tuple[BlockData | None, bytes]:
+        """Return a block's stored form if it is stored separately, and its plain bytes.
 
-    def _drop(self, row: Row) -> None:
-        """Remove an unreadable block, as far as the disk allows."""
+        A copy that cannot be read is dropped, and another one is tried: compaction may just have moved the block.
+        """
+        failure: Exception | None = None
+        for _ in range(_COPIES_TRIED):
+            if copy is None:
+                break
+            try:
+                if isinstance(copy, Extent):
+                    return None, self.files.read(copy)
+                stored, plain = self._block_files.load(copy)
+                return BlockData(digest, copy.form, stored), plain
+            except (WrongBytes, OSError) as error:
+                failure = error
+            self._drop(copy)
+            copy = self._locate((digest,)).get(digest)
+        if failure is None or isinstance(failure, FileNotFoundError):
+            raise BlockAbsent(digest=digest.hex()[:16]) from failure
+        raise BlockCorrupt(digest=digest.hex()[:16], folder=self.folder) from failure
+
+    def _drop(self, copy: Row | Extent) -> None:
+        """Remove an unreadable block, as far as the disk allows. Another thread may have removed it already."""
         with self._lock, suppress(OSError, DiskFault):
-            if not self._index.present((row.digest,)):
-                return  # another thread has evicted it meanwhile
-            if row.data is None:
-                self._disk.remove(self._path(row.digest, row.form))
-            self._index.remove([(row.digest, row.size)])
+            if isinstance(copy, Extent):
+                if not self.files.forget(copy):
+                    return
+            elif self._index.present((copy.digest,)):
+                self._remove([copy.summary])
+            else:
+                return
         self._tell_of_lost()
 
     def _tell(self, sentence: str) -> None:
         self._rots = True
+        self.forget_complete()
         self._damaged(sentence)
 
     def _tell_of_lost(self) -> None:
@@ -363,56 +464,13 @@ class DiskCache:
             "Check that disk for errors"
         )
 
-    def _path(self, digest: Digest, form: BlockForm) -> Path:
-        name = digest.hex()
-        return self._files.joinpath(name[0], name + _ENDINGS[form])
-
-    def _in_files(self) -> Iterator[Row]:
-        """Yield a row for each block file, based on its name."""
-        return filter(None, (self._named(path, size) for path, size in self._disk.files(self._files)))
-
-    def _named(self, path: Path, size: int) -> Row | None:
-        """Return the row for a block file based on its name, or None if it is not a block file."""
-        name, dot, ending = path.name.partition(".")
-        form = BlockForm.ZSTD if dot + ending == _ENDINGS[BlockForm.ZSTD] else BlockForm.PLAIN
-        try:
-            digest = Digest(bytes.fromhex(name))
-        except ValueError:
-            return None
-        is_block = path == self._path(digest, form) and len(digest) == DIGEST_SIZE and size <= BLOCK_DATA_MAX
-        return Row(digest, form, size, None) if is_block else None
-
-    def _next_serial(self) -> int:
-        with self._lock:
-            self._serial += 1
-            return self._serial
-
     def _mend(self) -> None:
-        """Reconcile the index with the files after an unclean shutdown."""
+        """Remove temporary files, and reconcile the index with the block files after an unclean shutdown."""
         for path, _ in self._disk.files(self._partial):
             self._disk.remove(path)
-        if not self._index.was_torn:
-            return
-        files = dict(self._disk.files(self._files))
-        lost = []
-        for digest, size, form in self._index.by_use():
-            if form is not None and files.get(path := self._path(digest, form)) == size:
-                del files[path]
-            elif form is not None:
-                lost.append((digest, size))
-        self._index.remove(lost)
-        strays = [row for path, size in files.items() if (row := self._named(path, size)) is not None]
-        known = self._index.present([row.digest for row in strays])
-        adopted = {row.digest: row for row in strays if row.digest not in known and self._is_whole(row)}
-        self._index.add(adopted.values())
-        for path in files.keys() - {self._path(row.digest, row.form) for row in adopted.values()}:
-            self._disk.remove(path)
-        if lost:
+        if self._index.was_torn and self._block_files.reconcile(self._index):
             self._tell_of_lost()
 
-    def _is_whole(self, row: Row) -> bool:
-        try:
-            self._load(row)
-        except (OSError, WrongBytes):
-            return False
-        return True
+
+def _to_send(digest: Digest, stored: BlockData | None, plain: bytes) -> BlockData:
+    return stored or BlockData(digest, *to_form(plain))

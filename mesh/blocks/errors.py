@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from mesh.errors import MeshError
+from mesh.errors import ExitCode, MeshError
 
 
 class DiskFault(MeshError):
@@ -33,6 +33,25 @@ class NoRoomToUnpack(MeshError):
     """The scene takes {needed:.1f} GB of disk unpacked, and {folder} has room for {room:.1f} GB. Free some space there, or let nodes with larger disks render the job."""
 
     kind = "NoRoomToUnpack"
+
+
+class NoRoomToStore(MeshError):
+    """The scene needs {needed} more on this machine's node, and {folder} has room for {room}. Free some space there, or stop the node and set `folder` under `[cache]` in mesh.toml to a larger disk."""
+
+    kind = "NoRoomToStore"
+
+
+class SceneTooLarge(MeshError):
+    """The scene has {files:,} files with {size}, and the limits are {max_files:,} files and {max_size}. Leave out the files that the shot does not use, or split it into several jobs."""
+
+    kind = "SceneTooLarge"
+    exit_code = ExitCode.USAGE
+
+
+class FileChanged(MeshError):
+    """{file} changed while the scene was being stored, so nothing was submitted. Submit again when the file is complete, or add --wait-for-files."""
+
+    kind = "FileChanged"
 
 
 class BlockAbsent(MeshError):

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from itertools import chain
 from operator import attrgetter
 from random import Random
 
@@ -35,7 +36,7 @@ from mesh.blocks.events import (
 from mesh.blocks.forecast import Forecast
 from mesh.blocks.neighbours import Neighbours
 from mesh.blocks.pull_through import ComingTimer, PullThroughServer
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import INLINE_MAX, Part
 from mesh.blocks.requests import BlockRequester
 from mesh.blocks.swarm import Swarm
 from mesh.blocks.timeouts import PeerTimeouts, PeerTimer
@@ -168,7 +169,7 @@ class Fetcher:
             yield AskLocal(root)
         elif not blob.wanted:
             blob.move(BlobState.LOOKING)
-            blob.tentative, blob.forecast = True, Forecast()
+            blob.tentative, blob.forecast, blob.received = True, Forecast(), 0
             yield AskLocal(root)
         blob.tentative &= fetch.tentative
         blob.fellows |= dict.fromkeys(node for node in fetch.fellows if node != self._me)
@@ -188,13 +189,18 @@ class Fetcher:
             if blob.looks == 1:
                 yield from self._announcer.begin(blob)
             blob.move(BlobState.FETCHING)
+            blob.backlog.clear()
             self._add_wants(blob, missing)
 
     def _add_wants(self, blob: Blob, parts: Iterable[Part]) -> None:
-        """In an order that is that of all who fetch the blob."""
-        for part in sorted(parts, key=attrgetter("digest")):
+        """Add missing parts, in the same order on every node, and open as many as the limit allows."""
+        for part in sorted(parts, key=attrgetter("digest"), reverse=True):
             blob.held.pop(part.digest, None)  # this disk has lost it
-            self._swarm.add(blob, part)
+            blob.backlog.append(part)
+        while blob.backlog and len(blob.open) - len(blob.for_others) < self._config.max_open:
+            part = blob.backlog.pop()
+            if part.digest not in blob.held:
+                self._swarm.add(blob, part)
 
     def _fail(self, roots: Iterable[Digest], reason: str) -> Iterator[FetcherEffect]:
         for root in list(roots):
@@ -287,6 +293,7 @@ class Fetcher:
             blob.known.pop(digest, None)
             blob.coming.pop(digest, None)
             if blob.wanted:
+                blob.received += want.part.size if _has_content(want.part) else 0
                 self._add_wants(blob, missing)
                 yield from self._forecast(blob, want.part, now)
             if len(blob.open) == len(blob.for_others) and blob.state is BlobState.FETCHING:
@@ -300,7 +307,9 @@ class Fetcher:
         """Recipes do not count: most of what they name may be here already."""
         if blob.tentative and not came.is_recipe and (rate := blob.forecast.count(came.length or 0, now)):
             parts = (self._swarm.wants[digest].part for digest in blob.open)
-            left = sum(part.length or 0 for part in parts if not part.is_recipe)
+            left = sum(part.size for part in parts if not part.is_recipe) + sum(
+                part.size for part in blob.backlog
+            )
             yield Notify(BlobComing(blob.root, left / rate))
 
     def _rejected(self, digest: Digest, sender: NodeId) -> None:
@@ -324,9 +333,24 @@ class Fetcher:
             self._ticking = True
             yield SetTimer(GraceTimer(), now + self._config.grace)
 
+    def progress(self) -> tuple[int, int]:
+        """Return the bytes that have arrived and that are still missing, of all scenes that are being fetched.
+
+        The second number can drop suddenly, when a recipe shows that most of a file is already stored.
+        """
+        scenes = [blob for blob in self._swarm.blobs.values() if blob.wanted and blob.tentative]
+        wanted = (self._swarm.wants[digest].part for blob in scenes for digest in blob.open)
+        missing = chain(wanted, *(blob.backlog for blob in scenes))
+        return sum(blob.received for blob in scenes), sum(part.size for part in missing)
+
     def check(self) -> None:
         """The invariants. Raises AssertionError."""
         self._swarm.check()
         self._pull_through.check(self._swarm)
         most = self._config.window_for(self._config.way_most) + self._config.window_first
         assert all(len(peer.asked) + peer.saving <= most for peer in self._swarm.peers.values())
+
+
+def _has_content(part: Part) -> bool:
+    """Return whether a block holds bytes of a file: it is a leaf, or the root of a very small file."""
+    return not part.is_recipe or (part.level is None and part.size <= INLINE_MAX)

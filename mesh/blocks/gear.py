@@ -1,48 +1,53 @@
-"""Candidate block ends in a run of bytes, by a windowed hash. numpy; pure.
+"""Finds the positions at which a block may end, with a rolling hash computed by numpy.
 
-Two stages, as a byte loop is out of reach of Python. A gear hash of 8 bits (Xia et al.: h = 2 h + G[byte],
-so that a byte is forgotten after 8 steps) is computed for all positions at once by doubling the window three
-times; 1 position in 256 passes. Only those get the strong hash of their last 32 bytes. No entry of G is 0, so
-that in a run of one byte, where the gear hash is -G[byte], nothing passes.
+A loop over bytes is too slow in Python, so the search has two vectorised stages. The first is an 8-bit gear hash (Xia et
+al.: h = 2 h + G[byte], which forgets a byte after 8 steps). It is computed for all positions at once by doubling its window
+three times, and one position in 256 passes. Only those positions get a strong hash of their last 32 bytes. No entry of G is
+0, so nothing passes in a run of one byte, where the gear hash is -G[byte].
 """
 
 from __future__ import annotations
 
 import numpy as np
 from blake3 import blake3
-from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 WINDOW = 32
-"""Bytes before a position, its own included, that decide about it."""
+"""The number of bytes that determine whether a block may end after the last of them."""
 
-_PIECE = 128 << 10
+_PIECE = 192 << 10
+"""Bytes that are hashed at a time, so that the temporary arrays stay in the processor's cache."""
 _GEAR = bytes(byte % 255 + 1 for byte in blake3(b"mesh gear table").digest(length=256))
+_GEAR_PAIRS = np.frombuffer(np.arange(1 << 16, dtype=np.uint16).tobytes().translate(_GEAR), np.uint16)
+"""G for two bytes at once. The lookup is the slowest step, and this halves it."""
 _FACTORS = np.frombuffer(blake3(b"mesh gear factors").digest(length=40), "<u8") | np.uint64(1)
 
 
-def find_candidates(data: bytearray) -> tuple[NDArray[np.int64], NDArray[np.uint32]]:
-    """(ends, hashes): positions after which a block may end, ascending, and the strong hash of each.
+def find_candidates(data: bytearray | memoryview) -> tuple[NDArray[np.intp], NDArray[np.uint64]]:
+    """Return the ascending positions after which a block may end, and a 32-bit hash for each.
 
-    Positions are lengths of prefixes of `data`; the first `WINDOW` bytes have none.
+    A position is the length of a prefix of `data`, and is at least `WINDOW`.
     """
-    ends = []
-    hashes = []
-    for start in range(0, len(data), _PIECE):
-        begin = max(0, start - WINDOW + 1)
-        piece = data[begin : start + _PIECE]
-        if len(piece) < WINDOW:
-            break
-        gear = np.frombuffer(piece.translate(_GEAR), np.uint8)
-        for width in (1, 2, 4):
-            gear[width:] += gear[:-width] * np.uint8(1 << width)
-        first = np.flatnonzero(gear[WINDOW - 1 :] == 0)
-        windows = sliding_window_view(np.frombuffer(piece, np.uint8), WINDOW)[first]
-        words = np.ascontiguousarray(windows).view("<u8")
-        mixed = (words * _FACTORS[:4]).sum(axis=1, dtype=np.uint64)
-        mixed = (mixed ^ (mixed >> np.uint64(29))) * _FACTORS[4]
-        ends.append(first + (begin + WINDOW))
-        hashes.append((mixed >> np.uint64(32)).astype(np.uint32))
-    if not ends:
-        return np.empty(0, np.int64), np.empty(0, np.uint32)
-    return np.concatenate(ends), np.concatenate(hashes)
+    if len(data) < WINDOW:
+        return np.empty(0, np.intp), np.empty(0, np.uint64)
+    view = memoryview(data)
+    starts = np.concatenate(
+        [
+            _passing(view[start : start + _PIECE + WINDOW - 1]) + start
+            for start in range(0, len(data) - WINDOW + 1, _PIECE)
+        ]
+    )
+    windows = np.ndarray((len(data) - WINDOW + 1,), f"V{WINDOW}", view, strides=(1,))
+    mixed = windows[starts].view("<u8").reshape(-1, 4) @ _FACTORS[:4]
+    mixed = (mixed ^ (mixed >> np.uint64(29))) * _FACTORS[4]
+    return starts + WINDOW, mixed >> np.uint64(32)
+
+
+def _passing(piece: memoryview) -> NDArray[np.intp]:
+    """Return the start of each window whose gear hash is 0."""
+    # No gear hash reaches back to the first byte, so it is left out if that makes the length even.
+    odd = len(piece) % 2
+    gear = _GEAR_PAIRS.take(np.frombuffer(piece[odd:], np.uint16), mode="wrap").view(np.uint8)
+    for width in (1, 2, 4):
+        gear[width:] += gear[:-width] * np.uint8(1 << width)
+    return np.flatnonzero(gear[WINDOW - 1 - odd :] == 0)

@@ -19,7 +19,7 @@ from itertools import count, groupby
 from pathlib import Path
 
 from mesh.blocks.compression import from_form
-from mesh.blocks.database import Corrupt, Database, execute_rows
+from mesh.blocks.database import Corrupt, Database, execute_rows, select_in
 from mesh.blocks.errors import DiskFault, WrongBytes
 from mesh.blocks.recipe import digest_of
 from mesh.blocks.salvage import Values
@@ -27,7 +27,6 @@ from mesh.model.ids import DIGEST_SIZE, Digest
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockForm
 
 FORMAT = 1
-_IN_ONE_QUERY = 500
 _TOUCHES = 1000
 """Uses of blocks that are gathered before they are written."""
 
@@ -65,6 +64,11 @@ class Row:
     size: int
     data: bytes | None
 
+    @property
+    def summary(self) -> tuple[Digest, int, BlockForm | None]:
+        """The digest, the size, and the form of the block's file if it has one."""
+        return self.digest, self.size, self.form if self.data is None else None
+
 
 class BlockIndex:
     def __init__(
@@ -94,30 +98,28 @@ class BlockIndex:
                 self._database.run(lambda database: database.execute("UPDATE state SET open = 0"))
         self._database.close()
 
-    def find(self, digest: Digest) -> Row | None:
-        query = f"SELECT form, size, data, {_SOUND} FROM block WHERE digest = ?"
+    def tick(self) -> int:
+        """Return the next number in the order of use. Any thread may call this."""
+        return next(self._clock)
 
-        def find(database: sqlite3.Connection) -> Row | None:
-            found = database.execute(query, (digest,)).fetchone()
-            if found is None:
-                return None
-            form, size, data, sound = found
-            if not sound:
+    def continue_after(self, used: int) -> None:
+        """Make `tick` return numbers above `used`."""
+        self._clock = count(max(self.tick(), _moment(used) + 1))
+
+    def find(self, digests: Collection[Digest]) -> dict[Digest, Row]:
+        query = f"SELECT digest, form, size, data, {_SOUND} FROM block WHERE digest"
+
+        def find(database: sqlite3.Connection) -> dict[Digest, Row]:
+            found = select_in(database, query, digests)
+            if not all(row[-1] for row in found):
                 raise Corrupt
-            return Row(digest, BlockForm(form), size, data)
+            return {digest: Row(digest, BlockForm(form), size, data) for digest, form, size, data, _ in found}
 
         return self._database.run(find)
 
     def present(self, digests: Collection[Digest]) -> set[Digest]:
-        def look(database: sqlite3.Connection) -> set[Digest]:
-            found: set[Digest] = set()
-            for some in _pieces(list(digests)):
-                marks = ",".join("?" * len(some))
-                query = f"SELECT digest FROM block WHERE digest IN ({marks})"
-                found.update(row[0] for row in database.execute(query, some))
-            return found
-
-        return self._database.run(look)
+        query = "SELECT digest FROM block WHERE digest"
+        return {row[0] for row in self._database.run(lambda database: select_in(database, query, digests))}
 
     def add(self, rows: Collection[Row]) -> None:
         """Adds blocks that are not here yet, as just used."""
@@ -150,12 +152,17 @@ class BlockIndex:
         self.total -= sum(size for _, size in rows)
         self.count -= len(rows)
 
-    def by_use(self) -> Iterator[tuple[Digest, int, BlockForm | None]]:
-        """(digest, size, form of the file it has), the least recently used first."""
+    def uses(self) -> Iterator[tuple[int, Digest, int, BlockForm | None]]:
+        """Yield each block's last use, digest, size and the form of its file, least recently used first."""
         self._write_touches()
-        query = "SELECT digest, size, CASE WHEN data IS NULL THEN form END FROM block ORDER BY used"
-        for digest, size, form in self._database.run(lambda database: database.execute(query).fetchall()):
-            yield digest, size, None if form is None else BlockForm(form)
+        query = "SELECT used, digest, size, CASE WHEN data IS NULL THEN form END FROM block ORDER BY used"
+        for used, digest, size, form in self._database.run(
+            lambda database: database.execute(query).fetchall()
+        ):
+            yield used, digest, size, None if form is None else BlockForm(form)
+
+    def by_use(self) -> Iterator[tuple[Digest, int, BlockForm | None]]:
+        return (row[1:] for row in self.uses())
 
     def pin_all(self, pins: Sequence[tuple[bytes, Digest | None]]) -> None:
         """Adds pins, in order; None as the root removes all of the owner's."""
@@ -223,8 +230,3 @@ def _is_whole(digest: bytes, form: int, data: bytes) -> bool:
 
 def _moment(used: int) -> int:
     return used if 0 <= used < _LATEST else 0
-
-
-def _pieces(items: Sequence[Digest]) -> Iterator[Sequence[Digest]]:
-    for start in range(0, len(items), _IN_ONE_QUERY):
-        yield items[start : start + _IN_ONE_QUERY]

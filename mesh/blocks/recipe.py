@@ -16,8 +16,10 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum
+from itertools import accumulate
+from typing import NamedTuple
 
 from blake3 import blake3
 
@@ -51,12 +53,23 @@ class BlobKind(IntEnum):
     """The bytes are a Blender file taken apart (`blend.py`); who reads the blob gets the file."""
 
 
+_KINDS = frozenset(BlobKind)
+
+
 @dataclass(frozen=True, slots=True)
 class RecipeEntry:
     """A block or recipe, and how many of the blob's bytes are in or under it."""
 
     digest: Digest
     length: int
+
+
+class Place(NamedTuple):
+    """A position in a file of a scene. The file is identified by its root and its size."""
+
+    root: Digest
+    size: int
+    offset: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +83,13 @@ class Part:
     digest: Digest
     level: int | None = None
     length: int | None = None
+    place: Place | None = field(default=None, compare=False)
+    """Where its bytes begin, if it is known to belong to a file of a scene."""
+
+    @property
+    def size(self) -> int:
+        """The bytes in or under it, or 0 if that is not known."""
+        return self.length or (self.place.size if self.place else 0)
 
     @property
     def is_recipe(self) -> bool:
@@ -88,6 +108,20 @@ class Recipe:
     def parts(self) -> tuple[Part, ...]:
         """What the recipe needs next, in the order of the blob's bytes."""
         return tuple(Part(entry.digest, self.level - 1, entry.length) for entry in self.entries)
+
+    def parts_of(self, part: Part) -> tuple[Part, ...]:
+        """Return `parts` with their places, given the `part` that this recipe is.
+
+        They have none if the blob differs from its file, as for a `.blend`, or if the file's listed size is wrong.
+        """
+        if part.place is None or self.kind is not BlobKind.BYTES or part.size != self.size:
+            return self.parts
+        root, size, start = part.place
+        offsets = accumulate((entry.length for entry in self.entries), initial=start)
+        return tuple(
+            Part(entry.digest, self.level - 1, entry.length, Place(root, size, offset))
+            for entry, offset in zip(self.entries, offsets, strict=False)
+        )
 
 
 def digest_of(data: bytes) -> Digest:
@@ -112,7 +146,7 @@ def decode_recipe(data: bytes, part: Part) -> Recipe:
     if len(data) < _HEADER.size or len(data) > BLOCK_MAX or data[:4] != _MAGIC:
         raise refuse("its block list is malformed")
     _, kind, level, count, size = _HEADER.unpack_from(data)
-    if kind not in tuple(BlobKind) or level > LEVELS_MAX or size > SIZE_MAX:
+    if kind not in _KINDS or level > LEVELS_MAX or size > SIZE_MAX:
         raise refuse("its block list has a type that this release does not know")
     body = data[_HEADER.size :]
     if level == 0:

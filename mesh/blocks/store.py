@@ -1,14 +1,13 @@
-"""The disk twin: blobs and scenes over a shelf of blocks. Synchronous; the node calls it from threads.
+"""Stores blobs and scenes as blocks. It is synchronous, and the node calls it from threads.
 
-`put`, `put_blob`, `put_tree` and `put_pinned` are durable when they return, and what `missing` says is whole is durable too;
-between those, blocks that are fetched one by one are not synced one by one.
+`put`, `put_blob`, `put_tree` and `put_pinned` are durable when they return, and so is a blob for which `missing` returns
+nothing. Fetched blocks are not synced one by one.
 """
 
 from __future__ import annotations
 
-import os
-import shutil
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import chain
@@ -19,9 +18,11 @@ from typing import IO
 
 from mesh.blocks.blend_file import ZSTD, decompress
 from mesh.blocks.chunking import cut
-from mesh.blocks.disk import fault
+from mesh.blocks.compaction import Compactor
+from mesh.blocks.disk import Disk, fault
 from mesh.blocks.disk_cache import DiskCache
-from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack, WrongBytes
+from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, WrongBytes
+from mesh.blocks.file_index import Stored
 from mesh.blocks.formats import REST
 from mesh.blocks.index import Row
 from mesh.blocks.recipe import (
@@ -34,19 +35,63 @@ from mesh.blocks.recipe import (
     inline_recipe,
 )
 from mesh.blocks.tree import TreeEntry, encode_tree
-from mesh.blocks.walk import missing_parts, missing_under, present_blocks, read_blob, read_tree, unpack_block
+from mesh.blocks.unpacking import Unpacker
+from mesh.blocks.walk import (
+    Run,
+    missing_parts,
+    missing_under,
+    present_blocks,
+    read_blob,
+    read_tree,
+    unpack_block,
+)
+from mesh.blocks.whole_files import Placed
 from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
+from mesh.system import files
 from mesh.wire.blocks import BlockData
 
-_FOLDER_BYTES = 4096
+VERIFIED_SECONDS = 3600.0
+"""A whole file is verified again before it is linked if its last check is one to two times this old."""
+_RESIDENT = 16 << 20
+"""Bytes of a mapped file that are read before its pages are released."""
 
 Saved = tuple[Part, ...] | WrongBytes | BadRecipe
 """The parts under a block that are missing here; or that it is the peer's fault; or the blob's."""
 
 
+def is_blend(head: bytes | bytearray) -> bool:
+    """Return whether a file that begins with `head` may be a Blender file."""
+    return head.startswith((b"BLENDER", ZSTD))
+
+
 class BlockStore(DiskCache):
-    """Blobs by the digests of their roots. See BlockShelf for blocks, pins and the cap."""
+    """Blobs by the digests of their roots. See DiskCache for blocks, pins and the size limit."""
+
+    def __init__(
+        self,
+        folder: Path,
+        capacity: int,
+        disk: Disk | None = None,
+        damaged: Callable[[str], None] = lambda _sentence: None,
+    ) -> None:
+        super().__init__(folder, capacity, disk, damaged)
+        self._compactor = Compactor(self)
+        self._last_tree: tuple[Digest, tuple[TreeEntry, ...]] | None = None
+        """A scene's table is needed several times in a row, and a large one is slow to decode."""
+        self._aged = time.monotonic()
+        try:
+            for root, size in self.files.mend().items():
+                self._recover(root, size)
+        except OSError as error:
+            raise fault(folder, error) from error
+
+    def _recover(self, root: Digest, size: int) -> None:
+        """Index a whole file that has lost its rows, or delete it if none of it is usable."""
+        with suppress(BlockAbsent, BlockCorrupt, BadRecipe):
+            if self._compactor.adopt(root, size, [Run(0, 0, size)], lambda: None):
+                return
+        self.files.remove([root])
 
     def put_blob(self, chunks: Iterable[bytes], kind: BlobKind = BlobKind.BYTES) -> tuple[Digest, int]:
         """Cut bytes into blocks, by their format where it is known, and store them durably, holding a few
@@ -63,7 +108,7 @@ class BlockStore(DiskCache):
         else:
             return self.put(inline_recipe(bytes(head), kind)), len(head)
         whole = chain((bytes(head),), source)
-        if kind is BlobKind.BYTES and head.startswith((b"BLENDER", ZSTD)):
+        if kind is BlobKind.BYTES and is_blend(head):
             return self._put_blend(self._spool(whole))
         return self._put_pieces(cut(whole, (REST,) if kind is BlobKind.TREE else None), kind)
 
@@ -71,15 +116,17 @@ class BlockStore(DiskCache):
         from mesh.blocks.blend import take_apart  # here, as most nodes should not pay for numpy
 
         try:
-            plain = self._spool(decompress(memoryview(file))) if file[:4] == ZSTD else file
+            plain = self._spool(_releasing(decompress(memoryview(file)), file)) if file[:4] == ZSTD else file
             parts = take_apart(memoryview(plain))
         except ValueError:
-            return self._put_pieces(cut(iter(partial(file.read, BLOCK_MAX), b"")), BlobKind.BYTES)
-        root, _ = self._put_pieces(cut(parts.chunks, parts.segments), BlobKind.BLEND)
+            chunks = iter(partial(file.read, BLOCK_MAX), b"")
+            return self._put_pieces(cut(_releasing(chunks, file)), BlobKind.BYTES)
+        files.release_pages(file)
+        root, _ = self._put_pieces(cut(_releasing(parts.chunks, plain), parts.segments), BlobKind.BLEND)
         return root, len(plain)
 
     def _put_pieces(self, pieces: Iterable[bytes], kind: BlobKind) -> tuple[Digest, int]:
-        with self._guarding() as add:
+        with self.adding() as add:
             leaves = [RecipeEntry(add(piece), len(piece)) for piece in pieces]
             for recipe in build_recipes(leaves, kind):
                 root = add(recipe)
@@ -92,14 +139,17 @@ class BlockStore(DiskCache):
             make_folder(self._partial)
             with TemporaryFile(dir=self._partial) as file:
                 for chunk in chunks:
-                    self._with_room(partial(_write_at, file, file.tell(), chunk), len(chunk))
+                    self.with_room(partial(_write_at, file, file.tell(), chunk), len(chunk))
                 return mmap(file.fileno(), 0, access=ACCESS_READ)
         except OSError as error:
             raise fault(self.folder, error) from error
 
     def put_tree(self, entries: Iterable[TreeEntry]) -> Digest:
         """Store a scene's table of files, durably. Raises BadTree, DiskFull."""
-        return self.put_blob((encode_tree(entries),), BlobKind.TREE)[0]
+        ordered = tuple(sorted(entries, key=lambda entry: entry.path))
+        root, _ = self.put_blob((encode_tree(ordered),), BlobKind.TREE)
+        self._last_tree = root, ordered
+        return root
 
     def put_pinned(self, blocks: Mapping[Digest, bytes], pins: Sequence[tuple[bytes, Digest | None]]) -> None:
         """Store blocks under their names, durably, many with one sync; pin before that, in order, roots for
@@ -107,47 +157,100 @@ class BlockStore(DiskCache):
         if pins:
             self.pin_all(pins)
         if blocks:
-            self._add([self._row(digest, data) for digest, data in blocks.items()])
+            self.add_blocks(blocks)
             self.flush()
 
     def save(self, blocks: Sequence[tuple[Part, BlockData]]) -> list[Saved]:
-        """Check blocks from peers, and store the good ones in the form they came in. Answers for each of them.
+        """Verify blocks from peers, store the good ones, and return an outcome for each. Raises DiskFault.
 
-        Not durable before `missing` says that their blob is whole, or `flush`. Raises DiskFault.
+        A leaf with a place goes into its file. Other blocks are stored in the form that they came in. They are not
+        durable before `flush`, or before `missing` finds their blob complete.
         """
+        complete = self.complete
         checked: list[Saved] = []
-        rows = {}
+        rows: dict[Digest, Row] = {}
+        placed: list[Placed] = []
+        inline = []
         for part, block in blocks:
             try:
-                _, recipe = unpack_block(part, block)
+                data, recipe = unpack_block(part, block)
             except (WrongBytes, BadRecipe) as error:
                 checked.append(error)
+                continue
+            checked.append(() if recipe is None else recipe.parts_of(part))
+            if recipe is None and part.place is not None:
+                placed.append((part.place, part.digest, data))
             else:
-                checked.append(() if recipe is None else recipe.parts)
                 rows[part.digest] = Row(part.digest, block.form, len(block.data), block.data)
+            if (
+                recipe is not None
+                and part.place is not None
+                and (recipe.level, recipe.kind) == (0, BlobKind.BYTES)
+            ):
+                inline.append(part.digest)
         self._add(list(rows.values()))
-        return [self._missing_under(each) if isinstance(each, tuple) else each for each in checked]
+        self.add_placed(placed)
+        single = {place.root for place, _, data in placed if len(data) == place.size}
+        below = [part.digest for parts in checked if isinstance(parts, tuple) for part in parts]
+        absent = self.absent([*single, *below])
+        complete.update(inline, single - absent)
+        return [self._missing_under(each, absent) if isinstance(each, tuple) else each for each in checked]
 
-    def _missing_under(self, parts: tuple[Part, ...]) -> Saved:
+    def _missing_under(self, parts: tuple[Part, ...], absent: set[Digest]) -> Saved:
+        if not any(part.is_recipe for part in parts):
+            return tuple(dict.fromkeys(part for part in parts if part.digest in absent))
         try:
             return missing_under(self, parts)
         except BadRecipe as error:
             return error
 
     def missing(self, root: Digest) -> tuple[Part, ...]:
-        """What is not here yet of a blob, as far as the recipes that are here tell; of a tree, of its files
-        too. When the answer is empty the whole is durable. Raises BadRecipe, BadTree."""
-        missing = missing_parts(self, root)
+        """Return the missing parts of a blob, or of a scene and its files, as far as the stored recipes show them.
+
+        If there are none, the blob is durable. Raises BadRecipe, BadTree.
+        """
+        missing = missing_parts(self, root, self.complete, self.tree)
         if not missing:
             self.flush()
         return missing
 
     def take_up(self, root: Digest) -> bool:
-        """Whether all of a blob is here; it then counts as just stored. Raises BadRecipe."""
+        """Return whether a blob is complete, and if so mark it as just stored. Raises BadRecipe."""
         if self.missing(root):
             return False
         self.touch(present_blocks(self, (root,)))
         return True
+
+    def remember(self, marks: Mapping[str, Stored]) -> None:
+        """Record which blob the file with each mark has become. Raises DiskFault."""
+
+        def remember() -> None:
+            with self.files.index() as index:
+                index.remember({_key(mark): stored for mark, stored in marks.items()})
+
+        if marks:
+            self.with_room(remember, 1)
+
+    def recall(self, marks: Sequence[str]) -> list[Stored | None]:
+        """Return the blob that was remembered for each mark. It may have been evicted since. Raises DiskFault."""
+        keys = list(map(_key, marks))
+        with self.files.index() as index:
+            return list(map(index.recall(keys).get, keys))
+
+    def known_files(self, marks: Sequence[str]) -> tuple[Stored | None, ...]:
+        """Like `recall`, but return only blobs that are complete, and mark those as just stored."""
+        return tuple(
+            stored if stored and self.has_file(stored[0]) and self.take_up(stored[0]) else None
+            for stored in self.recall(marks)
+        )
+
+    def has_file(self, root: Digest) -> bool:
+        """Return whether all blocks of a file are stored. They may not be durable yet."""
+        complete = self.complete
+        with suppress(BadRecipe, BadTree):
+            if root not in complete and not missing_parts(self, root, tree=_no_tree):
+                complete.add(root)
+        return root in complete
 
     def read_blob(self, root: Digest) -> Iterator[bytes]:
         """The blob's bytes, each block checked. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
@@ -155,68 +258,70 @@ class BlockStore(DiskCache):
 
     def tree(self, root: Digest) -> tuple[TreeEntry, ...]:
         """The files of scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
-        return read_tree(self, root)
+        last = self._last_tree
+        if last is None or last[0] != root:
+            self._last_tree = None
+            last = self._last_tree = root, read_tree(self, root)
+        return last[1]
 
-    def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None = None) -> None:
-        """Write the files of scene `root` under `folder`, which appears whole or not at all. Nothing to do
-        where it exists already. `earlier` is the folder and root of another version: files that are the same there become
-        hard links. Raises what `tree` and `read_blob` raise, NoRoomToUnpack and DiskFault.
+    def unpacker(self, progress: Callable[[int], None] = lambda _size: None) -> Unpacker:
+        return Unpacker(self, self._compactor.assembled, progress)
+
+    def materialise(
+        self,
+        root: Digest,
+        folder: Path,
+        earlier: tuple[Path, Digest] | None = None,
+        link: bool = False,
+        progress: Callable[[int], None] = lambda _size: None,
+    ) -> None:
+        """Unpack the scene `root` into `folder`, unless that exists. Raises what `tree` and `Unpacker.unpack` raise.
+
+        With `link`, its files are hard links into the store, so nothing may be able to write to them. `earlier` is the
+        folder and root of another version, with which unchanged files may be shared in any case.
         """
         if folder.exists():
             return
-        files = self.tree(root)
-        temporary = folder.with_name(f".{folder.name}.{os.getpid()}-{self._next_serial()}")
+
+        def earlier_files() -> tuple[Path, set[TreeEntry]] | None:
+            with suppress(BlockAbsent, BlockCorrupt):
+                return earlier and (earlier[0], set(read_tree(self, earlier[1])))
+            return None
+
+        self.unpacker(progress).unpack(self.tree(root), folder, link=link, earlier=earlier_files)
+
+    def tidy(self, check: Callable[[], None] = lambda: None) -> None:
+        """Compact the store and expire what it has cached in memory. Call this regularly, from one thread at a time.
+
+        `check()` may raise to stop the work. Raises DiskFault.
+        """
+        if time.monotonic() - self._aged >= VERIFIED_SECONDS:
+            self._aged = time.monotonic()
+            self._last_tree = None
+            self.files.age()
         try:
-            make_folder(folder.parent)
-            linked = self._link(files, temporary, *earlier) if earlier else set()
-            files = tuple(entry for entry in files if entry not in linked)
-            self.check_room(files, folder.parent)
-            for entry in files:
-                path = temporary / entry.path
-                path.parent.mkdir(parents=True, exist_ok=True)
-                self._with_room(partial(self._write_file, path, entry), entry.size)
-            temporary.mkdir(parents=True, exist_ok=True)
-            try:
-                temporary.rename(folder)
-            except OSError:
-                if not folder.exists():
-                    raise
+            self._compactor.run(check)
         except OSError as error:
-            raise fault(folder.parent, error) from error
-        finally:
-            shutil.rmtree(temporary, ignore_errors=True)
+            raise fault(self.folder, error) from error
 
-    def _link(self, files: Iterable[TreeEntry], folder: Path, earlier: Path, root: Digest) -> set[TreeEntry]:
-        """Returns those that are linked. It only saves time and room, so whatever goes wrong leaves the rest to be written."""
-        linked = set()
-        with suppress(OSError, BlockAbsent, BlockCorrupt):
-            for entry in set(files).intersection(self.tree(root)):
-                (folder / entry.path).parent.mkdir(parents=True, exist_ok=True)
-                (folder / entry.path).hardlink_to(earlier / entry.path)
-                linked.add(entry)
-        return linked
 
-    def check_room(self, files: Sequence[TreeEntry], folder: Path) -> None:
-        """Whether they fit onto the disk of `folder`: a few kilobytes of blocks may be terabytes of files. Raises
-        NoRoomToUnpack."""
-        folders = {entry.path[: entry.path.rfind("/") + 1] for entry in files}
-        size = sum(entry.size for entry in files) + _FOLDER_BYTES * sum(path.count("/") for path in folders)
-        room = shutil.disk_usage(folder).free
-        if size > room and folder.stat().st_dev == self.folder.stat().st_dev:
-            room += self.evictable()
-        if size > room:
-            raise NoRoomToUnpack(needed=size / 1e9, folder=folder, room=room / 1e9)
+def _key(mark: str) -> bytes:
+    return mark.encode(errors="surrogatepass")
 
-    def _write_file(self, path: Path, entry: TreeEntry) -> None:
-        size = 0
-        with path.open("wb") as file:
-            for data in self.read_blob(entry.root):
-                size += len(data)
-                if size > entry.size:
-                    break
-                file.write(data)
-        if size != entry.size:
-            raise BadTree(reason=f"{entry.path!r} does not have the listed size")
+
+def _no_tree(_root: Digest) -> Sequence[TreeEntry]:
+    raise BadTree(reason="a file is itself a list of files")
+
+
+def _releasing(chunks: Iterable[bytes], file: mmap) -> Iterator[bytes]:
+    """Pass on chunks that are read from a mapped file, and keep the file from adding up in the process's memory."""
+    size = 0
+    for chunk in chunks:
+        yield chunk
+        size += len(chunk)
+        if size >= _RESIDENT:
+            files.release_pages(file)
+            size = 0
 
 
 def _write_at(file: IO[bytes], start: int, data: bytes) -> None:

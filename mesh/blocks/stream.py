@@ -1,4 +1,4 @@
-"""A buffer over chunks of any sizes. Pure."""
+"""Reads a sequence of chunks as one stream, with as few copies as possible."""
 
 from __future__ import annotations
 
@@ -8,28 +8,26 @@ from collections.abc import Iterable
 class Stream:
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks = iter(chunks)
-        self._buffer = bytearray()
-        self._read = 0
+        self._unread = memoryview(b"")
         self._offset = 0
 
     def room(self, most: int, stop: int | None) -> int:
-        """Up to `most` bytes, not beyond offset `stop` of the whole stream."""
+        """Return `most`, or the distance to offset `stop` of the stream if that is less."""
         return most if stop is None else max(0, min(most, stop - self._offset))
 
-    def peek(self, count: int) -> bytearray:
-        """The next `count` bytes, fewer at the end."""
-        if len(self._buffer) - self._read < count:
-            del self._buffer[: self._read]
-            self._read = 0
-        while len(self._buffer) < count + self._read:
-            chunk = next(self._chunks, None)
-            if chunk is None:
-                break
-            self._buffer += chunk
-        return self._buffer[self._read : self._read + count]
+    def peek(self, count: int) -> memoryview:
+        """Return the next `count` bytes without consuming them, or fewer at the end of the stream."""
+        size = len(self._unread)
+        pieces: list[bytes | memoryview] = [self._unread] if size else []
+        while size < count and (chunk := next(self._chunks, None)) is not None:
+            pieces.append(chunk)
+            size += len(chunk)
+        if size > len(self._unread):
+            self._unread = memoryview(b"".join(pieces))
+        return self._unread[:count]
 
     def take(self, count: int) -> bytes:
         block = bytes(self.peek(count))
-        self._read += len(block)
+        self._unread = self._unread[len(block) :]
         self._offset += len(block)
         return block

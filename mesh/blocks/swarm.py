@@ -307,6 +307,7 @@ class Swarm:
     def forget(self, root: Digest) -> None:
         """Nobody here wants the blob any more. Blocks that others have this node pull through are still fetched."""
         blob = self.blobs[root]
+        blob.backlog.clear()
         for digest in list(blob.open):
             if not self.wants[digest].askers:
                 self.drop(blob, self.wants[digest])

@@ -5,6 +5,7 @@ Threads that want it while another one syncs need one more sync between them, no
 
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -13,6 +14,8 @@ from pathlib import Path
 from mesh.blocks.disk import Disk
 
 _THREADS = 16
+_MANY = 256
+"""From this number of files on, one sync of the whole file system is cheaper than one for each file."""
 
 
 class Syncs:
@@ -23,13 +26,13 @@ class Syncs:
         self._log = log
         self._lock = threading.Lock()
         self._syncing = threading.Lock()
-        self._unsynced: dict[Path, None] = {}
+        self._unsynced: dict[str, None] = {}
         self._placed = 1
         """How often something was put in its place; 1 for what an earlier use of this store left."""
         self._synced = 0
         """So much of it is durable."""
 
-    def placed(self, files: Iterable[Path]) -> None:
+    def placed(self, files: Iterable[str]) -> None:
         """These files, and rows in the index, are in their places now."""
         with self._lock:
             self._unsynced |= dict.fromkeys(files)
@@ -46,9 +49,10 @@ class Syncs:
                 files, self._unsynced = list(self._unsynced), {}
                 reached = self._placed
             try:
-                self._sync(files)
-                self._sync(list(dict.fromkeys(file.parent for file in files)))
-                self._sync([self._folder, self._log] if files else [self._log])
+                if len(files) < _MANY or not self._disk.sync_volume(self._log.parent):
+                    self._sync(list(map(Path, files)))
+                    self._sync(list(map(Path, dict.fromkeys(map(os.path.dirname, files)))))
+                    self._sync([self._folder, self._log] if files else [self._log])
             except OSError:
                 with self._lock:
                     self._unsynced |= dict.fromkeys(files)

@@ -9,15 +9,22 @@ bytes, size u64).
 
 from __future__ import annotations
 
+import re
 import struct
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
+from operator import attrgetter
 
-from mesh.blocks.errors import BadTree
+from mesh.blocks.errors import BadTree, SceneTooLarge
 from mesh.blocks.recipe import SIZE_MAX
 from mesh.model.ids import DIGEST_SIZE, Digest
+from mesh.model.words import size as in_words
 
-FILES_MAX = 100_000
+FILES_MAX = 250_000
+FILES_MAX_RELEASED = 100_000
+"""Release 03456bd refuses larger tables, so their jobs need `Feature.MANY_FILES`."""
+BYTES_MAX = 2 * 1000**4
+"""The largest total size of a scene that can be submitted."""
 PATH_MAX = 1024
 """Bytes of the longest path, in UTF-8."""
 NAME_MAX = 255
@@ -28,6 +35,9 @@ _MAGIC = b"MTR1"
 _HEADER = struct.Struct("<4sI")
 _LENGTH = struct.Struct("<H")
 _TAIL = struct.Struct(f"<{DIGEST_SIZE}sQ")
+_SUSPECT = re.compile(r"[/. ]/")
+"""Finds names that are empty or end in a dot or a space, in a path between two slashes."""
+_FORBIDDEN = re.compile(r'[\\:"<>|?*\x00-\x1f\x7f]')
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -51,8 +61,10 @@ def _path_fault(path: str) -> str:
         return "is not text"
     if not 0 < length <= PATH_MAX:
         return "is empty or too long"
-    if any(character in '\\:"<>|?*\x7f' or character < " " for character in path):
+    if _FORBIDDEN.search(path):
         return "contains a character that some operating systems do not allow"
+    if length <= NAME_MAX and not _SUSPECT.search(f"/{path}/"):
+        return ""
     for name in path.split("/"):
         if name in {"", ".", ".."}:
             return "points outside the scene folder"
@@ -61,23 +73,40 @@ def _path_fault(path: str) -> str:
     return ""
 
 
-def check_tree(entries: Iterable[TreeEntry]) -> tuple[TreeEntry, ...]:
-    """The entries in order of their paths. Raises BadTree."""
-    ordered = tuple(sorted(entries))
-    if len(ordered) > FILES_MAX:
+def check_limits(files: int, size: int) -> None:
+    """Raises SceneTooLarge if a scene of so many files and bytes cannot be submitted."""
+    if files > FILES_MAX or size > BYTES_MAX:
+        raise SceneTooLarge(
+            files=files, size=in_words(size), max_files=FILES_MAX, max_size=in_words(BYTES_MAX)
+        )
+
+
+def check_paths(paths: Collection[str]) -> None:
+    """Raises BadTree unless these paths can be the files of one scene."""
+    if len(paths) > FILES_MAX:
         raise BadTree(reason=f"it has more than {FILES_MAX} files")
-    files = {entry.path.casefold() for entry in ordered}
-    if len(files) != len(ordered):
+    files = set(map(str.casefold, paths))
+    if len(files) != len(paths):
         raise BadTree(reason="two of its paths are the same on some systems")
-    for entry in ordered:
-        check_path(entry.path)
-        if len(entry.root) != DIGEST_SIZE or not 0 <= entry.size <= SIZE_MAX:
-            raise BadTree(reason=f"the file {entry.path!r} has no usable name or size")
-        parent = entry.path.casefold().rpartition("/")[0]
+    for path in paths:
+        check_path(path)
+    if _HEADER.size + len("".join(paths).encode()) + len(paths) * (_LENGTH.size + _TAIL.size) > TABLE_MAX:
+        raise BadTree(reason=f"its paths take more than {in_words(TABLE_MAX)}")
+    for folder in sorted({path.rpartition("/")[0] for path in files}):
+        parent = folder
         while parent:
             if parent in files:
                 raise BadTree(reason=f"{parent!r} is both a file and a folder")
             parent = parent.rpartition("/")[0]
+
+
+def check_tree(entries: Iterable[TreeEntry]) -> tuple[TreeEntry, ...]:
+    """Return the entries in the order of their paths. Raises BadTree."""
+    ordered = tuple(sorted(entries, key=attrgetter("path")))
+    check_paths([entry.path for entry in ordered])
+    for entry in ordered:
+        if len(entry.root) != DIGEST_SIZE or not 0 <= entry.size <= SIZE_MAX:
+            raise BadTree(reason=f"the file {entry.path!r} has no usable name or size")
     return ordered
 
 

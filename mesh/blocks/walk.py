@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from itertools import islice
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from mesh.blocks.compression import from_form
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, WrongBytes
-from mesh.blocks.recipe import BlobKind, Part, Recipe, decode_recipe, digest_of
+from mesh.blocks.recipe import BlobKind, Part, Place, Recipe, decode_recipe, digest_of
 from mesh.blocks.tree import TABLE_MAX, TreeEntry, decode_tree
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
 
 _TABLE_BLOCKS = TABLE_MAX // 8192
 """No table has more, unless it was cut to keep its readers busy."""
+
+
+class Run(NamedTuple):
+    """A range of a blob's leaves that appears in one piece in the blob's file."""
+
+    in_blob: int
+    in_file: int
+    length: int
 
 
 class BlockSource(Protocol):
@@ -32,49 +40,79 @@ def open_recipe(source: BlockSource, part: Part) -> Recipe:
     return decode_recipe(source.get(part.digest), part)
 
 
-def missing_parts(source: BlockSource, root: Digest) -> tuple[Part, ...]:
-    """What must still come before blob `root` is whole, as far as the recipes here tell; for a tree, its
-    files too. Empty when nothing is missing. Raises BadRecipe, BadTree."""
-    return missing_under(source, [Part(root)])
+def missing_parts(
+    source: BlockSource,
+    root: Digest,
+    complete: set[Digest] | None = None,
+    tree: Callable[[Digest], Sequence[TreeEntry]] | None = None,
+) -> tuple[Part, ...]:
+    """Return the missing parts of a blob, as far as the stored recipes show them. Raises BadRecipe, BadTree.
 
-
-def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, ...]:
+    For a scene, that includes its files. Files in `complete` are skipped, and those found complete are added to it. `tree`
+    replaces `read_tree`.
+    """
     missing: dict[Part, None] = {}
-    trees: dict[Digest, None] = {}
-    absent = source.absent([part.digest for part in parts if not part.is_recipe]) if parts else set()
-    for part in parts:
-        if not part.is_recipe:
-            if part.digest in absent:
-                missing[part] = None
-            continue
-        below: dict[Part, None] = {}
-        kind = _descend(source, part, below, set())
-        if kind is BlobKind.TREE and not below:
-            trees[part.digest] = None
-        missing |= below
+    if _descend(source, Part(root), missing, set()) is not BlobKind.TREE or missing:
+        return tuple(missing)
+    files = read_tree(source, root) if tree is None else tree(root)
+    complete = set() if complete is None else complete
+    unknown = [entry for entry in files if entry.root not in complete]
+    absent = source.absent([entry.root for entry in unknown])
     seen: set[Part] = set()
-    for tree in trees:
-        for entry in read_tree(source, tree):
-            if _descend(source, Part(entry.root), missing, seen) is BlobKind.TREE:
-                raise BadTree(reason=f"the file {entry.path!r} is itself a list of files")
+    for entry in unknown:
+        top = Part(entry.root, place=Place(entry.root, entry.size))
+        below: dict[Part, None] = {}
+        skipped: list[Part] = []
+        if entry.root in absent:
+            below[top] = None
+        elif _descend(source, top, below, seen, skipped.append) is BlobKind.TREE:
+            raise BadTree(reason=f"the file {entry.path!r} is itself a list of files")
+        if not below and not (skipped and missing):  # what is missing may lie under a skipped recipe
+            complete.add(entry.root)
+        missing |= below
     return tuple(missing)
 
 
-def _each_once(stack: list[Part], seen: set[Part]) -> Iterator[Part]:
-    """Parts from the end of `stack`, which whoever gets them adds to; each once, for a hostile recipe could list one child a
-    hundred times at every level, and a table one recipe for all of its files."""
+def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, ...]:
+    """Return what is missing at and under the parts of a recipe. Raises BadRecipe."""
+    missing: dict[Part, None] = {}
+    absent = source.absent([part.digest for part in parts]) if parts else set()
+    seen: set[Part] = set()
+    for part in parts:
+        if part.digest in absent:
+            missing[part] = None
+        elif part.is_recipe:
+            _descend(source, part, missing, seen)
+    return tuple(missing)
+
+
+def _each_once(
+    stack: list[Part], seen: set[Part], skip: Callable[[Part], None] = lambda _part: None
+) -> Iterator[Part]:
+    """Pop parts from `stack` while the caller adds to it, and pass those that were seen before to `skip`.
+
+    A hostile recipe could list one child a hundred times at every level, and a table one recipe for all of its files.
+    """
     while stack:
         part = stack.pop()
-        if part not in seen:
+        if part in seen:
+            skip(part)
+        else:
             seen.add(part)
             yield part
 
 
-def _descend(source: BlockSource, top: Part, missing: dict[Part, None], seen: set[Part]) -> BlobKind | None:
-    """Adds what is missing at and under the recipe `top`; the kind of blob when `top` is a root that is here."""
+def _descend(
+    source: BlockSource,
+    top: Part,
+    missing: dict[Part, None],
+    seen: set[Part],
+    skip: Callable[[Part], None] = lambda _part: None,
+) -> BlobKind | None:
+    """Add what is missing at and under the recipe `top`. Returns the blob's kind if `top` is a stored root."""
     kind = None
     stack = [top]
-    for part in _each_once(stack, seen):
+    for part in _each_once(stack, seen, skip):
         try:
             recipe = open_recipe(source, part)
         except (BlockAbsent, BlockCorrupt):
@@ -83,79 +121,99 @@ def _descend(source: BlockSource, top: Part, missing: dict[Part, None], seen: se
         if part.level is None:
             kind = recipe.kind
         if recipe.level > 1:
-            stack += reversed(recipe.parts)
-        elif recipe.level == 1:
-            absent = source.absent([entry.digest for entry in recipe.entries])
-            missing.update((leaf, None) for leaf in recipe.parts if leaf.digest in absent)
+            stack += reversed(recipe.parts_of(part))
+        elif recipe.level == 1 and (absent := source.absent([entry.digest for entry in recipe.entries])):
+            missing.update((leaf, None) for leaf in recipe.parts_of(part) if leaf.digest in absent)
     return kind
 
 
-def present_blocks(source: BlockSource, roots: Iterable[Digest]) -> set[Digest]:
-    """Names of all blocks that belong to the blobs `roots`, whether their leaves are here or not.
-    Recipes that are absent or unusable end the walk there."""
+def present_blocks(
+    source: BlockSource, roots: Iterable[Digest], without_leaves: Container[Digest] = ()
+) -> set[Digest]:
+    """Return the digests of all blocks of these blobs, whether their leaves are stored or not.
+
+    The walk stops at recipes that are absent or invalid. Of the blobs in `without_leaves`, only recipes are returned.
+    """
     found: set[Digest] = set()
-    seen: set[Part] = set()
-    for root in roots:
-        is_tree = _collect(source, Part(root), found, set())
-        if is_tree:
+    seen: dict[bool, set[Part]] = {False: set(), True: set()}
+
+    def collect(root: Digest) -> bool:
+        """Returns whether the blob is a scene that has not been walked yet."""
+        with_leaves, is_tree = root not in without_leaves, False
+        stack = [Part(root)]
+        for part in _each_once(stack, seen[with_leaves]):
+            found.add(part.digest)
             try:
-                files = read_tree(source, root)
-            except (BlockAbsent, BlockCorrupt, BadRecipe, BadTree):
+                recipe = open_recipe(source, part)
+            except (BlockAbsent, BlockCorrupt, BadRecipe):
                 continue
-            for entry in files:
-                _collect(source, Part(entry.root), found, seen)
+            is_tree = is_tree or recipe.kind is BlobKind.TREE
+            if recipe.level > 1:
+                stack += recipe.parts
+            elif with_leaves:
+                found.update(entry.digest for entry in recipe.entries)
+        return is_tree
+
+    for scene in [root for root in roots if collect(root)]:
+        try:
+            files = read_tree(source, scene)
+        except (BlockAbsent, BlockCorrupt, BadRecipe, BadTree):
+            continue
+        for entry in files:
+            collect(entry.root)
     return found
 
 
-def _collect(source: BlockSource, top: Part, found: set[Digest], seen: set[Part]) -> bool:
-    is_tree = False
-    stack = [top]
-    for part in _each_once(stack, seen):
-        found.add(part.digest)
-        try:
-            recipe = open_recipe(source, part)
-        except (BlockAbsent, BlockCorrupt, BadRecipe):
-            continue
-        is_tree = is_tree or recipe.kind is BlobKind.TREE
-        if recipe.level > 1:
-            stack += recipe.parts
-        else:
-            found.update(entry.digest for entry in recipe.entries)
-    return is_tree
+def read_blob(
+    source: BlockSource, root: Digest, found: Callable[[Run], None] = lambda _run: None
+) -> Iterator[bytes]:
+    """Yield the bytes that were stored as this blob, from verified blocks. Raises BlockAbsent, BlockCorrupt, BadRecipe.
 
-
-def read_blob(source: BlockSource, root: Digest) -> Iterator[bytes]:
-    """The bytes that were stored as this blob, of checked blocks. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
-    if open_recipe(source, Part(root)).kind is not BlobKind.BLEND:
-        yield from _read_from(source, root, 0)
+    `found` is called with the runs of the file, in order.
+    """
+    recipe = open_recipe(source, Part(root))
+    if recipe.kind is not BlobKind.BLEND:
+        found(Run(0, 0, recipe.size))
+        yield from _read_from(source, root, recipe, 0)
         return
     from mesh.blocks.blend import put_together  # here, as most nodes should not pay for numpy
 
     try:
-        yield from put_together(lambda start: _read_from(source, root, start))
+        yield from put_together(
+            lambda start: _read_from(source, root, recipe, start), lambda *run: found(Run(*run))
+        )
     except ValueError as error:
         raise BadRecipe(digest=root.hex()[:16], reason="it is not a valid Blender file") from error
 
 
-def _read_from(source: BlockSource, root: Digest, start: int) -> Iterator[bytes]:
-    """What the leaves hold, from an offset on."""
-    stack = [Part(root)]
+def leaves(source: BlockSource, root: Digest) -> Iterator[tuple[int, Part]]:
+    """Yield the leaves of a blob with their offsets. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
+    return _leaves(source, open_recipe(source, Part(root)), 0)
+
+
+def _leaves(source: BlockSource, recipe: Recipe, start: int) -> Iterator[tuple[int, Part]]:
+    """Yield the leaves under `recipe` that end after offset `start`, with their offsets."""
+    stack, offset = list(reversed(recipe.parts)), 0
     while stack:
         part = stack.pop()
-        if part.length is not None and part.length <= start:
-            start -= part.length
-            continue
-        if not part.is_recipe:
-            data = source.get(part.digest)
-            if len(data) != part.length:
-                raise BadRecipe(digest=root.hex()[:16], reason="a block has the wrong length")
-            yield data[start:]
-            start = 0
-            continue
-        recipe = open_recipe(source, part)
-        if recipe.inline:
-            yield recipe.inline[start:]
-        stack += reversed(recipe.parts)
+        if offset + part.size <= start:
+            offset += part.size
+        elif part.is_recipe:
+            stack += reversed(open_recipe(source, part).parts)
+        else:
+            yield offset, part
+            offset += part.size
+
+
+def _read_from(source: BlockSource, root: Digest, recipe: Recipe, start: int) -> Iterator[bytes]:
+    """Yield the content of a blob's leaves from offset `start` on. `recipe` is its root."""
+    if recipe.inline:
+        yield recipe.inline[start:]
+    for offset, leaf in _leaves(source, recipe, start):
+        data = source.get(leaf.digest)
+        if len(data) != leaf.length:
+            raise BadRecipe(digest=root.hex()[:16], reason="a block has the wrong length")
+        yield data[max(0, start - offset) :]
 
 
 def read_tree(source: BlockSource, root: Digest) -> tuple[TreeEntry, ...]:

@@ -96,6 +96,10 @@ class Blob:
     looks: int = 1
     open: dict[Digest, None] = field(default_factory=dict)
     """Every block that is wanted for it."""
+    backlog: list[Part] = field(default_factory=list)
+    """Missing parts that are not open yet. The last one is next."""
+    received: int = 0
+    """The bytes of its content that have arrived."""
     for_others: set[Digest] = field(default_factory=set)
     """Those of them that only somebody's word makes a part of it. It neither waits for them nor fails with them."""
     lots: dict[int, BlockQueue] = field(default_factory=dict)

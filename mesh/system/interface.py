@@ -5,11 +5,13 @@ Functions raise OSError when the system refuses an operation, unless their descr
 
 from __future__ import annotations
 
+import os
 import signal
 import socket
 import subprocess
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from mmap import mmap
 from pathlib import Path
 from typing import IO, Any, BinaryIO, NoReturn, Protocol
 
@@ -53,6 +55,20 @@ class FileSystem(Protocol):
 
     def write(self, path: Path, data: bytes) -> None:
         """Create or overwrite a file with as few system calls as possible."""
+
+    def read_at(self, path: str, offset: int, size: int) -> bytes:
+        """Read a range of a file. The result is shorter if the file ends early."""
+
+    def write_at(
+        self, path: str, pieces: Sequence[tuple[int, bytes]]
+    ) -> tuple[os.stat_result, os.stat_result]:
+        """Write pieces at their offsets, creating the file if needed. Returns its status before and after."""
+
+    def sync_volume(self, folder: Path) -> bool:
+        """Make everything on the file system of `folder` survive a power cut. Returns False if that is not supported."""
+
+    def release_pages(self, mapping: mmap) -> None:
+        """Stop counting the pages of a mapped file as this process's memory. They remain readable."""
 
     def remove_tree(self, folder: Path) -> None:
         """Remove as much as possible of a folder with untrusted content. Follows no links and never raises."""

@@ -186,3 +186,16 @@ def test_data_blocks_of_one_name_each_get_a_label() -> None:
 def test_a_file_of_heads_alone_is_put_together_a_little_at_a_time() -> None:
     blob = apart(blend([Written(b"DATA", b"")] * 100_000))
     assert max(map(len, put_together(lambda start: [blob[start:]]))) < MIB + 100
+
+
+def test_an_unpacked_file_takes_the_place_of_its_long_data(tmp_path: Path) -> None:
+    file = blend(
+        [Written(b"DATA", noise(size, size), 0x5500_0000_1000 + size) for size in (9, 300_003, 500_000)]
+    )
+    with BlockStore(tmp_path / "store", ROOMY) as store:
+        root, size = store.put_blob([file])
+        assert open_recipe(store, Part(root)).kind is BlobKind.BLEND
+        store.materialise(store.put_tree([TreeEntry("a.blend", root, size)]), tmp_path / "scene", link=True)
+        store.tidy()
+        assert size < store.usage().bytes < 1.2 * size
+        assert b"".join(store.read_blob(root)) == (tmp_path / "scene/a.blend").read_bytes() == file

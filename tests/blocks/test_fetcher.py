@@ -18,7 +18,9 @@ from mesh.blocks.events import (
     PeerAt,
     PeerDown,
 )
-from mesh.blocks.recipe import Part, RecipeEntry, build_recipes, digest_of
+from mesh.blocks.recipe import BlobKind, Part, RecipeEntry, build_recipes, digest_of
+from mesh.blocks.tree import TreeEntry, encode_tree
+from mesh.blocks.walk import open_recipe
 from mesh.blocks.wants import Blob, BlobState, IllegalMove, PeerState, WantedBlock, WantState
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
@@ -416,3 +418,27 @@ def test_a_small_window_grows_with_every_block_and_is_never_passed() -> None:
     assert world.ended == [BlobReady(root)]
     assert max(most[:5]) <= 4
     assert max(most) == 10
+
+
+# --- large scenes -------------------------------------------------------------------------------------
+
+
+def test_a_large_scene_is_scheduled_a_few_blocks_at_a_time_and_reports_its_progress() -> None:
+    full = Shelf()
+    roots = [blob_of(full, 6, seed) for seed in range(20)]
+    files = [
+        TreeEntry(str(number), root, open_recipe(full, Part(root)).size) for number, root in enumerate(roots)
+    ]
+    root, size = full.put_blob([encode_tree(files)], BlobKind.TREE), sum(file.size for file in files)
+    world = World({node(1): Holder(full)}, config=FetchConfig(max_open=5))
+    world.give(Fetch(root, (node(1),), tentative=True))
+    seen = set()
+    while world.heap:
+        world.run(until=world.heap[0][0])
+        assert len(world.fetcher._swarm.wants) <= 5
+        seen.add(world.fetcher.progress())
+    assert world.ended == [BlobReady(root)]
+    assert world.shelf == full
+    assert set(world.saves.values()) == {1}
+    assert {(0, size), (size, 0)} < seen
+    assert {received + missing for received, missing in seen} == {0, size}

@@ -21,6 +21,7 @@ from mesh.blocks.errors import (
 from mesh.blocks.recipe import Part, digest_of, inline_recipe
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
+from mesh.blocks.unpacking import Unpacker
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData, BlockForm
 from tests.support.store_lab import ROOMY, HastyDisk, files_under, noise
@@ -217,7 +218,7 @@ def test_a_scene_larger_than_the_disk_is_not_even_begun(
     assert store.usage().bytes < 20_000
     usage = shutil.disk_usage(tmp_path)
     monkeypatch.setattr(shutil, "disk_usage", lambda _folder: usage._replace(free=200 * size - 1))
-    monkeypatch.setattr(BlockStore, "_write_file", None)
+    monkeypatch.setattr(Unpacker, "unpack_file", None)
     # when it is to be unpacked where all but a byte has room, then nothing is written
     with pytest.raises(NoRoomToUnpack, match=r"takes 0\.2 GB of disk unpacked, and .* has room for 0\.2 GB"):
         store.materialise(scene, tmp_path / "scene")

@@ -15,13 +15,16 @@ from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.model.ids import Digest
 from mesh.node.rendering.scene_folders import SceneFolders
+from mesh.node.storage.upkeep import Upkeep
 
 
 class Spool:
     def __init__(self, store: BlockStore, scenes: Path) -> None:
         self._store, self.scenes = store, scenes
         self._tasks: list[Any] = []
-        disk = SimpleNamespace(materialise=partial(trio.to_thread.run_sync, store.materialise))
+        disk = SimpleNamespace(
+            materialise=partial(trio.to_thread.run_sync, store.materialise), upkeep=Upkeep(store, print)
+        )
         self.unpacked = SceneFolders(cast(Any, disk), scenes, lambda *task: self._tasks.append(task))
 
     def unpack(self, folder: str, shot: bytes) -> Digest:

@@ -47,10 +47,18 @@ class FaultyDisk(Disk):
         if len(data) > room:
             raise OSError(errno.ENOSPC, "full")
 
+    def write_at(self, path, pieces):
+        self._step()
+        self.unsynced.add(Path(path))
+        return super().write_at(path, pieces)
+
+    def sync_volume(self, folder: Path) -> bool:
+        return False
+
     def rename(self, source: Path, target: Path) -> None:
         self._step()
         super().rename(source, target)
-        self.sizes[target] = self.sizes.pop(source)
+        self.sizes[target] = self.sizes.pop(source, 0)
         self.unsynced.discard(source)
         self.unsynced.add(target)
 
@@ -77,10 +85,14 @@ class HastyDisk(Disk):
     def sync(self, path: Path) -> None:
         pass
 
+    def sync_volume(self, folder: Path) -> bool:
+        return True
+
 
 def kill(store: BlockStore) -> None:
     """What is left when the process is gone: the folder as it is."""
     store._index.close(torn=True)
+    store.files.close()
 
 
 def files_under(folder: Path) -> list[Path]:

@@ -19,7 +19,13 @@ MUTANTS = (
         "scene_dir / entry",
         _FOLDER,
     ),
-    Mutant("disks-are-filled", "blocks/store", "self.check_room(files, folder.parent)", "pass", _ROOM),
+    Mutant(
+        "disks-are-filled",
+        "blocks/unpacking",
+        "self._check_room(files, folder.parent, link=link)",
+        "pass",
+        _ROOM,
+    ),
     Mutant(
         "no-room-tries-for-ever",
         "sched/state/constraints",

@@ -31,7 +31,7 @@ MUTANTS = (
         "fetchone()[1] < 0",
         _DAMAGE,
     ),
-    Mutant("lost-with-their-index", "blocks/disk_cache", "and self._is_whole(row)}", "and False}", _DAMAGE),
+    Mutant("lost-with-their-index", "blocks/block_files", "and self._is_whole(row)}", "and False}", _DAMAGE),
     Mutant(
         "refused-records-dropped",
         "node/storage/disk",

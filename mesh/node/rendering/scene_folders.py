@@ -37,7 +37,8 @@ class SceneFolders:
             self._roots[folder] = root
 
     def keep(self, roots: Collection[Digest], folders: Collection[Path]) -> None:
-        """Remove all unpacked scenes except those in `roots` or `folders`."""
+        """Remove all unpacked scenes except those in `roots` or `folders`, and have the store compacted."""
+        self._disk.upkeep.tidy_soon()
         for folder, lock in list(self._locks.items()):
             if lock.locked() or folder in folders or self._roots.get(folder) in roots:
                 continue

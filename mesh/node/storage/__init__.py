@@ -7,5 +7,8 @@ disk              performs disk effects in worker threads
 blob_writer       writes small blobs in batches
 block_exchange    saves and serves blocks in batches
 blob_waiters      lets tasks wait for a blob
+scene_import      stores a scene from files on this machine
+transfers         measures storing, fetching and unpacking
+upkeep            syncs and compacts the block store in the background
 free_space        stops new work before a disk is full
 """

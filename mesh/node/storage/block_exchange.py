@@ -7,14 +7,15 @@ lower the cost per block.
 
 from __future__ import annotations
 
-from collections import Counter, deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import compress
 
 import trio
 
-from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
+from mesh.blocks.errors import DiskFault, WrongBytes
 from mesh.blocks.events import BlockRejected, BlockStored, BlockUnusable, NotHere, SaveBlock, Serve
 from mesh.blocks.memory_cache import MemoryCache
 from mesh.blocks.store import BlockStore, Saved
@@ -25,7 +26,7 @@ from mesh.wire.effects import Together
 SERVING = 32
 """Maximum concurrent requests per peer. Further ones are answered as missing, so the peer asks elsewhere."""
 
-_READ_BYTES = 1 << 20
+_READ_BYTES = 2 << 20
 """Bytes to read for a request before sending them."""
 _RECENT_BYTES, _RECENT_SECONDS = 8 << 20, 5.0
 """Size of the in-memory cache of recent blocks, and the idle time after which it is cleared."""
@@ -43,7 +44,10 @@ class BlockExchange:
         limiter: trio.CapacityLimiter,
         answer: Callable[[object], None],
         refused: Callable[[DiskFault], None],
+        written: Callable[[], None] = lambda: None,
     ) -> None:
+        """`written()` is called after blocks of a scene's files have been saved."""
+        self._written = written
         self._store = store
         self._limiter = limiter
         self._answer = answer
@@ -75,6 +79,8 @@ class BlockExchange:
             except DiskFault as error:
                 self._refused(error)
                 outcomes = [error] * len(batch)
+            if any(part.place for part, _ in blocks):
+                self._written()
             good = (isinstance(outcome, tuple) for outcome in outcomes)
             self._recent.add(each.block for each in compress(batch, good))
             self._answer(Together(tuple(map(_event, batch, outcomes))))
@@ -98,7 +104,7 @@ class BlockExchange:
         """Send the requested blocks, and return the digests of those that could not be sent."""
         if self._serving[peer] >= SERVING:
             return digests
-        unread: deque[Digest] = deque()
+        unread = []
         sent = set()
         self._serving[peer] += 1
         try:
@@ -108,8 +114,11 @@ class BlockExchange:
                 else:
                     await send(block)
                     sent.add(digest)
-            while unread:
-                blocks = await trio.to_thread.run_sync(self._read, unread, limiter=self._limiter)
+            stored = self._store.get_many(unread)
+            while unread and unread[-1] not in sent:
+                blocks = await trio.to_thread.run_sync(_some, stored, limiter=self._limiter)
+                if not blocks:
+                    break
                 self._recent.add(blocks)
                 for block in blocks:
                     await send(block)
@@ -119,17 +128,16 @@ class BlockExchange:
             self._serving += Counter()
         return tuple(digest for digest in digests if digest not in sent)
 
-    def _read(self, unread: deque[Digest]) -> list[BlockData]:
-        """Read one batch from the front of `unread`, skipping blocks that are unavailable."""
-        blocks = []
-        room = _READ_BYTES
-        while unread and room > 0:
-            try:
-                blocks.append(self._store.get_data(unread.popleft()))
-            except (BlockAbsent, BlockCorrupt, DiskFault):
-                continue
-            room -= len(blocks[-1].data)
-        return blocks
+
+def _some(blocks: Iterator[BlockData]) -> list[BlockData]:
+    """Read the next batch of blocks. A disk fault ends them."""
+    batch = []
+    room = _READ_BYTES
+    with suppress(DiskFault):
+        while room > 0 and (block := next(blocks, None)) is not None:
+            batch.append(block)
+            room -= len(block.data)
+    return batch
 
 
 def _event(saved: SaveBlock, outcome: Saved | DiskFault) -> BlockStored | BlockRejected | BlockUnusable:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import os
 import shutil
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Mapping, Sequence
 from contextlib import aclosing
 from errno import EFBIG
 from pathlib import Path
@@ -18,15 +18,19 @@ import trio
 
 from mesh.blocks import events as blocks
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault
+from mesh.blocks.file_index import Stored
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
 from mesh.model.traits import FRAME_IN_MEMORY
+from mesh.model.transfer import UNPACKING
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWriter, Outcome
 from mesh.node.storage.block_exchange import BlockExchange
+from mesh.node.storage.transfers import Transfers
+from mesh.node.storage.upkeep import Upkeep
 from mesh.wire.codec import Unencodable, encode_record
 from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob
 
@@ -51,7 +55,13 @@ class NodeDisk:
         records: RecordStore,
         answer: Callable[[object], None],
         refused: Callable[[DiskFault], None],
+        *,
+        link_files: bool = False,
     ) -> None:
+        """With `link_files`, scene folders share their files with the store. That needs a sandbox that forbids writing."""
+        self._link_files = link_files
+        self.transfers = Transfers()
+        self.upkeep = Upkeep(store, refused)
         self.store = store
         self.records = records
         self._answer = answer
@@ -61,7 +71,7 @@ class NodeDisk:
         """Unpacking a scene can take very long, so it has its own threads and blocks no other I/O."""
         self._nursery: trio.Nursery | None = None
         self.blob_writer = BlobWriter(store, self._limiter, answer, refused)
-        self.exchange = BlockExchange(store, self._limiter, answer, refused)
+        self.exchange = BlockExchange(store, self._limiter, answer, refused, self.upkeep.sync_soon)
         self._to_write: dict[tuple[JobId, tuple[str, ...]], object | None] = {}
         """Pending records by key, in arrival order. Only the latest record for a key is written."""
         self._news = trio.Event()
@@ -77,6 +87,7 @@ class NodeDisk:
             self._nursery = nursery
             nursery.start_soon(self.blob_writer.run)
             nursery.start_soon(self.exchange.run)
+            nursery.start_soon(self.upkeep.run)
             task_status.started()
             try:
                 await self._write_records()
@@ -155,6 +166,10 @@ class NodeDisk:
             self._hear(error)
             self._answer(blocks.LocalFailed(effect.root, str(error)))
         else:
+            if not missing:
+                self.transfers.fetch_ended(effect.root)
+            elif missing[0].place is not None:
+                self.transfers.fetch_began(effect.root)
             self._answer(blocks.LocalAnswer(effect.root, missing))
 
     # --- audits ---------------------------------------------------------------------------------------
@@ -226,6 +241,14 @@ class NodeDisk:
         except BadRecipe:
             return False
 
+    async def remember(self, mark: str, stored: Stored) -> None:
+        """Record which blob the file with this mark has become. Raises DiskFault."""
+        await trio.to_thread.run_sync(self.store.remember, {mark: stored}, limiter=self._limiter)
+
+    async def known_files(self, marks: Sequence[str]) -> tuple[Stored | None, ...]:
+        """Run `BlockStore.known_files` in a thread."""
+        return await trio.to_thread.run_sync(self.store.known_files, marks, limiter=self._limiter)
+
     def room(self) -> int:
         """Return how many bytes the store could hold with nothing pinned, given its limit and the disk's
         size."""
@@ -237,8 +260,19 @@ class NodeDisk:
         return await trio.to_thread.run_sync(self.store.tree, root, limiter=self._limiter)
 
     async def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None) -> None:
-        """Run `BlockStore.materialise` in a thread."""
-        await trio.to_thread.run_sync(self.store.materialise, root, folder, earlier, limiter=self._unpackers)
+        """Run `BlockStore.materialise` in a thread, and measure its progress."""
+
+        def progress(size: int) -> None:
+            trio.from_thread.check_cancelled()
+            meter.advance(size)
+
+        def unpack() -> None:
+            if not folder.exists():
+                meter.total = sum(entry.size for entry in self.store.tree(root))
+                self.store.materialise(root, folder, earlier, self._link_files, progress)
+
+        with self.transfers.measuring(UNPACKING, 0, root) as meter:
+            await trio.to_thread.run_sync(unpack, limiter=self._unpackers)
 
     async def read_blob(self, root: Digest) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of a locally stored blob. Raises BlockAbsent, BlockCorrupt or BadRecipe."""

@@ -24,6 +24,7 @@ from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import DiskDamaged, RestoredRecord
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.migration import JobUnverified, Origin
+from mesh.system import sandbox
 from mesh.wire.codec import BadMessage, decode_record
 from mesh.wire.records import OF_MESH, RECORDS
 
@@ -55,7 +56,9 @@ class Stores:
         self._records = RecordStore(paths.home / "records.sqlite", self._damaged)
         resources.enter_context(self._records)
         self.room = FreeSpaceMonitor(blocks, (paths.home, paths.spool), self._on_room)
-        self.disk = NodeDisk(blocks, self._records, feed, self.room.refused)
+        self.disk = NodeDisk(
+            blocks, self._records, feed, self.room.refused, link_files=sandbox.confinement().whole
+        )
 
     async def run(self) -> None:
         """Runs until cancelled. The scheduler must have started with the `restored` records by then."""

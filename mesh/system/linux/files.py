@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import mmap
 import os
 import shutil
 import stat
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import IO, BinaryIO
@@ -58,6 +60,45 @@ def write(path: Path, data: bytes) -> None:
             left = left[os.write(handle, left) :]
     finally:
         os.close(handle)
+
+
+def read_at(path: str, offset: int, size: int) -> bytes:
+    handle = os.open(path, os.O_RDONLY)
+    try:
+        data = os.pread(handle, size, offset)
+        while len(data) < size and (more := os.pread(handle, size - len(data), offset + len(data))):
+            data += more
+        return data
+    finally:
+        os.close(handle)
+
+
+def write_at(path: str, pieces: Sequence[tuple[int, bytes]]) -> tuple[os.stat_result, os.stat_result]:
+    handle = os.open(path, os.O_WRONLY | os.O_CREAT, 0o666)
+    try:
+        before = os.fstat(handle)
+        for offset, data in pieces:
+            done = 0
+            while done < len(data):
+                done += os.pwrite(handle, data[done:], offset + done)
+        return before, os.fstat(handle)
+    finally:
+        os.close(handle)
+
+
+def sync_volume(folder: Path) -> bool:
+    import ctypes
+
+    handle = os.open(folder, os.O_RDONLY)
+    try:
+        # After a failure the caller syncs each file, which reports the errors that concern it.
+        return bool(ctypes.CDLL(None).syncfs(handle) == 0)
+    finally:
+        os.close(handle)
+
+
+def release_pages(mapping: mmap.mmap) -> None:
+    mapping.madvise(mmap.MADV_DONTNEED)
 
 
 def remove_tree(folder: Path) -> None:

@@ -1,0 +1,105 @@
+"""Removes second copies of blocks from the store, in the background.
+
+Two things leave such copies behind:
+
+- Unpacking assembles a whole file from blocks that are stored separately, as those of a `.blend` are. The file then *adopts*
+  the blocks that it contains unchanged, and their separate copies are deleted.
+- An edited file shares most of its blocks with its previous version. Once no scene folder uses that version, it is
+  *dissolved*: its own few blocks are stored separately, and the file is deleted.
+
+In both cases the remaining copy is made durable before the other one is deleted.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from operator import attrgetter
+
+from mesh.blocks.disk_cache import DiskCache
+from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt
+from mesh.blocks.file_index import Extent, FileRow
+from mesh.blocks.tree import TreeEntry
+from mesh.blocks.walk import Run, leaves
+from mesh.model.ids import Digest
+
+_MIN_DISSOLVED = 64 << 10
+"""Files up to this size are usually one block, so their versions have nothing in common."""
+
+
+class Compactor:
+    def __init__(self, cache: DiskCache) -> None:
+        self._cache = cache
+        self._files = cache.files
+        self._assembled: dict[Digest, tuple[int, Sequence[Run]]] = {}
+        self._suspects: set[Digest] = set()
+        """Files that may be mostly redundant."""
+
+    def assembled(self, entry: TreeEntry, runs: Sequence[Run]) -> None:
+        """Note that unpacking has completed a file. Any thread may call this."""
+        self._assembled[entry.root] = entry.size, runs
+
+    def run(self, check: Callable[[], None]) -> None:
+        """Compact the store. `check()` may raise to stop the work. Raises DiskFault and OSError."""
+        adopted = []
+        while self._assembled:
+            root, (size, runs) = self._assembled.popitem()
+            with suppress(BlockAbsent, BlockCorrupt, BadRecipe):
+                adopted += self.adopt(root, size, runs, check)
+        self._cache.drop_separate(adopted)
+        for file in self._find_suspects(check):
+            check()
+            if not self._files.is_linked(file.root) and self._dissolve(file):
+                self._suspects.discard(file.root)
+
+    def adopt(self, root: Digest, size: int, runs: Sequence[Run], check: Callable[[], None]) -> list[Digest]:
+        """Record the leaves of a blob that its file contains, and return them. Raises as `leaves` does."""
+        extents: dict[Digest, Extent] = {}
+        whole = True
+        with self._cache.guarding([root]):
+            for offset, leaf in leaves(self._cache, root):
+                check()
+                if leaf.digest not in extents:
+                    start = _position(runs, offset, leaf.size)
+                    extent = Extent(leaf.digest, root, start or 0, leaf.size)
+                    if start is not None and self._files.holds(extent):
+                        extents[leaf.digest] = extent
+                    else:
+                        whole = False
+            if extents:
+                self._files.sync(root)  # before the index relies on it, so that no flush has to wait for it
+                self._files.describe(root, size, list(extents.values()), whole=whole)
+        return list(extents)
+
+    def _find_suspects(self, check: Callable[[], None]) -> list[FileRow]:
+        for file in self._files.take_fresh():
+            check()
+            if file.size > _MIN_DISSOLVED:
+                with self._files.index() as index:
+                    self._suspects.update((file.root, *index.sharing(file.root)))
+        with self._files.index() as index:
+            suspects = index.files(self._suspects)
+        self._suspects = set(suspects)
+        return list(suspects.values())
+
+    def _dissolve(self, file: FileRow) -> bool:
+        """Dissolve a file if less than half of it is its own. Returns False if it has to be tried again later."""
+        with self._files.index() as index:
+            own = index.own_extents(file.root)
+        if 2 * sum(extent.size for extent in own) >= file.size:
+            return True
+        with self._cache.adding() as add:
+            for extent in own:
+                with suppress(BlockAbsent, BlockCorrupt):
+                    add(self._cache.get(extent.digest))
+        self._cache.flush()
+        return self._cache.drop_file(file.root)
+
+
+def _position(runs: Sequence[Run], offset: int, length: int) -> int | None:
+    """Return where a range of the blob lies in the file, or None if the file does not have it in one piece."""
+    index = bisect_right(runs, offset, key=attrgetter("in_blob")) - 1
+    if index < 0 or offset + length > runs[index].in_blob + runs[index].length:
+        return None
+    return runs[index].in_file + offset - runs[index].in_blob

@@ -1,0 +1,151 @@
+"""Stores files of this machine in the block store, reading each of them once.
+
+Small files are written in batches. A large file is copied while it is cut into blocks. Nothing is synced until the caller
+flushes the store. Each stored file is remembered by its mark, so an interrupted import resumes with the next file.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from itertools import chain
+from typing import BinaryIO
+
+from mesh.blocks.chunking import cut
+from mesh.blocks.errors import FileChanged
+from mesh.blocks.file_index import Extent, Stored
+from mesh.blocks.marks import is_settled, mark_from
+from mesh.blocks.recipe import (
+    BLOCK_MAX,
+    INLINE_MAX,
+    Place,
+    RecipeEntry,
+    build_recipes,
+    digest_of,
+    inline_recipe,
+)
+from mesh.blocks.store import BlockStore, is_blend
+from mesh.blocks.whole_files import Placed
+from mesh.model.ids import Digest
+
+_READ = 256 << 10
+_BATCH_BYTES, _BATCH_FILES = 8 << 20, 512
+
+
+class NotTheSameFile(Exception):
+    """This process cannot read the file that a client has named, or finds a different file under that name."""
+
+
+class Importer:
+    """Each thread needs its own importer. Its methods raise DiskFault."""
+
+    def __init__(self, store: BlockStore, held: set[Digest], progress: Callable[[int], None]) -> None:
+        """The roots of stored files are added to `held`, which the caller protects from eviction. `progress(size)` is
+        called with each amount of bytes that was read, and may raise to stop the work."""
+        self._store = store
+        self._files = store.files
+        self._held = held
+        self._progress = progress
+        self._recipes: dict[Digest, bytes] = {}
+        self._blocks: list[Placed] = []
+        self._roots: set[Digest] = set()
+        self._marks: dict[str, Stored] = {}
+        self._gathered = 0
+
+    def add(self, path: str, mark: str) -> Stored:
+        """Store the file that has this path and mark. Call `commit` after the last file.
+
+        Raises FileChanged if it is modified while it is read, and NotTheSameFile.
+        """
+        try:
+            # The mark is compared first, because opening something that is not a regular file could block.
+            status = os.stat(path)
+            if mark_from(status) != mark:
+                raise NotTheSameFile(path)
+            settled = is_settled(status)
+            with open(path, "rb", buffering=0) as file:
+                stored = self._add(self._read(file, path, status), status.st_size)
+        except (OSError, ValueError) as error:
+            raise NotTheSameFile(path) from error
+        self._held.add(stored[0])
+        self._roots.add(stored[0])
+        if settled:
+            self._marks[mark] = stored
+        self._gathered += status.st_size
+        if self._gathered >= _BATCH_BYTES or len(self._recipes) >= _BATCH_FILES:
+            self.commit()
+        return stored
+
+    def commit(self) -> None:
+        """Write the files that have been gathered."""
+        complete = self._store.complete
+        self._store.add_placed(self._blocks)
+        self._store.add_blocks(self._recipes)
+        self._store.remember(self._marks)
+        complete.update(self._roots)
+        self._recipes, self._blocks, self._roots, self._marks, self._gathered = {}, [], set(), {}, 0
+
+    def _read(self, file: BinaryIO, path: str, status: os.stat_result) -> Iterator[bytes]:
+        left = status.st_size
+        while left and (chunk := file.read(min(left, _READ))):
+            left -= len(chunk)
+            yield chunk
+            self._progress(len(chunk))
+        if left or mark_from(os.fstat(file.fileno())) != mark_from(status):
+            raise FileChanged(file=path)
+
+    def _add(self, chunks: Iterator[bytes], size: int) -> Stored:
+        if size <= INLINE_MAX:
+            return self._add_recipes([inline_recipe(b"".join(chunks))]), size
+        head = next(chunks)
+        chunks = chain((head,), chunks)
+        if is_blend(head):
+            return self._store.put_blob(chunks)
+        return (self._add_small(chunks, size) if size <= BLOCK_MAX else self._add_large(chunks)), size
+
+    def _add_small(self, chunks: Iterator[bytes], size: int) -> Digest:
+        blocks = [(digest_of(data), data) for data in cut(chunks)]
+        root = self._add_recipes(
+            list(build_recipes(RecipeEntry(digest, len(data)) for digest, data in blocks))
+        )
+        if not self._has(root):
+            offset = 0
+            for digest, data in blocks:
+                self._blocks.append((Place(root, size, offset), digest, data))
+                offset += len(data)
+        return root
+
+    def _add_large(self, chunks: Iterator[bytes]) -> Digest:
+        copy, size = self._store.temporary(), 0
+        offsets, entries = [], []
+        try:
+            for data in cut(chunks):
+                self._store.with_room(partial(self._files.write_temporary, copy, size, data), len(data))
+                offsets.append(size)
+                entries.append(RecipeEntry(digest_of(data), len(data)))
+                size += len(data)
+            root = self._add_recipes(list(build_recipes(entries)))
+            if not self._has(root):
+                extents = [
+                    Extent(one.digest, root, at, one.length) for at, one in zip(offsets, entries, strict=True)
+                ]
+                with self._store.guarding([root]):
+                    self._store.make_room(size)
+                    self._store.with_room(partial(self._files.install, copy, root, extents), size)
+                    self._held.add(root)
+        finally:
+            with suppress(OSError):
+                copy.unlink()
+        return root
+
+    def _has(self, root: Digest) -> bool:
+        return root in self._roots or (root in self._store.complete and self._files.is_intact(root))
+
+    def _add_recipes(self, recipes: list[bytes]) -> Digest:
+        """Gather the recipes of one file, and return its root."""
+        for recipe in recipes:
+            root = digest_of(recipe)
+            self._recipes[root] = recipe
+        return root

@@ -1,0 +1,30 @@
+"""A file's *mark* identifies its current content by its metadata, so that an unchanged file need not be read again."""
+
+from __future__ import annotations
+
+import os
+import time
+from hashlib import blake2b
+from pathlib import Path
+
+SETTLED_SECONDS = 2.0
+"""How long a file must be unchanged before its mark is remembered. File systems have coarse clocks, so two changes within
+one tick give the same mark."""
+
+
+def mark_from(status: os.stat_result) -> str:
+    facts = (status.st_dev, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns)
+    return blake2b(b"(%d, %d, %d, %d, %d)" % facts, digest_size=16).hexdigest()
+
+
+def is_settled(status: os.stat_result) -> bool:
+    return time.time() - max(status.st_mtime, status.st_ctime) >= SETTLED_SECONDS
+
+
+def mark_of(file: Path) -> str:
+    """Return the mark of a file that has settled, or else an empty string."""
+    try:
+        status = file.stat()
+    except OSError:
+        return ""  # reading the file will report the error
+    return mark_from(status) if is_settled(status) else ""

@@ -1,0 +1,75 @@
+"""Decides which blocks and files must stay in the store, and in which order the others are evicted."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator
+from heapq import merge
+from itertools import chain
+from operator import attrgetter
+from typing import NamedTuple
+
+from mesh.blocks.index import BlockIndex
+from mesh.blocks.walk import BlockSource, present_blocks
+from mesh.blocks.whole_files import WholeFiles
+from mesh.model.ids import Digest
+from mesh.wire.blocks import BlockForm
+
+
+class Victim(NamedTuple):
+    """A block or a whole file that may be evicted."""
+
+    used: int
+    digest: Digest
+    size: int
+    form: BlockForm | None = None
+    """The form of a block that has a file of its own."""
+    is_whole_file: bool = False
+
+
+class Retention:
+    """The caller holds the store's lock."""
+
+    def __init__(self, source: BlockSource, index: BlockIndex, files: WholeFiles) -> None:
+        self._source = source
+        self._index = index
+        self._files = files
+        self._guarded: Counter[Digest] = Counter()
+        """Blocks and files that are being written."""
+        self.held: dict[object, Collection[Digest]] = {}
+        """The roots of blobs that no job has pinned yet, by holder. Other threads may add to the collections."""
+
+    def guard(self, digests: Collection[Digest]) -> None:
+        self._guarded.update(digests)
+
+    def unguard(self, digests: Collection[Digest]) -> None:
+        for digest in digests:
+            self._guarded[digest] -= 1
+            if not self._guarded[digest]:
+                del self._guarded[digest]
+
+    def is_in_use(self, root: Digest) -> bool:
+        """Return whether a whole file is being written, or is part of a scene folder."""
+        return root in self._guarded or self._files.is_linked(root)
+
+    def victims(self) -> Iterator[Victim]:
+        """Yield what is not pinned, held or guarded, least recently used first."""
+        self._files.write_touches()
+        with self._files.index() as index:
+            files = index.all_files()
+        roots = chain(self._index.pinned(), *map(tuple, self.held.values()))
+        kept = present_blocks(self._source, roots, {file.root for file in files if file.whole})
+        kept.update(self._guarded)
+        blocks = (Victim(*row) for row in self._index.uses() if row[1] not in kept)
+        spare = (
+            Victim(file.used, file.root, file.size, is_whole_file=True)
+            for file in sorted(files, key=attrgetter("used"))
+            if file.root not in kept
+            and not self._files.is_linked(file.root)
+            and not self._has(file.root, kept)
+        )
+        return merge(blocks, spare, key=attrgetter("used"))
+
+    def _has(self, root: Digest, blocks: set[Digest]) -> bool:
+        with self._files.index() as index:
+            return any(extent.digest in blocks for extent in index.extents(root))

@@ -1,0 +1,195 @@
+"""Unpacks the files of a scene into a folder, one file at a time.
+
+A file is either a hard link to the store's own file (`whole_files.py`) or a copy. Links take no time and no space, but
+they are safe only if no renderer can write to them. The caller decides that.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+
+from mesh.blocks.disk import FULL, fault
+from mesh.blocks.disk_cache import DiskCache
+from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack
+from mesh.blocks.recipe import INLINE_MAX
+from mesh.blocks.tree import TreeEntry
+from mesh.blocks.walk import Run, read_blob
+from mesh.config.aside import make_folder
+from mesh.model.ids import Digest
+
+_FOLDER_BYTES = 4096
+
+
+class Unpacker:
+    """Its methods raise BlockAbsent, BlockCorrupt, BadRecipe, BadTree and DiskFault."""
+
+    def __init__(
+        self,
+        cache: DiskCache,
+        assembled: Callable[[TreeEntry, Sequence[Run]], None],
+        progress: Callable[[int], None] = lambda _size: None,
+    ) -> None:
+        """`assembled(entry, runs)` is called when one of the store's files has been completed. `progress(size)` is called
+        with each amount of bytes that is done, and may raise to stop the work."""
+        self._cache = cache
+        self._files = cache.files
+        self._assembled = assembled
+        self._progress = progress
+
+    def unpack(
+        self,
+        files: Sequence[TreeEntry],
+        folder: Path,
+        *,
+        link: bool,
+        earlier: Callable[[], tuple[Path, set[TreeEntry]] | None],
+    ) -> None:
+        """Create `folder`, which appears complete or not at all. Also raises NoRoomToUnpack.
+
+        Without `link`, unchanged files are still shared with the version whose folder and files `earlier()` returns.
+        """
+        temporary = folder.with_name(f".{folder.name}.{os.getpid()}-{self._cache.next_serial()}")
+        prefix = f"{temporary}{os.sep}"
+        try:
+            make_folder(folder.parent)
+            temporary.mkdir()
+            link = link and self._can_link(temporary)
+            if not link and (version := earlier()):
+                files = [entry for entry in files if not self._link_earlier(entry, temporary, *version)]
+            self._check_room(files, folder.parent, link=link)
+            for name in {entry.path.rpartition("/")[0] for entry in files}:
+                os.makedirs(prefix + name, exist_ok=True)
+            for entry in files:
+                self.unpack_file(entry, prefix + entry.path, link=link)
+            try:
+                temporary.rename(folder)
+            except OSError:
+                if not folder.exists():
+                    raise
+        except OSError as error:
+            raise fault(folder.parent, error) from error
+        except (BlockAbsent, BlockCorrupt):
+            self._cache.forget_complete()
+            raise
+        finally:
+            shutil.rmtree(temporary, ignore_errors=True)
+
+    def unpack_file(self, entry: TreeEntry, path: str, *, link: bool) -> None:
+        """Create the file `path`, whose folder exists."""
+        self._cache.with_room(partial(self._link_or_copy if link else self._copy, entry, path), entry.size)
+
+    def _link_or_copy(self, entry: TreeEntry, path: str) -> None:
+        if entry.size <= INLINE_MAX:
+            self._copy(entry, path)
+        elif self._files.was_verified(entry.root) and self._link(entry, path):
+            self._progress(entry.size)
+        else:
+            with self._cache.guarding([entry.root]):
+                self._assemble(entry)
+                if not self._link(entry, path):
+                    self._copy(entry, path)
+
+    def _link(self, entry: TreeEntry, path: str) -> bool:
+        """Link to the store's file if it is verified. The link itself is checked, because the file could be replaced."""
+        try:
+            os.link(self._files.path(entry.root), path)
+        except OSError as error:  # such as a file with too many links
+            if error.errno in FULL:
+                raise
+            return False
+        status = os.stat(path)
+        if status.st_size == entry.size and self._files.is_verified(entry.root, status):
+            return True
+        os.unlink(path)
+        return False
+
+    def _assemble(self, entry: TreeEntry) -> None:
+        """Compare the store's file with the blob's verified blocks, and write whatever is missing or different."""
+        path = self._files.path(entry.root)
+        if self._files.is_intact(entry.root):
+            return
+        with self._files.index() as index:
+            row = index.files([entry.root]).get(entry.root)
+        if row is None or (row.size < entry.size and not row.whole):
+            self._cache.make_room(entry.size - (row.size if row else 0))
+            self._files.describe(entry.root, entry.size, whole=False)
+        make_folder(self._files.folder)
+        open(path, "ab").close()
+        runs: list[Run] = []
+        with open(path, "r+b") as file:
+            length, offset = os.fstat(file.fileno()).st_size, 0
+            for data in self._checked(entry, read_blob(self._cache, entry.root, runs.append)):
+                file.seek(offset)
+                if offset >= length or file.read(len(data)) != data:
+                    file.seek(offset)
+                    file.write(data)
+                offset += len(data)
+            if length > offset:
+                file.truncate(offset)
+            file.flush()
+            self._files.mark_verified(entry.root, os.fstat(file.fileno()))
+        if row is None or not row.whole:
+            self._assembled(entry, runs)
+
+    def _copy(self, entry: TreeEntry, path: str) -> None:
+        with suppress(FileNotFoundError):
+            os.unlink(path)  # never write through a link
+        with open(path, "xb") as file:
+            file.writelines(self._checked(entry, read_blob(self._cache, entry.root)))
+
+    def _checked(self, entry: TreeEntry, chunks: Iterable[bytes]) -> Iterable[bytes]:
+        """Pass on the chunks of a file and report progress. Raises BadTree if they do not add up to its size."""
+        size = 0
+        for data in chunks:
+            size += len(data)
+            if size > entry.size:
+                break
+            yield data
+            self._progress(len(data))
+        if size != entry.size:
+            raise BadTree(reason=f"{entry.path!r} does not have the listed size")
+
+    def _can_link(self, folder: Path) -> bool:
+        """Return whether `folder` is on the store's file system, and that file system has hard links."""
+        probe, link = self._cache.temporary(), folder / "probe"
+        try:
+            probe.touch()
+            link.hardlink_to(probe)
+            link.unlink()
+        except OSError:
+            return False
+        finally:
+            with suppress(OSError):
+                probe.unlink()
+        return True
+
+    def _link_earlier(self, entry: TreeEntry, folder: Path, earlier: Path, files: set[TreeEntry]) -> bool:
+        """Link to the same file of an earlier version. This only saves time and space, so a failure is no error."""
+        if entry not in files:
+            return False
+        try:
+            (folder / entry.path).parent.mkdir(parents=True, exist_ok=True)
+            (folder / entry.path).hardlink_to(earlier / entry.path)
+        except OSError:
+            return False
+        self._progress(entry.size)
+        return True
+
+    def _check_room(self, files: Sequence[TreeEntry], folder: Path, *, link: bool) -> None:
+        """Raise NoRoomToUnpack if the files do not fit. A few kilobytes of blocks may describe terabytes of files."""
+        folders = {entry.path[: entry.path.rfind("/") + 1] for entry in files}
+        size = sum(entry.size for entry in files) + _FOLDER_BYTES * sum(path.count("/") for path in folders)
+        room = shutil.disk_usage(folder).free
+        if size > room and link:
+            roots: set[Digest] = {entry.root for entry in files}
+            with self._files.index() as index:
+                room += sum(row.size for row in index.files(roots).values())
+        if size > room and folder.stat().st_dev == self._cache.folder.stat().st_dev:
+            room += self._cache.evictable()
+        if size > room:
+            raise NoRoomToUnpack(needed=size / 1e9, folder=folder, room=room / 1e9)

@@ -1,0 +1,145 @@
+"""Stores a scene whose files the node reads from this machine's disk, in worker threads.
+
+Files that are stored already are recognised by their marks and are not read. The caller learns of progress through a
+`Meter`, and cancels the work by cancelling the task.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+import trio
+
+from mesh.blocks.errors import DiskFault, NoRoomToStore
+from mesh.blocks.file_index import Stored
+from mesh.blocks.importing import Importer, NotTheSameFile
+from mesh.blocks.recipe import BLOCK_MAX
+from mesh.blocks.tree import TreeEntry, check_limits, check_paths
+from mesh.errors import MeshError
+from mesh.model.ids import Digest
+from mesh.model.transfer import STORING
+from mesh.model.words import size
+from mesh.node.storage.disk import NodeDisk
+from mesh.node.storage.transfers import Meter
+from mesh.node.storage.upkeep import SYNC_SECONDS
+
+READERS = 2
+"""Threads for large files. Most of their time is spent outside the interpreter's lock, unlike that of small files."""
+HELD_SECONDS = 120.0
+"""How long a stored scene is protected from eviction, so that its job can be submitted and pin it."""
+
+
+class SourceFile(NamedTuple):
+    name: str
+    """Its path in the scene."""
+    path: str
+    """Its absolute path on this machine."""
+    mark: str
+    size: int
+
+
+class SceneImport:
+    def __init__(self, disk: NodeDisk, files: Sequence[SourceFile]) -> None:
+        self._disk = disk
+        self._store = disk.store
+        self._files = files
+        self._holder = object()
+        self._held: set[Digest] = set()
+        self._stored: list[Stored | None] = []
+        self._failure: Exception | None = None
+        self.meter: Meter | None = None
+        """Counts the bytes of the files that have to be read."""
+
+    async def run(self) -> Digest:
+        """Store the files and their table durably, and return the scene's root.
+
+        Raises SceneTooLarge, BadTree and NoRoomToStore before it reads anything, and then FileChanged, NotTheSameFile and
+        DiskFault. Files that were completely stored by then are not read again next time.
+        """
+        try:
+            new = await trio.to_thread.run_sync(self._find_new)
+            with self._disk.transfers.measuring(
+                STORING, sum(self._files[each].size for each in new)
+            ) as self.meter:
+                await self._read(new, self.meter)
+                return await trio.to_thread.run_sync(self._put_tree)
+        finally:
+            self._disk.start(_release_later, self._disk, self._holder)
+
+    def _find_new(self) -> list[int]:
+        """Validate the scene, and return the positions of the files that are not stored yet."""
+        store, files = self._store, self._files
+        check_limits(len(files), sum(file.size for file in files))
+        check_paths([file.name for file in files])
+        known = store.recall([file.mark for file in files])
+        self._held.update(stored[0] for stored in known if stored)
+        store.hold(self._holder, self._held)
+        self._stored = [stored if stored and store.has_file(stored[0]) else None for stored in known]
+        new = [number for number, stored in enumerate(self._stored) if stored is None]
+        needed, room = sum(files[number].size for number in new), shutil.disk_usage(store.folder).free
+        if needed > room and needed > (room := room + store.evictable()):
+            raise NoRoomToStore(needed=size(needed), folder=store.folder, room=size(room))
+        return new
+
+    async def _read(self, new: Sequence[int], meter: Meter) -> None:
+        def progress(count: int) -> None:
+            trio.from_thread.check_cancelled()
+            meter.advance(count)
+
+        async def read(queues: Sequence[deque[int]]) -> None:
+            try:
+                await trio.to_thread.run_sync(self._read_all, queues, progress)
+            except (MeshError, NotTheSameFile) as error:
+                self._failure = self._failure or error
+                nursery.cancel_scope.cancel()
+
+        small = deque(number for number in new if self._files[number].size <= BLOCK_MAX)
+        large = deque(number for number in new if self._files[number].size > BLOCK_MAX)
+        async with trio.open_nursery() as syncing:
+            syncing.start_soon(self._keep_syncing)
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(read, (small, large))
+                for _ in range(READERS - 1):
+                    nursery.start_soon(read, (large,))
+            syncing.cancel_scope.cancel()
+        if self._failure is not None:
+            raise self._failure
+
+    async def _keep_syncing(self) -> None:
+        while True:
+            self._disk.upkeep.sync_soon()
+            await trio.sleep(SYNC_SECONDS)
+
+    def _read_all(self, queues: Sequence[deque[int]], progress: Callable[[int], None]) -> None:
+        importer = Importer(self._store, self._held, progress)
+        try:
+            for queue in queues:
+                while (number := _next(queue)) is not None:
+                    self._stored[number] = importer.add(self._files[number].path, self._files[number].mark)
+        except BaseException:
+            with suppress(DiskFault):
+                importer.commit()
+            raise
+        importer.commit()
+
+    def _put_tree(self) -> Digest:
+        pairs = zip(self._files, self._stored, strict=True)
+        root = self._store.put_tree(TreeEntry(file.name, *stored) for file, stored in pairs if stored)
+        self._store.hold(self._holder, [root])
+        return root
+
+
+def _next(queue: deque[int]) -> int | None:
+    try:
+        return queue.popleft()
+    except IndexError:
+        return None
+
+
+async def _release_later(disk: NodeDisk, holder: object) -> None:
+    await trio.sleep(HELD_SECONDS)
+    await trio.to_thread.run_sync(disk.store.release, holder)
