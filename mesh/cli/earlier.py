@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import logging
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -34,6 +35,30 @@ _KEPT = (
     "loopback",
 )
 """The options of `mesh join` that tell what this machine is, and where; not those about one start."""
+
+
+def settings_of(options: Mapping[str, Any]) -> dict[str, object]:
+    """Translate those options into settings by dotted name. A setting that they leave alone is None."""
+    option = options.get
+    return {
+        "name": option("name"),
+        "site.path": option("site"),
+        "site.relay": option("relay"),
+        "tags": option("tags"),
+        "threads": option("threads"),
+        "slots": 0 if option("no_render") else None,
+        "exclusive": option("exclusive") or None,
+        "listen.host": "127.0.0.1" if option("loopback") else option("listen"),
+        "listen.port": option("port"),
+        "listen.advertise": option("advertise"),
+        "discovery.enabled": False if option("no_discovery") else None,
+        "discovery.loopback_only": option("loopback") or None,
+    }
+
+
+def saved_settings(paths: Paths) -> dict[str, object]:
+    """Return the settings that the next `mesh join` takes from its saved options."""
+    return settings_of(_read(_file(paths)))
 
 
 def recall(ctx: click.Context, _option: click.Parameter, reset: bool) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 import click
 
 from mesh.cli.admission import Admitted, Wanted, admit
-from mesh.cli.earlier import recall, recalled, remember
+from mesh.cli.earlier import recall, recalled, remember, settings_of
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.numbers import Whole
 from mesh.cli.solo import is_farm_member
@@ -136,22 +136,11 @@ def join(
     has_code: bool,
     at: str | None,
     found: bool,
-    name: str | None,
-    site: str | None,
-    relay: str | None,
-    tags: str | None,
-    threads: int | None,
-    no_render: bool,
-    exclusive: bool,
-    listen: str | None,
-    port: int | None,
-    advertise: str | None,
-    no_discovery: bool,
-    loopback: bool,
     headless: bool,
     config_file: Path | None,
     solo: bool,
     ephemeral: bool,
+    **described: Any,
 ) -> None:
     """Run a node on this machine: create a mesh, or join one.
 
@@ -176,22 +165,7 @@ def join(
     paths = Paths.locate()
     _refuse_second(paths)
     mistakes = slips()
-    flags = {
-        "name": name,
-        "site.path": site,
-        "site.relay": relay,
-        "tags": tags,
-        "threads": threads,
-        "slots": 0 if no_render else None,
-        "exclusive": exclusive or None,
-        "headless": headless or None,
-        "listen.host": "127.0.0.1" if loopback else listen,
-        "listen.port": port,
-        "listen.advertise": advertise,
-        "discovery.enabled": False if no_discovery else None,
-        "discovery.loopback_only": loopback or None,
-        "control.port": 0 if solo else None,
-    }
+    flags = {**settings_of(described), "headless": headless or None, "control.port": 0 if solo else None}
     with mistakes:
         if code is not None:
             parse_code(code)

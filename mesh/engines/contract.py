@@ -302,6 +302,13 @@ class Engine(ABC, Generic[Options]):
         """Installs a version on this machine for this user, and passes progress messages to `tell`. Raises MeshError."""
         raise NotInstallable(engine=self.name)
 
+    def how_to_install(self, build: str) -> str:  # noqa: ARG002 - most come with their makers' installer
+        """The fix that `mesh doctor` proposes to a machine that lacks `build`, or any build if that is empty.
+
+        If this is empty, the doctor does not report the missing build.
+        """
+        return ""
+
     @abstractmethod
     def plan(self, wish: Wish[Options]) -> Plan[Options]:
         """Inspects the scene and makes every choice. Raises MeshError if the scene cannot be read at all."""

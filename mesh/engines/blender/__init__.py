@@ -50,6 +50,11 @@ class Blender(Engine[Options]):
 
         install(version, tell)
 
+    def how_to_install(self, build: str) -> str:
+        from mesh.engines.blender.versions import how_to_install
+
+        return how_to_install(build)
+
     def plan(self, wish: Wish[Options]) -> Plan[Options]:
         from mesh.engines.blender.plan import plan
 

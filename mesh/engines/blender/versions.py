@@ -31,6 +31,14 @@ def can_install(version: str) -> bool:
     return _is_plain(version) and OLDEST_TO_INSTALL <= numbers(version)[:2] <= NEWEST_TO_INSTALL
 
 
+def how_to_install(build: str) -> str:
+    """Return the advice for getting exactly this build, or the newest one if `build` is empty."""
+    version = build or dotted(NEWEST_TO_INSTALL)
+    if can_install(version):
+        return f"Install Blender with `mesh engines install blender {version}`."
+    return f"Install Blender {build} from the same source as on the other machines, in PATH or under /opt."
+
+
 def choose(options: Options, builds: Sequence[str]) -> str:
     """The version asked for; else the one that saved the file, of any patch level; else the next newer one, since an older one
     may not know what is in the file. Of equals the first. Raises NoBuild."""
