@@ -120,6 +120,10 @@ class Meta:
     """It is a cloud machine, whose disk goes away with it."""
     cloud_pool: Annotated[int, Range(0, 65535)] = added(0)
     """The cloud machines that it can start, as `CloudConfig.pool`."""
+    notify_events: Annotated[int, Range(0, 2**32 - 1)] = added(0)
+    """A bit for each `AlertEvent` that it sends notifications about."""
+    notify_group: Annotated[int, Range(0, 2**32 - 1)] = added(0)
+    """A hash of `group` under `[notify]`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -142,6 +142,8 @@ class NodeMetadata:
             gets_out=self._reach.gets_out,
             features=SUPPORTED,
             release=__version__,
+            notify_events=config.notify.event_bits,
+            notify_group=config.notify.group_number,
             temporary=config.site.cloud.temporary,
             cloud_pool=config.site.cloud.pool,
             hold=self.hold.hold.value,
