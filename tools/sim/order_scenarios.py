@@ -175,7 +175,7 @@ class ManagedFarm:
 def drain_and_stop(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """Orders during a job wait for the current frame unless they say otherwise, and nothing is lost or taken for dead."""
     farm = ManagedFarm(seed, nodes, log, check_every, {})
-    finish = farm.submit(8 * nodes)
+    finish = farm.submit(6 * nodes)
     farm.mesh.run_until(lambda: all(map(farm.renders, range(nodes))), 20.0, "not all nodes render")
     farm.order(0, OrderKind.DRAIN, 1)
     farm.order(0, OrderKind.DRAIN, 2, now=True)
