@@ -62,6 +62,16 @@ class Met:
 
 
 @dataclass(frozen=True, slots=True)
+class Leave:
+    """The node is stopping, so a restart that still waits for its frame must not happen."""
+
+
+@dataclass(frozen=True, slots=True)
+class ServesOneCommand:
+    """This node was started for a command such as `mesh submit`, which an order must not end."""
+
+
+@dataclass(frozen=True, slots=True)
 class RightsChanged:
     """The roster has changed."""
 

@@ -44,6 +44,7 @@ class LocalOrders:
         """When the schedule was last searched, and the opening that was found, in Unix milliseconds."""
         self.ending: MachineOrder | None = None
         """The stop or restart that this process run must carry out. It is never saved."""
+        self.may_end = True
         self.reconfiguring = False
         """Renderers that were started with earlier settings may still exist."""
         self.overrides: dict[str, Any] = {}
@@ -124,6 +125,8 @@ class LocalOrders:
             return ""
         if order.boot != self._boot and not (order.kind is OrderKind.STOP and order.any_boot):
             return ""
+        if not self.may_end:
+            return "its node runs only for one command, and ends with it"
         if unix_ms - order.at_ms > EXPIRES_MS:
             return "it is more than a day old, or a clock is wrong"
         if order.boot != self._boot and not self._remembers:

@@ -113,6 +113,10 @@ class Orders:
                 self._issue(drafts, now)
             case ev.Met(node=node) if self._unix_ms is not None and self._understands(node):
                 self._out += self._exchange.greet(node)
+            case ev.Leave():
+                self._ended = True
+            case ev.ServesOneCommand():
+                self.local.may_end = False
             case ev.RightsChanged():
                 self.book.rights_changed()
                 if self._unverified is not None:

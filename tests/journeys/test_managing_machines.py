@@ -48,6 +48,14 @@ def test_an_admin_drains_configures_restarts_and_stops_another_machine(tmp_path,
             ada.does(drained.proposed("machine resume"))
             assert until(admin, "grace", lambda node: node.hold == "busy").engines
 
+            # The status view gives the same orders.
+            view = ada.starts("mesh status")
+            view.until("select")
+            view.press("jjr")
+            view.until("grace is resumed.")
+            view.press("q")
+            assert view.ended().code == 0
+
             # Only admins manage other machines.
             refused = grace.types("mesh machine drain ada")
             assert (refused.code, "Run the command on ada" in refused.text) == (4, True)

@@ -215,6 +215,15 @@ def test_a_later_resume_or_wake_cancels_a_stop_whichever_arrives_first(cancel, s
     assert desk.hold is Hold.NONE
 
 
+@pytest.mark.parametrize("event", [ev.Leave(), ev.ServesOneCommand()])
+def test_a_node_that_is_leaving_or_serves_one_command_does_not_restart(event):
+    desk = Desk()
+    desk.tell(event)
+    desk.order(OrderKind.RESTART)
+    desk.tell(IDLE)
+    assert not desk.told(ev.EndProcess)
+
+
 def test_a_stop_waits_for_the_copy_of_the_last_frame_but_not_for_ever():
     desk = Desk()
     desk.order(OrderKind.STOP)

@@ -149,6 +149,9 @@ class Network:
         """What to put before a command that is to run on a machine; the process stays the same one."""
         return self._machines[name].within
 
+    def machine(self, name: str) -> Machine:
+        return self._machines[name]
+
     def unplug(self, name: str) -> None:
         """From now on the machine has no network, as before a cable is in."""
         self._machines[name].ip("link", "set", "eth0", "down")

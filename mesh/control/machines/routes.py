@@ -31,7 +31,8 @@ def _order(kind: OrderKind, about: str, body: type = MachineRequest) -> Route:
     async def handler(call: Call) -> OrderResults:
         return OrderResults(await call.service.machines.order(kind, call.body))
 
-    return Route(f"{kind}_machines", "POST", f"/v1/machines/{kind}", about, handler, OrderResults, body=body)
+    handler.__name__ = f"{kind}_machines"
+    return Route(handler.__name__, "POST", f"/v1/machines/{kind}", about, handler, OrderResults, body=body)
 
 
 MACHINE_ROUTES = (

@@ -150,6 +150,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
         (orders.Start, orders.WallClock, orders.IssueOrders, orders.Whereabouts, orders.UsageSample),
         MachineKind.ORDERS,
     ),
+    orders.ServesOneCommand: MachineKind.ORDERS,
     RotateKey: MachineKind.KEYS,
     OlderKeys: MachineKind.KEYS,
     roster.Start: MachineKind.ROSTER,
@@ -303,6 +304,8 @@ class NodeCore:
                 yield MachineKind.KEYS, MembersCompared(event.sender)
         else:
             yield _MACHINE_OF_EVENT[type(event)], event
+            if isinstance(event, sched.Leave):
+                yield MachineKind.ORDERS, orders.Leave()
             if isinstance(event, sites.Start):
                 yield MachineKind.BLOCKS, blocks.PeerAt(self.membership.me, event.site, dialled=False)
 
