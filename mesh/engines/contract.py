@@ -26,6 +26,7 @@ from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
 if TYPE_CHECKING:  # brings numpy
+    from mesh.engines.device_check import DeviceResult
     from mesh.engines.protocol import Story
     from mesh.render.pixels import Payload
 
@@ -297,6 +298,23 @@ class Engine(ABC, Generic[Options]):
 
         A node calls this in the background every few seconds, so it must be quick once there is nothing new to detect.
         """
+
+    def problems(self, settings: Mapping[str, object]) -> tuple[str, ...]:  # noqa: ARG002 - most detect nothing
+        """Messages for the machine's owner about what `explore` found but jobs cannot use. This must return at once."""
+        return ()
+
+    def test_devices(
+        self,
+        settings: Mapping[str, object],  # noqa: ARG002 - most have no devices
+        build: str,  # noqa: ARG002
+        tell: Callable[[str], None],  # noqa: ARG002
+    ) -> Sequence[DeviceResult]:
+        """Renders a tiny frame on each device of the builds whose names start with `build`, for `mesh engines test`."""
+        return ()
+
+    def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:  # noqa: ARG002 - for those whose builds differ
+        """Whether a job with these `needs` gets the sandbox access and the kernel cache that GPU drivers need."""
+        return not {"gpu", "cuda", "optix", "hip", "oneapi", "metal"}.isdisjoint(needs)
 
     def install(self, version: str, tell: Callable[[str], None]) -> None:  # noqa: ARG002 - most come with their makers' installer
         """Installs a version on this machine for this user, and passes progress messages to `tell`. Raises MeshError."""

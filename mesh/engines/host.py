@@ -43,6 +43,7 @@ from mesh.engines.protocol import (
 from mesh.engines.renderer import Renderer
 from mesh.engines.starter_client import Starter
 from mesh.engines.task import Task
+from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.status import Stage
 from mesh.model.units import Unit
@@ -128,10 +129,11 @@ class EngineHost:
         unit: Unit,
         scene_dir: Path,
         pieces: Sequence[Path] = (),
+        submitter: NodeId | None = None,
     ) -> None:
         """Ask for a unit; for a frame's last step alone with the files of its pieces, which this owns from now on. Answered by
         EngineDone or EngineFailed, unless `stop` comes first."""
-        task = self._tasks[attempt] = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces)
+        task = self._tasks[attempt] = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter)
         self._waiting.append(task)
         self._hand_out()
 
@@ -186,7 +188,7 @@ class EngineHost:
                 job = None if first is None else first.job
                 if job is not None and not job.has(task.manifest, task.scene_dir):
                     return
-                self._give(task, job or self._open.turn_to(task.manifest, task.scene_dir))
+                self._give(task, job or self._open.turn_to(task.manifest, task.scene_dir, task.submitter))
             self._waiting.popleft()
 
     def _give(self, task: Task, job: OpenJob) -> None:

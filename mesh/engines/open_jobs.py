@@ -16,10 +16,12 @@ from pathlib import Path
 import trio
 
 from mesh.engines.contract import Build
+from mesh.engines.launch import with_gpu_access
 from mesh.engines.protocol import Open
 from mesh.engines.renderer import Renderer
 from mesh.engines.series import series_folder
 from mesh.engines.starter_client import Starter
+from mesh.model.ids import NodeId
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest
 from mesh.system import resources
@@ -37,8 +39,8 @@ class OpenJob:
     manifest: Manifest
     scene_dir: Path
     renderer: Renderer
-    place: str
-    """Of its build, with the devices that it renders on."""
+    place: tuple[str, bool]
+    """Its build with the devices that it renders on, and whether its sandbox is that of a GPU job."""
     earlier: set[Path] = field(default_factory=set)
     """The folders of the jobs that this process had before."""
     opened: bool = False
@@ -50,7 +52,7 @@ class OpenJob:
     def has(self, manifest: Manifest, scene_dir: Path) -> bool:
         return self.manifest == manifest and self.scene_dir == scene_dir
 
-    def leads_to(self, manifest: Manifest, scene_dir: Path, place: str) -> bool:
+    def leads_to(self, manifest: Manifest, scene_dir: Path, place: tuple[str, bool]) -> bool:
         """Whether its process may go on with that job. Never with an older one: two that take turns would open their scenes at
         each turn."""
         series = series_folder(manifest, scene_dir)
@@ -92,14 +94,15 @@ class OpenJobs:
     def _memory(self) -> int:
         return min(resources.machine_memory(), self._memory_limit or sys.maxsize)
 
-    def turn_to(self, manifest: Manifest, scene_dir: Path) -> OpenJob:
+    def turn_to(self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None) -> OpenJob:
         """While none has units: the process that has the scene open, or an earlier one of its series, or else a new one. It may
         have the memory that others leave, and these have half at most."""
         if self.jobs and self.jobs[-1].has(manifest, scene_dir):
             return self.jobs[-1]  # as after most units: to look at memory, all processes are gone through
         job = next((one for one in self.jobs if one.has(manifest, scene_dir)), None)
-        opening = self._opening(manifest, scene_dir)
-        before = (one for one in self.jobs[::-1] if one.leads_to(manifest, scene_dir, opening.place))
+        opening = self._opening(manifest, scene_dir, submitter)
+        place = opening.place, opening.gpu
+        before = (one for one in self.jobs[::-1] if one.leads_to(manifest, scene_dir, place))
         job = job or next(before, None)
         if job is not None:
             self.jobs.remove(job)
@@ -111,18 +114,19 @@ class OpenJobs:
             renderer = job.renderer if job else self._renderer_for(manifest.engine)
             renderer.say(opening)
             earlier = {*job.earlier, job.scene_dir} if job else set()
-            job = OpenJob(manifest, scene_dir, renderer, opening.place, earlier)
+            job = OpenJob(manifest, scene_dir, renderer, place, earlier)
         self.jobs.append(job)
         self._share_memory()
         return job
 
-    def _opening(self, manifest: Manifest, scene_dir: Path) -> Open:
+    def _opening(self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None) -> Open:
         build = self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
         places = places_for(manifest, build.lanes) or (build.place,)
         threads = max(1, self._threads // len(places))
         series = series_folder(manifest, scene_dir)
         reads = build.reads if series is None else (*build.reads, str(series))
-        return Open(manifest, str(scene_dir), places[min(self._lane, len(places) - 1)], reads, threads)
+        opening = Open(manifest, str(scene_dir), places[min(self._lane, len(places) - 1)], reads, threads)
+        return with_gpu_access(opening, build, submitter)
 
     def held(self) -> int:
         """Bytes of memory that they have."""

@@ -58,6 +58,10 @@ class Open(Message):
     reads: Annotated[tuple[Text, ...], AtMost(256)]
     """What that build needs of the machine's files."""
     threads: int
+    gpu: bool = False
+    """Whether the sandbox allows what GPU drivers need."""
+    cache_name: Text = ""
+    """The submitter's GPU cache, or empty for none."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -28,5 +28,10 @@ def libraries() -> tuple[Path, ...]:
 def around(program: Path, folder: Path) -> str:
     """Return the path that a program may read: its whole installation folder, or only the program itself
     if that folder also contains the user's home or the node's keys."""
+    return str(program if holds_private_files(folder) else folder)
+
+
+def holds_private_files(folder: Path) -> bool:
+    """Return whether a folder contains the user's home or the node's keys."""
     private = (Path.home(), Paths.locate().home)
-    return str(program if any(one.resolve().is_relative_to(folder.resolve()) for one in private) else folder)
+    return any(one.resolve().is_relative_to(folder.resolve()) for one in private)

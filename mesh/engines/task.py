@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from mesh.engines.open_jobs import OpenJob
+from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
 from mesh.wire.effects import Attempt
@@ -24,6 +25,8 @@ class Task:
     """The unit's stop, lowered by Shorten."""
     pieces: Sequence[Path]
     """Of a frame's last step alone: the files that it is made of. They go with the task."""
+    submitter: NodeId | None = None
+    """The node that signed the job."""
     job: OpenJob | None = None
     """Whose process has it; None while it waits for one."""
     fraction: float | None = None

@@ -20,7 +20,7 @@ from cryptography import x509
 
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
-from mesh.engines.launch import CACHE
+from mesh.engines.launch import node_environment
 from mesh.gossip import events as gossip
 from mesh.gossip.keyring import (
     KeyForgotten,
@@ -150,7 +150,7 @@ class Node:
 
     def _create_presence(self) -> None:
         """Find the installed engines, and describe this node."""
-        self._withheld = withheld(unconfined=self.config.unconfined)
+        self._withheld = withheld(unconfined=self.config.unconfined, settings=self.config.engines)
         self._engine_discovery = EngineDiscovery(
             settings=self.config.engines, without=self._withheld, offer=self._offer
         )
@@ -231,7 +231,7 @@ class Node:
             self.disk,
             spool=self.paths.spool,
             threads=self.config.render_threads,
-            environment={CACHE: str(self.paths.kernels)},
+            environment=node_environment(self.paths, self.config.engines),
             engines=self._engine_discovery.installed,
             answer=self.feed,
             warn=self.event_formatter.warn,

@@ -264,20 +264,35 @@ class Sandbox(Protocol):
     def confinement(self) -> Confined:
         """Return the protections that `confine` would apply on this machine."""
 
-    def confine(self, read: Iterable[Path], write: Iterable[Path], *, programs: bool = False) -> Confined:
+    def confine(
+        self, read: Iterable[Path], write: Iterable[Path], *, programs: bool = False, gpu: bool = False
+    ) -> Confined:
         """Restrict this process and its descendants to these paths and the usual system files, without a network.
 
         The process must have a single thread. If this raises, the caller must not render.
 
         Set `programs` if scenes are opened only by programs that `processes.start` starts, never by this process.
-        Each of those programs can then inspect itself, for example to read its own memory map.
+        Each of those programs can then inspect itself, for example to read its own memory map. `gpu` adds the access
+        that graphics drivers need.
         """
 
     def can_wrap(self) -> bool:
         """Return whether `wrapping` adds a second layer of protection on this machine."""
 
-    def wrapping(self, writable: Path) -> tuple[str, ...]:
+    def wrapping(self, *writable: Path) -> tuple[str, ...]:
         """Return a command prefix that allows writing only under `writable`. It may be empty."""
+
+    def has_private_shared_memory(self) -> bool:
+        """Return whether sandboxed GPU jobs get named shared memory of their own. Otherwise they get none."""
+
+    def graphics_drivers(self) -> tuple[str, ...]:
+        """Describe the graphics cards' device files and driver versions. This is empty if there is no card."""
+
+    def tracing(self, log: Path) -> tuple[str, ...]:
+        """Return a command prefix that records failed system calls in `log`. It is empty if no tracer is installed."""
+
+    def refused(self, log: Path, since: str = "") -> tuple[str, ...]:
+        """Describe each distinct access that such a log shows as refused, after any failed lookup of the file `since`."""
 
 
 class Services(Protocol):

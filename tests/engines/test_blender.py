@@ -409,8 +409,9 @@ def test_a_file_is_looked_through_by_the_nearest_version_that_cuts_it(
 # --- what a machine has --------------------------------------------------------------------------------------
 
 
-def test_what_a_blender_can_do_is_found_out_once(tmp_path: Path) -> None:
-    program = write_stand_in(tmp_path)
+def test_what_a_blender_can_do_is_found_out_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    program, tried, try_out = write_stand_in(tmp_path), [], builds._try_out
+    monkeypatch.setattr(builds, "_try_out", lambda prober: tried.append(prober.program) or try_out(prober))
     settings: dict[str, object] = {"programs": [str(program)]}
 
     def mine(found: tuple[Build, ...]) -> list[Build]:
@@ -422,11 +423,11 @@ def test_what_a_blender_can_do_is_found_out_once(tmp_path: Path) -> None:
 
     assert (found.name, found.offers) == ("4.5.1", ("gpu", "cuda", "eevee"))
     assert mine(builds.known(settings)) == mine(builds.find(settings)) == [found]
-    assert (tmp_path / "tried").read_text() == "once\n"
+    assert tried.count(str(program)) == 1
     # unless it is another by now
     program.write_text(program.read_text() + "\n")
     builds.look(settings)
-    assert (tmp_path / "tried").read_text() == "once\n" * 2
+    assert tried.count(str(program)) == 2
 
 
 def test_a_blender_that_works_stays_where_the_new_one_does_not_start(

@@ -10,7 +10,7 @@ from pathlib import Path
 import trio
 
 from mesh.engines.blender import Blender
-from mesh.engines.blender.builds import BuildLocation, find
+from mesh.engines.blender.builds import Found, _offered
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build
 from mesh.engines.events import EngineDone
@@ -26,9 +26,9 @@ from tests.support.engine_lab import Listener, environment, sleeping_job
 
 
 def build(folder: Path, **settings: object) -> Build:
-    program = str(write_stand_in(folder))
-    found = find({"programs": [program], **settings})
-    return next(one for one in found if BuildLocation.read(one.place).program == program)
+    """What probing the stand-in would find."""
+    found = Found(str(write_stand_in(folder)), 0.0, "4.5.1", (("cuda", "A card"),) * 2, ("eevee",))
+    return _offered(settings, [found])[0]
 
 
 def job(frames: tuple[int, ...] = (1, 2, 3)) -> Manifest:

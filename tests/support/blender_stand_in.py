@@ -34,14 +34,13 @@ for line in requests:
     given = request["with"]
     here = Path(sys.argv[0]).parent
     if request["do"] == "version":
-        with (here / "tried").open("a") as tried:
-            print("once", file=tried)
         while (here / "wait").exists():
             time.sleep(0.02)
         say(done={{"version": "4.5.1", "cycle": "release", "hash": "a1b2c3", "processor": ""}})
         continue
-    if request["do"] in ("devices", "draws", "denoises", "flows"):
-        say(done=dict(devices={{"cuda": ["A card"] * 2}}, draws=True, denoises=False, flows=False)[request["do"]])
+    if request["do"] in ("devices", "graphics", "denoises", "flows"):
+        driver = dict(draws=True, software=False, name="A card")
+        say(done=dict(devices={{"cuda": ["A card"] * 2}}, graphics=driver, denoises=False, flows=False)[request["do"]])
         continue
     if request["do"] == "look":
         facts = json.loads(Path(given["file"]).read_text())

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from mesh.engines.blender.settings import Device, FileFormat, Options
 from mesh.engines.contract import Build, Engine, Plan, Scene, Session, Wish
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Traits
+
+if TYPE_CHECKING:
+    from mesh.engines.device_check import DeviceResult
 
 
 class NoRoomForPasses(MeshError):
@@ -44,6 +48,23 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.builds import look
 
         look(settings, again=False)
+
+    def problems(self, settings: Mapping[str, object]) -> tuple[str, ...]:
+        from mesh.engines.blender.builds import problems
+
+        return problems(settings)
+
+    def test_devices(
+        self, settings: Mapping[str, object], build: str, tell: Callable[[str], None]
+    ) -> Sequence[DeviceResult]:
+        from mesh.engines.blender.device_test import render_test_frames
+
+        return tuple(render_test_frames(settings, build, tell))
+
+    def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:
+        from mesh.engines.blender.builds import DRAWS
+
+        return DRAWS in needs or super().uses_gpu(build, needs)
 
     def install(self, version: str, tell: Callable[[str], None]) -> None:
         from mesh.engines.blender.install import install

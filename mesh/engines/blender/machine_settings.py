@@ -1,8 +1,9 @@
-"""What the owner of a machine says of its Blenders, in the table `[engines.blender]` of mesh.toml:
+"""The table `[engines.blender]` of mesh.toml:
 
-programs = ["/studio/blender-4.5/blender"]   # beside those in PATH, in the usual folders, and installed by `mesh engines`
-devices = ["optix", "cuda:1"]                # of those that are here, jobs get these; all where nothing is said
-together = true                              # several cards render each frame together, and not each a frame of its own
+programs = ["/studio/blender-4.5/blender"]   # in addition to the Blenders that are found automatically
+devices = ["optix", "cuda:1"]                # the cards that jobs may use; the default is all
+together = true                              # all cards render each frame together, instead of one frame each
+sandbox = false                              # run Blender without the sandbox
 """
 
 from __future__ import annotations
@@ -23,12 +24,13 @@ _SETTINGS = {
         )
     ),
     "together": values.flag,
+    "sandbox": values.flag,
 }
 
 
 def read_settings(settings: Mapping[str, object]) -> dict[str, Any]:
     """Raises BadConfig."""
-    read: dict[str, Any] = {"programs": (), "devices": (), "together": False}
+    read: dict[str, Any] = {"programs": (), "devices": (), "together": False, "sandbox": True}
     for name, value in settings.items():
         where = {"field": f"engines.blender.{name}", "where": "mesh.toml"}
         if name not in _SETTINGS:

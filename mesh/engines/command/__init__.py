@@ -12,7 +12,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePath
 
-from mesh.engines.command.templates import GIVEN, BadArgument, Template, read_templates, write_template
+from mesh.engines.command.templates import (
+    GIVEN,
+    BadArgument,
+    Template,
+    read_templates,
+    template_of,
+    write_template,
+)
 from mesh.engines.contract import Build, Engine, Needed, NoBuild, Plan, Scene, Session, Wish
 from mesh.engines.options import option
 from mesh.engines.sandbox_paths import around
@@ -81,6 +88,9 @@ class Command(Engine[Options]):
                 build = f"{name} {template.version}".rstrip()
                 found.append(Build(build, write_template(here), reads=_reads(here)))
         return tuple(found)
+
+    def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:  # noqa: ARG002 - the template decides
+        return bool(build.place) and template_of(build.place).gpu
 
     def plan(self, wish: Wish[Options]) -> Plan[Options]:
         options = wish.options

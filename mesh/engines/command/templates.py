@@ -19,6 +19,7 @@ from dataclasses import dataclass, field, fields
 from pathlib import PurePath
 from typing import Any
 
+from mesh.engines.sandbox_setting import KEY as SANDBOX
 from mesh.errors import BadConfig
 
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,23}")
@@ -75,6 +76,8 @@ class Template:
     version: str = ""
     """Nodes with the same one share a job."""
     arguments: Mapping[str, Argument] = field(default_factory=dict)
+    gpu: bool = False
+    """Whether the program renders on graphics cards."""
 
     def fill_in(self, given: Mapping[str, str | int], chosen: Mapping[str, str]) -> tuple[str, ...]:
         """The command. `given` are values for `GIVEN`, `chosen` the job's own. Raises KeyError for an argument that is not
@@ -99,7 +102,8 @@ class Template:
 
 def read_templates(settings: Mapping[str, object]) -> dict[str, Template]:
     """The table `[engines.command]`. Raises BadConfig."""
-    return {name: _read_template(name, table) for name, table in settings.items()}
+    tables = {name: table for name, table in settings.items() if name != SANDBOX or isinstance(table, dict)}
+    return {name: _read_template(name, table) for name, table in tables.items()}
 
 
 def write_template(template: Template) -> str:
@@ -119,7 +123,7 @@ def template_of(text: str) -> Template:
         name: Argument(**{**argument, "choices": tuple(argument["choices"])})
         for name, argument in said["arguments"].items()
     }
-    return Template(tuple(said["run"]), said["output"], said["version"], arguments)
+    return Template(tuple(said["run"]), said["output"], said["version"], arguments, said["gpu"])
 
 
 # --- reading mesh.toml ------------------------------------------------------------------------------------
@@ -154,7 +158,7 @@ def _read_template(name: str, table: object) -> Template:
     reader = _Reader(name, table)
     if _NAME.fullmatch(name) is None:
         raise reader.wrong("", "its name cannot be used", "up to 24 lowercase letters, digits and dashes")
-    reader.known(table, "", ("run", "output", "version", "arguments"))
+    reader.known(table, "", ("run", "output", "version", "arguments", "gpu"))
     arguments = table.get("arguments", {})
     if not isinstance(arguments, dict):
         raise reader.wrong("arguments", f"it is {arguments!r}", "a table with one entry for each argument")
@@ -170,7 +174,10 @@ def _read_template(name: str, table: object) -> Template:
         _check_word(reader, word, (*GIVEN, *read))
     output = reader.text("output", _ENDING, "the file extension of the output, such as .png")
     version = reader.text("version", _VERSION, "up to 20 letters, digits, dots and dashes", "")
-    return Template(tuple(run), output, version, read)
+    gpu = table.get("gpu", False)
+    if not isinstance(gpu, bool):
+        raise reader.wrong("gpu", f"it is {gpu!r}", "true or false")
+    return Template(tuple(run), output, version, read, gpu)
 
 
 def _check_word(reader: _Reader, word: str, names: tuple[str, ...]) -> None:

@@ -5,12 +5,16 @@ Detection repeats, so a renderer that is installed later is offered without a re
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 import trio
 
+from mesh.engines.device_check import known_problems
 from mesh.engines.registry import engines
 from mesh.node.rendering.installed import Installed, installed_engines
+
+logger = logging.getLogger(__name__)
 
 _AGAIN_SECONDS = 5.0
 
@@ -29,6 +33,7 @@ class EngineDiscovery:
         self._settings = settings
         self._without = without
         self._offer = offer
+        self._reported: set[str] = set()
         self.installed = installed_engines(settings, without)
         """The engine builds found so far."""
         self.done = False
@@ -55,4 +60,8 @@ class EngineDiscovery:
     def _explore(self) -> tuple[Installed, ...]:
         for engine in engines():
             engine.explore(self._settings.get(engine.name, {}))
+        for problem in known_problems(self._settings):
+            if problem not in self._reported:
+                self._reported.add(problem)
+                logger.warning("%s", problem)
         return installed_engines(self._settings, self._without)

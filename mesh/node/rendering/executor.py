@@ -193,7 +193,7 @@ class RenderExecutor:
                 _remove(piece)
             return
         running.started = True
-        self.host.render(effect.attempt, effect.manifest, effect.unit, folder, pieces)
+        self.host.render(effect.attempt, effect.manifest, effect.unit, folder, pieces, effect.submitter)
         if running.limit < effect.unit.stop:
             self.host.shorten(effect.attempt, running.limit)
 

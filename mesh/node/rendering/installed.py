@@ -11,6 +11,7 @@ from pathlib import Path
 from mesh.config.unknown_keys import similar
 from mesh.engines.contract import Build
 from mesh.engines.registry import engines
+from mesh.engines.sandbox_setting import offers_of, unsandboxed
 from mesh.errors import BadConfig
 from mesh.system import sandbox
 from mesh.wire.codec import encode_record
@@ -30,12 +31,15 @@ class Installed:
     """The local details, which only renderer processes need."""
 
 
-def withheld(*, unconfined: bool) -> tuple[str, ...]:
+def withheld(
+    *, unconfined: bool, settings: Mapping[str, Mapping[str, object]] | None = None
+) -> tuple[str, ...]:
     """Return the engines to disable because their scenes can run programs and this machine has no sandbox.
-    The `unconfined` setting enables them anyway."""
+    The `unconfined` setting enables them all anyway, and `sandbox = false` in an engine's table enables that one."""
     if unconfined or sandbox.confinement().whole:
         return ()
-    return tuple(engine.name for engine in engines() if engine.runs_programs)
+    allowed = unsandboxed(settings or {})
+    return tuple(engine.name for engine in engines() if engine.runs_programs and engine.name not in allowed)
 
 
 def why_withheld(names: Iterable[str], config: Path) -> str:
@@ -73,8 +77,9 @@ def installed_engines(
     for engine in engines():
         if engine.name in without:
             continue
-        for build in engine.builds(settings.get(engine.name, {})):
-            one = Installed(EngineBuild(engine.name, build.name, build.offers), build)
+        table = settings.get(engine.name, {})
+        for build in engine.builds(table):
+            one = Installed(EngineBuild(engine.name, build.name, offers_of(engine.name, build, table)), build)
             room -= len(encode_record(one.told))
             if room >= 0 and len(found) < MOST_BUILDS:
                 found.append(one)

@@ -1,7 +1,7 @@
 """A second sandbox layer for renderers whose scenes can run programs, used if bubblewrap works here.
 
 Landlock and seccomp (`sandbox.py`) deny operations one by one. Bubblewrap covers anything they overlook:
-it mounts everything except the renderers' folder read-only, and removes the network and shared memory. The
+it mounts everything except the renderers' folders read-only, and removes the network and shared memory. The
 PID namespace stays shared, because the node monitors and kills renderers by process id.
 """
 
@@ -33,7 +33,8 @@ def program() -> str | None:
     return found
 
 
-def wrapping(writable: Path) -> tuple[str, ...]:
+def wrapping(*writable: Path) -> tuple[str, ...]:
     """Return a command prefix that allows writing only under `writable`. It is empty without bubblewrap."""
-    found, folder = program(), str(writable.resolve())
-    return () if found is None else (found, *_WALLS, "--bind", folder, folder, "--")
+    found, folders = program(), (str(folder.resolve()) for folder in writable)
+    binds = (word for folder in folders for word in ("--bind", folder, folder))
+    return () if found is None else (found, *_WALLS, *binds, "--")

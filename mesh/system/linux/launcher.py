@@ -43,7 +43,7 @@ class Launcher:
         self._thread = ThreadPoolExecutor(1, "launcher")
         self._thread.submit(int).result()  # creates the thread now, before the inner layer
         with closing(Ruleset(allowed, isolate=False)) as inner:
-            allow_own_process(inner, thread_rights)
+            allow_own_process(inner, 0)
             inner.enforce()
 
     def start(

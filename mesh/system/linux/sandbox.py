@@ -19,11 +19,11 @@ from contextlib import closing
 from pathlib import Path
 
 from mesh.system.confined import Confined
-from mesh.system.linux import bubblewrap, landlock, processes
+from mesh.system.linux import bubblewrap, landlock, namespaces, processes, refusals
 from mesh.system.linux.forking import has_threads
 from mesh.system.linux.launcher import Launcher, allow_own_process
 from mesh.system.linux.seccomp import checked, libc, no_new_privileges, refuse_calls
-from mesh.system.linux.system_paths import SYSTEM, cards
+from mesh.system.linux.system_paths import SYSTEM, cards, driver_files
 
 _CAPABILITIES = 0b110
 """Root keeps only CAP_DAC_OVERRIDE and CAP_DAC_READ_SEARCH, because the files that Landlock allows may
@@ -38,7 +38,9 @@ def confinement() -> Confined:
     return Confined(landlock.version(), seccomp=Path("/proc/sys/kernel/seccomp").is_dir())
 
 
-def confine(read: Iterable[Path], write: Iterable[Path], *, programs: bool = False) -> Confined:
+def confine(
+    read: Iterable[Path], write: Iterable[Path], *, programs: bool = False, gpu: bool = False
+) -> Confined:
     """Restrict this process and its descendants to `read`, `write` and the usual system files.
 
     Raises OSError if the system rejects a feature that it reported, or if a second thread exists, which
@@ -47,22 +49,19 @@ def confine(read: Iterable[Path], write: Iterable[Path], *, programs: bool = Fal
     able = confinement()
     if able.landlock and has_threads():
         raise OSError("a process with several threads cannot be confined")
+    read, write = list(read), list(write)
+    if gpu and able.whole:
+        read += driver_files()
+        hidden = any(path.resolve().is_relative_to(namespaces.SHARED_MEMORY) for path in (*read, *write))
+        if not hidden and namespaces.can_isolate():
+            namespaces.isolate()
+            write.append(namespaces.SHARED_MEMORY)
     if able.seccomp:
         _drop_capabilities()
-        refuse_calls(signals_kept=able.keeps_signals)
+        refuse_calls(signals_kept=able.keeps_signals, gpu=gpu)
     if able.landlock:
-        no_new_privileges()
-        allowed = [
-            *landlock.rules([*SYSTEM, *read], landlock.READ),
-            *landlock.rules(filter(os.path.isdir, sys.path), landlock.LIST),  # Python lists these on import
-            *landlock.rules([os.devnull, *cards(), *write], landlock.WRITE),
-        ]
-        if programs:
-            processes.start_through(Launcher(allowed, 0))
-        else:
-            with closing(landlock.Ruleset(allowed, isolate=True)) as ruleset:
-                allow_own_process(ruleset, 0)
-                ruleset.enforce()
+        # CUDA names its threads by writing to /proc/self/task/TID/comm.
+        _restrict_files(read, write, landlock.OVERWRITE if gpu else 0, programs=programs)
     return able
 
 
@@ -70,8 +69,41 @@ def can_wrap() -> bool:
     return bubblewrap.program() is not None
 
 
-def wrapping(writable: Path) -> tuple[str, ...]:
-    return bubblewrap.wrapping(writable)
+def wrapping(*writable: Path) -> tuple[str, ...]:
+    return bubblewrap.wrapping(*writable)
+
+
+def has_private_shared_memory() -> bool:
+    return confinement().whole and namespaces.can_isolate()
+
+
+def graphics_drivers() -> tuple[str, ...]:
+    files = (Path("/sys/module", module, "version") for module in ("nvidia", "amdgpu"))
+    versions = (f"{file.parent.name} {file.read_text().strip()}" for file in files if file.exists())
+    return (*map(str, cards()), *versions)
+
+
+def tracing(log: Path) -> tuple[str, ...]:
+    return refusals.tracing(log)
+
+
+def refused(log: Path, since: str = "") -> tuple[str, ...]:
+    return refusals.refused(log, since)
+
+
+def _restrict_files(read: list[Path], write: list[Path], thread_rights: int, *, programs: bool) -> None:
+    no_new_privileges()
+    allowed = [
+        *landlock.rules([*SYSTEM, *read], landlock.READ),
+        *landlock.rules(filter(os.path.isdir, sys.path), landlock.LIST),  # Python lists these on import
+        *landlock.rules([os.devnull, *cards(), *write], landlock.WRITE),
+    ]
+    if programs:
+        processes.start_through(Launcher(allowed, thread_rights))
+    else:
+        with closing(landlock.Ruleset(allowed, isolate=True)) as ruleset:
+            allow_own_process(ruleset, thread_rights)
+            ruleset.enforce()
 
 
 def _drop_capabilities() -> None:

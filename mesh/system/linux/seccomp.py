@@ -25,8 +25,7 @@ _X32 = 0x40000000
 """Call numbers from here on belong to the x32 ABI, which would bypass a list of x86-64 numbers."""
 
 _REFUSED = {
-    # Access to the network, the node's control socket or an X server.
-    "socket": 41,
+    # io_uring can open sockets without the calls that this filter checks.
     "io_uring_setup": 425,
     # Access to the memory, files and limits of other processes.
     "ptrace": 101,
@@ -133,15 +132,20 @@ _IOCTL, _DEVICES = 16, (0x8901, 0x8902, 0x5412, 0x541C, 0x40086602, 0x401C5820, 
 """FIOSETOWN and SIOCSPGRP can send signals too. TIOCSTI and TIOCLINUX inject terminal input.
 FS_IOC_SETFLAGS, FS_IOC_FSSETXATTR and FS_IOC_ENABLE_VERITY modify a file that is open read-only."""
 
+_SOCKET, _CONNECT, _ACCEPTS, _UNIX = 41, 42, (43, 288), 1
+"""A socket could reach the network, the node's control socket or an X server. CUDA does not start unless it can
+listen on a Unix socket, so GPU jobs may create one, but can neither connect it nor accept a connection. `connect`
+fails with ENOENT, which drivers take to mean that an optional daemon is not running."""
+
 _SOCKETPAIR = 53
 _CONNECTED = tuple(kind | flags for kind in (1, 5) for flags in (0, 0o4000, 0o2000000, 0o2004000))
-"""SOCK_STREAM and SOCK_SEQPACKET with any of their two flags. A datagram pair could send to any named
+"""SOCK_STREAM and SOCK_SEQPACKET with any of their two flags. A datagram socket could send to any named
 socket."""
 
 _KILL, _TGKILL = 62, 234
 
 
-def refuse_calls(*, signals_kept: bool) -> None:
+def refuse_calls(*, signals_kept: bool, gpu: bool = False) -> None:
     """Install the filter for this process and its descendants. Raises OSError.
 
     `signals_kept` means that Landlock already restricts signals. Otherwise `kill` is limited to this
@@ -174,6 +178,12 @@ def refuse_calls(*, signals_kept: bool) -> None:
     if not signals_kept:
         unless(_KILL, first, (0, os.getpid()), allowed, refused)
         unless(_TGKILL, first, tuple(_ancestors()), refused, allowed)
+    if gpu:
+        steps += [(equal, 0, 3, _SOCKET), (load, 0, 0, first), (equal, 1, 0, _UNIX), (answer, 0, 0, refused)]
+        steps += [(load, 0, 0, number), (equal, 0, 1, _CONNECT), (answer, 0, 0, 0x50000 | errno.ENOENT)]
+        for call in _ACCEPTS:
+            steps += [(equal, 0, 1, call), (answer, 0, 0, refused)]
+    unless(_SOCKET, second, _CONNECTED if gpu else (), allowed, refused)
     unless(_FCNTL, second, _OWNERS, refused, allowed)
     unless(_IOCTL, second, _DEVICES, refused, allowed)
     unless(_SOCKETPAIR, second, _CONNECTED, allowed, refused)

@@ -1,8 +1,12 @@
-"""The system files and devices that every sandboxed renderer may use."""
+"""The system files and devices that sandboxed renderers may use.
+
+The lists for graphics cards follow snapd's `opengl` interface, Flatpak's `dri` device permission and the files
+that NVIDIA's container toolkit mounts.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 SYSTEM = (
@@ -31,11 +35,47 @@ SYSTEM = (
 )
 """System files that ordinary programs read."""
 
+_CARDS = ("dev/dri", "dev/kfd", "dev/nvidia*", "dev/dxg")
+"""Device files: DRM for all vendors, then AMD's compute interface, NVIDIA's driver, and any card under WSL."""
 
-_CARDS = ("dri", "kfd", "nvidia*")
+_DRIVER_FILES = (
+    # All drivers
+    *("proc/devices", "proc/modules", "proc/sys/kernel/osrelease", "sys/kernel/mm/transparent_hugepage"),
+    # NVIDIA's CUDA, OptiX, EGL and Vulkan
+    *("proc/driver/nvidia*", "sys/module/nvidia*", "etc/nvidia"),
+    # AMD's HIP
+    *("sys/module/amdgpu", "etc/amd"),
+    # Intel's oneAPI
+    *("proc/sys/dev/i915", "proc/sys/dev/xe", "sys/module/i915", "sys/module/xe"),
+    # Mesa's EGL and Vulkan
+    *("etc/drirc", "etc/xdg/vulkan", "run/udev/data/c226:*", "run/udev/data/+drm:card*"),
+)
+
+_DEVICE_LINKS = ("sys/bus/pci/devices/*", "sys/class/drm/*/device")
+_ROOT = Path("/")
 
 
-def cards() -> Iterator[Path]:
+def cards(root: Path = _ROOT) -> Iterator[Path]:
     """Yield the device files of the graphics cards."""
-    for pattern in _CARDS:
-        yield from Path("/dev").glob(pattern)
+    return _matching(root, _CARDS)
+
+
+def driver_files(root: Path = _ROOT) -> Iterator[Path]:
+    """Yield the files and folders that GPU drivers read in addition to `SYSTEM`."""
+    yield from _matching(root, _DRIVER_FILES)
+    # sysfs lists devices as symbolic links, and Landlock checks their targets. Drivers also read the bridges
+    # above a card, so the rule names the whole PCI bus.
+    targets = (link.resolve() for link in _matching(root, _DEVICE_LINKS))
+    yield from {next(filter(_is_pci_bus, reversed(target.parents)), target) for target in targets}
+
+
+def _is_pci_bus(folder: Path) -> bool:
+    return folder.match("pci*:*")
+
+
+def _matching(root: Path, patterns: Iterable[str]) -> Iterator[Path]:
+    for pattern in patterns:
+        try:
+            yield from sorted(root.glob(pattern))
+        except PermissionError:
+            continue

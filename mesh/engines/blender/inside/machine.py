@@ -1,4 +1,4 @@
-"""What this Blender can do on this machine, and has a scene use it."""
+"""Reports what this Blender can do on this machine, and selects the devices that a scene renders on."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .pieces import scenes_of
 from .settle import eevee
 
 KINDS = ("OPTIX", "CUDA", "HIP", "METAL", "ONEAPI")
-"""Of processors that Cycles knows beside the CPU, the faster first where a card is both."""
+"""The kinds of GPU that Cycles supports. If one card belongs to two kinds, the faster kind comes first."""
 
 
 def version() -> dict[str, object]:
@@ -32,23 +32,68 @@ def version() -> dict[str, object]:
 
 
 def devices() -> dict[str, list[str]]:
-    """The names of the cards of each kind that Cycles finds here. Some drivers end the process for it."""
+    """Return the names of the cards that Cycles finds, by kind. A broken driver may crash the process."""
     import _cycles
 
+    _mark_trace()
     found: dict[str, list[str]] = {}
     for kind in KINDS:
         for name, of_kind, *_ in _cycles.available_devices(kind):
             if of_kind == kind:
                 found.setdefault(kind.lower(), []).append(name)
+    if found:
+        bpy.context.preferences.addons["cycles"].preferences.refresh_devices()  # as every GPU job does
     return found
 
 
-def draws() -> bool:
-    """Whether Eevee and Workbench work here, which need a graphics driver. Where that draws on the processor, Workbench stands for
-    both: it would compile Eevee's shaders for half a minute, and has no card that may lack what they ask for."""
+def graphics() -> dict[str, object]:
+    """Return whether Eevee and Workbench work, and which driver they use."""
     import gpu
 
-    if not _renders("BLENDER_WORKBENCH"):  # first: only then Blender knows its driver
+    _mark_trace()
+    if not draws():
+        return {"draws": False}
+    return {
+        "draws": True,
+        "software": gpu.platform.device_type_get() == "SOFTWARE",
+        "name": gpu.platform.renderer_get(),
+    }
+
+
+def _mark_trace() -> None:
+    """Look up a file that does not exist. In a trace, this separates the drivers' refusals from Blender's harmless ones."""
+    os.path.exists("drivers-load-here")
+
+
+def test_frame(device: str) -> str:
+    """Render the default cube on `cpu`, on a card such as `optix:0`, or with `eevee`. Returns the driver's name for
+    the last. Raises RuntimeError if there is no image or it is blank."""
+    name = ""
+    if device == "eevee":
+        found = graphics()
+        rendered, name = found["draws"], str(found.get("name", ""))
+    else:
+        scene = bpy.context.scene
+        scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 4, False
+        try:
+            use_devices(scene, device.partition(":")[0], [device])
+        except LookupError:
+            raise RuntimeError("Cycles does not find this card") from None
+        rendered = _renders("CYCLES")
+    if not rendered:
+        raise RuntimeError("no image was written")
+    green = bpy.data.images.load(bpy.context.scene.render.filepath).pixels[:][1::4]
+    if max(green) - min(green) < 0.1:
+        raise RuntimeError("the image is blank")
+    return name
+
+
+def draws() -> bool:
+    """Return whether Eevee and Workbench work. With a software driver only Workbench is tried, because compiling
+    Eevee's shaders would take half a minute, and such a driver has every feature that they need."""
+    import gpu
+
+    if not _renders("BLENDER_WORKBENCH"):  # Blender loads its driver for the first render
         return False
     bpy.context.scene.eevee.taa_render_samples = 1
     return gpu.platform.device_type_get() == "SOFTWARE" or _renders(eevee())
@@ -84,9 +129,11 @@ def _renders(engine: str) -> bool:
 
 
 def use_devices(scene: Any, wanted: str | None, allowed: list[str]) -> list[str]:
-    """Have Cycles render all scenes that go into this one's picture on `wanted`, on any GPU for `gpu`, or on what each says for
-    None; `allowed` are the cards that this process may use, such as `optix:0`. Says which kinds these are. Raises LookupError where
-    one is not here: never another instead."""
+    """Select the device of every Cycles scene in this scene's image, and return the kinds that are used.
+
+    `wanted` is a kind, `gpu` for any card, or None for each scene's own setting. `allowed` lists the cards that this
+    process may use, such as `optix:0`. Raises LookupError if a device is missing, and never substitutes another.
+    """
     return sorted({_use_device(one, wanted or device_of(one), allowed) for one in of_cycles(scene)})
 
 
@@ -116,7 +163,7 @@ def _use_device(scene: Any, wanted: str, allowed: list[str]) -> str:
             settings.refresh_devices()
             for device in settings.devices:
                 device.use = device.id in mine
-            if settings.has_active_device():  # else Cycles would take the CPU, and say nothing
+            if settings.has_active_device():  # otherwise Cycles would silently use the CPU
                 scene.cycles.device = "GPU"
                 return kind.lower()
     raise LookupError(wanted)

@@ -1,0 +1,181 @@
+"""Finds out what a Blender can do by running it as a job would: in the same sandbox, with the same environment."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import re
+import subprocess
+import tempfile
+from collections import Counter
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from mesh.config.paths import Paths
+from mesh.engines.gpu_environment import driver_paths
+from mesh.engines.launch import launch, node_environment, wrapping
+from mesh.engines.sandbox_setting import KEY, how_to_turn_off
+from mesh.system import processes, sandbox
+
+logger = logging.getLogger(__name__)
+
+_ENGINE = "blender"
+_SECONDS = 180.0
+"""The time limit for one question. A slow driver takes long to compile Eevee's shaders."""
+_MAX_REFUSALS = 8
+_MARK = "drivers-load-here"
+"""See `_mark_trace` in `inside/machine.py`."""
+_DENIED = re.compile("Permission denied|Operation not permitted|Read-only file system")
+
+Questions = Mapping[str, Mapping[str, object]]
+"""Functions of `inside/machine.py`, each with its arguments."""
+Cards = tuple[tuple[str, str], ...]
+"""The kind and name of each card: `("optix", "NVIDIA GeForce RTX 4090")`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    value: Any = None
+    error: str = ""
+    log: tuple[str, ...] = ()
+    seconds: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Graphics:
+    """What GPU jobs can use."""
+
+    cards: Cards
+    draws: bool
+    """Whether Eevee and Workbench work."""
+    blocked: tuple[tuple[str, str, str], ...]
+    """The kind and name of each device that works only outside the sandbox, and a message for the owner."""
+
+
+@dataclass(frozen=True, slots=True)
+class BlenderProber:
+    program: str
+    reads: tuple[str, ...]
+    sandboxed: bool
+
+    def ask(
+        self,
+        questions: Questions,
+        *,
+        gpu: bool = False,
+        cache_name: str = "",
+        seconds: float = _SECONDS,
+        prefix: tuple[str, ...] = (),
+    ) -> dict[str, Answer]:
+        """Ask a new Blender each question. `prefix` is a command that runs the probe process."""
+        request = {
+            "program": self.program,
+            "reads": (*self.reads, *(driver_paths(os.environ) if gpu else ())),
+            "gpu": gpu,
+            "cache_name": cache_name,
+            "questions": questions,
+            "seconds": seconds,
+        }
+        environment = node_environment(Paths.locate(), {_ENGINE: {KEY: self.sandboxed}})
+        with tempfile.TemporaryDirectory(prefix="mesh-blender-") as folder:
+            how = launch("mesh.engines.blender.probe", Path(folder), environment, json.dumps(request))
+            command = (*prefix, *wrapping(_ENGINE, how.folder, environment), *how.command)
+            last_line = _last_line(command, how.environment, how.folder)
+        try:
+            answers = {
+                question: Answer(**{**answer, "log": tuple(answer["log"])})
+                for question, answer in json.loads(last_line).items()
+            }
+        except ValueError:
+            answers = {}
+        unanswered = Answer(
+            error=f"Blender could not be tested: {last_line or 'the probe process was killed'}"
+        )
+        return {question: answers.get(question, unanswered) for question in questions}
+
+    def outside(self) -> BlenderProber:
+        return replace(self, sandboxed=False)
+
+    def why_not_started(self, answer: Answer) -> str:
+        """Explain why the question `version` failed, and whether the sandbox is to blame."""
+        if not self.sandboxed or self.outside().ask({"version": {}})["version"].error:
+            return answer.error
+        return f"It starts {self._blame('version', answer, gpu=False)} {answer.error}"
+
+    def graphics(self) -> Graphics:
+        # The run outside comes first. NVIDIA's driver creates its device files on first use, through a setuid
+        # program that cannot work in the sandbox.
+        listed = self.outside().ask({"devices": {}}, gpu=True)["devices"]
+        questions: dict[str, dict[str, object]] = {"graphics": {}}
+        if self.sandboxed and (listed.value or listed.error):
+            questions["devices"] = {}
+        answers = self.ask(questions, gpu=True)
+        devices, drawing = answers.get("devices", listed), answers["graphics"]
+        for answer, what in ((devices, "graphics cards"), (drawing, "Eevee")):
+            if answer.error:
+                logger.warning("%s cannot use %s on this machine: %s", self.program, what, answer.error)
+        blocked = []
+        if missing := Counter(_cards(listed)) - Counter(_cards(devices)):
+            cause = self._blame("devices", devices)
+            blocked += [(kind, name, f"The card {name} ({kind}) works {cause}") for kind, name in missing]
+        if name := self._better_driver_outside(drawing):
+            blocked.append(("eevee", name, f"Eevee on {name} works {self._blame('graphics', drawing)}"))
+        return Graphics(_cards(devices), _quality(drawing) > 0, tuple(blocked))
+
+    def _better_driver_outside(self, inside: Answer) -> str:
+        """Return the name of a driver that draws only outside. EGL silently falls back to software rendering."""
+        if not self.sandboxed or _quality(inside) >= (2 if sandbox.graphics_drivers() else 1):
+            return ""
+        outside = self.outside().ask({"graphics": {}}, gpu=True)["graphics"]
+        return str(outside.value["name"]) if _quality(outside) > _quality(inside) else ""
+
+    def _blame(self, question: str, answer: Answer, *, gpu: bool = True) -> str:
+        """Ask again under a tracer, and return the end of a message about what the sandbox refused."""
+        refused: tuple[str, ...] = ()
+        with tempfile.TemporaryDirectory(prefix="mesh-trace-") as folder:
+            log = Path(folder, "trace")
+            if tracing := sandbox.tracing(log):
+                self.ask({question: {}}, gpu=gpu, prefix=tracing)
+                refused = sandbox.refused(log, since=_MARK)
+        refused = refused or tuple(filter(_DENIED.search, answer.log))
+        if refused:
+            cause = f"Refused: {'; '.join(refused[-_MAX_REFUSALS:])}."
+        elif tracing:
+            cause = "The refused access was not found."
+        else:
+            cause = "Install strace and run `mesh engines test` to see the refused access."
+        return f"only outside the sandbox, so jobs cannot use it. {cause} {how_to_turn_off(_ENGINE)}"
+
+
+def _cards(devices: Answer) -> Cards:
+    return tuple((kind, name) for kind, names in (devices.value or {}).items() for name in names)
+
+
+def _quality(drawing: Answer) -> int:
+    """Return 0 if Blender cannot draw, 1 for a software driver and 2 for a card."""
+    if not drawing.value or not drawing.value["draws"]:
+        return 0
+    return 1 if drawing.value["software"] else 2
+
+
+def _last_line(command: tuple[str, ...], environment: Mapping[str, str], folder: Path) -> str:
+    """Run a command, end everything that it started, and return the last line that it printed."""
+    with processes.start(
+        command,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        env=environment,
+        cwd=folder,
+        detached=True,
+    ) as process:
+        assert process.stdout
+        try:
+            return process.stdout.read().decode("utf-8", "replace").strip().rpartition("\n")[2]
+        finally:
+            with suppress(ProcessLookupError):
+                processes.kill_group(process.pid)

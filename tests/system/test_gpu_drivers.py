@@ -1,0 +1,112 @@
+"""A real, sandboxed Blender with stand-ins for the GPU drivers. No real card is involved."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.blender.builds import prober_for
+from mesh.errors import ExitCode
+from mesh.system import sandbox
+from tests.security.people import does, types
+from tests.support.gpu_drivers import build_drivers
+from tools.harness.processes import NodeProcess, running_mesh
+
+pytestmark = [
+    pytest.mark.needs("gcc"),
+    pytest.mark.skipif(
+        not sandbox.has_private_shared_memory(), reason="the stand-in needs a private /dev/shm"
+    ),
+]
+
+SAVES_A_CUBE = """
+import bpy, os, sys
+scene = bpy.context.scene
+scene.render.engine, scene.cycles.device, scene.cycles.use_denoising = "CYCLES", "GPU", False
+scene.render.resolution_x = scene.render.resolution_y = 16
+bpy.ops.wm.save_as_mainfile(filepath=sys.argv[1])
+os._exit(0)
+"""
+
+
+@pytest.fixture(scope="module")
+def drivers(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+    return build_drivers(tmp_path_factory.mktemp("drivers") / "lib")
+
+
+@pytest.fixture(scope="module")
+def ada(
+    blender: Path, drivers: dict[str, str], tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[NodeProcess]:
+    """A node that finds no other Blender, and whose jobs may use only the CUDA card."""
+    folder = tmp_path_factory.mktemp("gpu")
+    (folder / "ada").mkdir()
+    (folder / "ada" / "mesh.toml").write_text(
+        f'[jobs]\nattempts = 1\n[engines.blender]\nprograms = ["{blender}"]\ndevices = ["cuda"]\n'
+    )
+    (folder / "bin").mkdir()
+    if sandbox.can_wrap():
+        (folder / "bin" / "bwrap").symlink_to(sandbox.wrapping()[0])
+        (folder / "bin" / "true").symlink_to("/bin/true")
+    environment = {**drivers, "PATH": str(folder / "bin"), "NVIDIA_API_KEY": "hunter2"}
+    with running_mesh(folder, ("ada",), environment=environment) as nodes:
+        yield nodes["ada"]
+
+
+def test_a_job_gets_as_far_as_cycles_selecting_the_card(
+    ada: NodeProcess, blender: Path, tmp_path: Path
+) -> None:
+    scene = tmp_path / "cube.blend"
+    subprocess.run([blender, "-I", "-c", SAVES_A_CUBE, scene], check=True, capture_output=True)
+
+    done = types(ada, "submit", str(scene), "--frames", "1", "-o", str(tmp_path / "out"))
+
+    assert done.returncode == ExitCode.FRAMES_FAILED, done.stderr  # the stand-in cannot render
+    log = does(ada, "logs", "cube", "1")
+    assert "Cycles renders on cuda" in log
+    assert "stand-in: card 0 selected, kernel compiled" in log
+    assert len(list(ada.home.glob("engines/gpu-cache/*/cuda/kernel"))) == 1
+
+
+def test_the_device_test_renders_on_each_device_and_reports_the_one_that_fails(ada: NodeProcess) -> None:
+    done = types(ada, "engines", "test", "--build", "4.5", "--json")
+
+    report = json.loads(done.stdout)
+    results = {one["device"]: one for one in report["devices"]}
+    assert (done.returncode, report["ok"]) == (ExitCode.FRAMES_FAILED, False)
+    assert {device: one["ok"] for device, one in results.items()} == {
+        "cpu": True,
+        "cuda:0": False,
+        "eevee": True,
+    }
+    assert results["cuda:0"]["name"] == "Stand-in GeForce"
+    assert "stand-in: card 0 selected, kernel compiled" in results["cuda:0"]["log"]
+    assert report["environment"]["HSA_OVERRIDE_GFX_VERSION"] == "11.0.0"
+    assert "hunter2" not in done.stdout
+
+
+@pytest.mark.needs("strace")
+def test_a_card_that_works_only_outside_the_sandbox_is_reported_with_the_refused_access(
+    blender: Path, drivers: dict[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    licence = tmp_path / "licence"
+    licence.touch()
+    monkeypatch.setattr(os, "environ", {**os.environ, **drivers, "CUDA_STAND_IN_READS": str(licence)})
+
+    found = prober_for(str(blender), {}).graphics()
+
+    assert found.cards == (("hip", "Stand-in Radeon"),)
+    assert [kind for kind, _, _ in found.blocked] == ["optix", "cuda"]
+    assert re.fullmatch(
+        rf"The card Stand-in GeForce \(cuda\) works only outside the sandbox, .* Refused: read {licence}\. .*"
+        r"add `sandbox = false` under \[engines.blender\] in mesh.toml.",
+        found.blocked[1][2],
+    )
+    proposed = prober_for(str(blender), {"sandbox": False}).ask({"devices": {}}, gpu=True)
+    assert list(proposed["devices"].value) == ["optix", "cuda", "hip"]
