@@ -61,6 +61,11 @@ class Paths:
         return self.home / "pending"
 
     @property
+    def deliveries(self) -> Path:
+        """Folder of the destinations of jobs that were submitted here."""
+        return self.home / "deliveries"
+
+    @property
     def logs(self) -> Path:
         return self.home / "logs"
 

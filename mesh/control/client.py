@@ -54,6 +54,7 @@ from mesh.control.bodies import (
 )
 from mesh.control.choosing import EVERY_JOB, JobChoice
 from mesh.control.convert import Json
+from mesh.control.delivery.client import DeliveryClient
 from mesh.control.jobs.client import JobsClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.terms import JobChange
@@ -65,7 +66,7 @@ from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
 
-class Client(MachineClient, JobsClient, BaseClient):
+class Client(DeliveryClient, MachineClient, JobsClient, BaseClient):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 
     def program(self) -> ProgramInfo:

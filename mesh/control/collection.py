@@ -1,7 +1,7 @@
-"""Fetches a job's results as they come in and writes each frame once all of it is there.
+"""Fetches a job's results as they come in, and writes each frame once all of it is there.
 
-Runs in the command's process, so that frames are written and owned by the user. Pixels are put together
-and encoded by a writer process; here they are files on their way.
+A waiting command uses `Collector.run`. The node's own deliveries use the steps that it is made of. A writer process assembles
+and encodes the pixels, so this module handles payloads only as files.
 """
 
 from __future__ import annotations
@@ -20,8 +20,9 @@ from mesh.control.outputs import OutputPattern, disk_error
 from mesh.control.outstanding import Outstanding
 from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.engines.writer_client import PayloadUseless
-from mesh.errors import MeshError
+from mesh.errors import ExitCode, MeshError
 from mesh.model import units
+from mesh.model.frames import FrameSet, format_frames, parse_frames
 from mesh.model.ids import Digest
 from mesh.model.look import Look, Remark
 from mesh.model.rerenders import Rerender, Rerenders
@@ -48,6 +49,13 @@ class PayloadsLost(MeshError):
     """{count} of {name} could not be fetched for {seconds:.0f} s. {reason}"""
 
     kind = "PayloadsLost"
+
+
+class NoneOfItsFrames(MeshError):
+    """{name} has none of the frames {text}. Its frames are {frames}."""
+
+    kind = "NoneOfItsFrames"
+    exit_code = ExitCode.USAGE
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +95,15 @@ class Looked:
 Update = FrameWritten | Writing | Looked
 
 
+def select_frames(name: str, frames: Sequence[int], text: str) -> FrameSet:
+    """Those `frames` of the job `name` that are in the frame set `text`. Raises BadFrameSet, NoneOfItsFrames."""
+    own = FrameSet.of(frames)
+    chosen = FrameSet.of(frame for frame in parse_frames(text) if frame in own)
+    if not chosen:
+        raise NoneOfItsFrames(name=name, text=text, frames=format_frames(own))
+    return chosen
+
+
 def cover(entries: Sequence[ResultEntry], count: int) -> tuple[ResultEntry, ...] | None:
     """Few of one frame's results that together hold buckets 0 to `count`, or the newest that is the finished frame by
     itself; None where some are lacking."""
@@ -112,9 +129,12 @@ class Collector:
     patience: float = 60.0
     """Seconds to wait, once the job has ended, for payloads that nobody has at the moment."""
     existing: Existing = Existing.REFUSE
+    until_job_ends: bool = True
+    """If not, `run` returns as soon as `frames` are written."""
     name: str = ""
     """The job's, once the node has told it."""
     written: int = 0
+    _cursor: int = 0
     _missing: set[int] = field(init=False)
     _entries: dict[int, list[ResultEntry]] = field(default_factory=dict)
     _ready: dict[int, tuple[ResultEntry, ...]] = field(default_factory=dict)
@@ -122,7 +142,7 @@ class Collector:
     """What no node has at the moment."""
     _used: dict[int, frozenset[Digest]] = field(default_factory=dict)
     """What each frame on disk was made of."""
-    _outstanding: Outstanding = field(default_factory=Outstanding)
+    outstanding: Outstanding = field(default_factory=Outstanding)
     _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
     """Of what frames cannot be made: it is not tried again."""
     _rerenders: tuple[Rerender, ...] = ()
@@ -146,34 +166,57 @@ class Collector:
         self._entries.clear()
         self._ready.clear()
         self._lost = frozenset()
-        self._outstanding = Outstanding()
+        self.outstanding = Outstanding()
         snapshot = self.client.status()
-        cursor = 0
+        self._cursor = 0
         began = fruitful = time.monotonic()
         while True:
             looked = time.monotonic()
-            page = self.client.results(self.job, cursor)
-            cursor = page.cursor
-            self._remember(page)
+            page = self.poll()
             ended = page.status.state in ENDED
             left = self.patience - (time.monotonic() - fruitful) if ended else None
-            yield Looked(page.status, snapshot, self.written, self._outstanding.words(left))
+            yield Looked(page.status, snapshot, self.written, self.outstanding.words(left))
             written = self.written
             yield from self._write_ready()
-            if self.written > written or self._outstanding.expected:
+            if self.written > written or self.outstanding.expected:
                 fruitful = time.monotonic()
             if page.entries:
                 continue
-            if ended and not self._ready:
+            if (ended and not self._ready) or not (self._missing or self.until_job_ends):
                 yield Looked(page.status, self.client.status(), self.written)
                 return
             if ended and time.monotonic() - fruitful > self.patience:
                 raise self._give_up(page.status)
-            soon = _PAUSE if self._outstanding.coming else _WAIT
+            soon = _PAUSE if self.outstanding.coming else _WAIT
             snapshot = self.client.wait_status(snapshot.revision, soon)
             # Each look takes from a machine that renders, and who has waited long does not miss half a second.
             pause = min(_PAUSE + (looked - began) / 25, _WAIT / 2)
             time.sleep(max(0.0, pause - (time.monotonic() - looked)))
+
+    def poll(self) -> ResultPage:
+        """Reads the next page of results. It has no entries once all are known."""
+        page = self.client.results(self.job, self._cursor)
+        self._cursor = page.cursor
+        self._remember(page)
+        return page
+
+    def turns(self) -> Iterator[int]:
+        """The rendered frames that are worth an attempt now, in order."""
+        for frame in self.outstanding.turns(self._ready):
+            if self._useless.get(frame) != _made_of(self._ready[frame]):
+                yield frame
+
+    def attempt(self, frame: int, existing: Existing) -> FrameWritten | None:
+        """Writes a frame, or records in `outstanding` why its payloads cannot be had. Raises the errors of the writer and
+        the disk."""
+        try:
+            return self._write(frame, existing)
+        except (DownloadBroken, RefusedByNode) as error:
+            self.outstanding.note(frame, error)
+        except PayloadUseless as error:
+            self._useless[frame] = _made_of(self._ready[frame])
+            self.outstanding.note(frame, error)
+        return None
 
     def _remember(self, page: ResultPage) -> None:
         """Note results, and which frames they complete."""
@@ -200,7 +243,7 @@ class Collector:
                 self._ready[frame] = whole
             else:
                 self._ready.pop(frame, None)
-                self._outstanding.forget(frame)
+                self.outstanding.forget(frame)
 
     def _forget(self, false: frozenset[Digest]) -> None:
         """Payloads were found false: frames made of them are missing again, and replaced when they come."""
@@ -226,28 +269,21 @@ class Collector:
             if len(current) != len(entries):
                 self._entries[frame] = current
                 self._ready.pop(frame, None)
-                self._outstanding.forget(frame)
+                self.outstanding.forget(frame)
 
     def _write_ready(self) -> Iterator[Update]:
         """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
         began = time.monotonic()
-        for frame in self._outstanding.turns(self._ready):
-            if self._outstanding.expected and time.monotonic() - began > _WAIT:
+        for frame in self.turns():
+            if self.outstanding.expected and time.monotonic() - began > _WAIT:
                 return
-            if self._useless.get(frame) == _made_of(self._ready[frame]):
-                continue
             size = sum(entry.size for entry in self._ready[frame])
-            if size >= _LARGE and frame not in self._outstanding.coming | self._outstanding.off_hours:
+            if size >= _LARGE and frame not in self.outstanding.coming | self.outstanding.off_hours:
                 yield Writing(frame, size)
-            try:
-                yield self._write(frame)
-            except (DownloadBroken, RefusedByNode) as error:
-                self._outstanding.note(frame, error)
-            except PayloadUseless as error:
-                self._useless[frame] = _made_of(self._ready[frame])
-                self._outstanding.note(frame, error)
+            if written := self.attempt(frame, self.existing):
+                yield written
 
-    def _write(self, frame: int) -> FrameWritten:
+    def _write(self, frame: int, existing: Existing) -> FrameWritten:
         """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
         payload cannot be had for now, PayloadUseless where they are no frame."""
         entries = self._ready[frame]
@@ -256,14 +292,14 @@ class Collector:
             with downloaded(self.client, self.job, self._picture, entries, self.work) as payloads:
                 for false in self._own.pop(frame, ()):
                     Path(false).unlink(missing_ok=True)
-                written = self.writer.write(self._request(frame, self._picture, payloads))
+                written = self.writer.write(self._request(frame, self._picture, payloads, existing))
         except OSError as error:
             raise disk_error(error, self.pattern.folder) from error
         # A finished frame is one result, of the node that took the last step over the pieces of all.
         pieces = [one for one in self._entries[frame] if entries[0].finished and not one.finished]
         nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
         del self._ready[frame], self._entries[frame]
-        self._outstanding.forget(frame)
+        self.outstanding.forget(frame)
         self._missing.discard(frame)
         self._used[frame] = _made_of(entries)
         self._epochs[frame] = min(entry.epoch for entry in entries)
@@ -271,7 +307,9 @@ class Collector:
         self.written += 1
         return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)
 
-    def _request(self, frame: int, picture: Picture, payloads: Sequence[Path]) -> WriteFrame:
+    def _request(
+        self, frame: int, picture: Picture, payloads: Sequence[Path], existing: Existing
+    ) -> WriteFrame:
         """What is noted in the file beside what the engine says depends on the job's name alone, so that equal pixels are
         equal files, whoever rendered them and when."""
         return WriteFrame(
@@ -282,12 +320,12 @@ class Collector:
             (("Software", _SOFTWARE), ("mesh:job", self.name)),
             self.look,
             str(self.pattern.name(frame)),
-            self.existing,
+            existing,
         )
 
     def _give_up(self, job: JobStatus) -> PayloadsLost:
         count = "A frame" if len(self._ready) == 1 else f"{len(self._ready)} frames"
-        reason = next(iter(self._outstanding.held.values()))
+        reason = next(iter(self.outstanding.held.values()))
         return PayloadsLost(count=count, name=job.name, seconds=self.patience, reason=reason)
 
 

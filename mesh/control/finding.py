@@ -9,7 +9,7 @@ from mesh.config.names import composed
 from mesh.control.pending import PendingJobs
 from mesh.migration.format1_job_ids import former_id
 from mesh.model.ids import JobId, NodeId, short
-from mesh.model.status import JobState
+from mesh.model.status import ENDED, JobState
 from mesh.node.errors import AmbiguousJob, AmbiguousNode, JobWasDeleted, UnknownJob, UnknownNode
 from mesh.node.runtime import Node
 
@@ -54,7 +54,7 @@ def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
     found = list(dict.fromkeys(_current_id(node, job) for job in matches))
     if not found or len(text) < _SHORT_ID:  # a short prefix that fits both kinds of id is ambiguous
         found += [job for job in jobs if job not in found and _began(node, job, text)]
-    found = found or [job for job in jobs if node.directory.job_name(job) == text]
+    found = found or _listed_first(node, [job for job in jobs if node.directory.job_name(job) == text])
     found = found or [job for job in waiting if pending.name(job) == text]
     found = found or [job for job in jobs if _is_scene_of(node, job, text)]
     if not found:
@@ -83,6 +83,12 @@ def _check_not_deleted(node: Node, text: str) -> None:
             raise JobWasDeleted(
                 tombstone.name, short(job), node.directory.node_name(tombstone.deletion.author)
             )
+
+
+def _listed_first(node: Node, jobs: list[JobId]) -> list[JobId]:
+    """Finished single frames from the add-on have the name of their animation, and must not make it ambiguous."""
+    views = (node.core.scheduler.views.job(job) for job in jobs)
+    return [view.job for view in views if view and not (view.unlisted and view.state in ENDED)] or jobs
 
 
 def _candidate(node: Node, job: JobId) -> str:

@@ -25,6 +25,9 @@ from mesh.control.bodies import (
     SubmitReceipt,
     SubmitRequest,
 )
+from mesh.control.delivery.host import DeliveryHost
+from mesh.control.delivery.place import check_destination
+from mesh.control.delivery.service import Deliveries
 from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
@@ -75,7 +78,8 @@ class NodeService:
         self._steering = Steering(
             node.me, partial(find_member, node), self._find_begun, node.core.scheduler.views.after
         )
-        self._opening = Opening(node, self._steering)
+        self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
+        self._opening = Opening(node, self._steering, self.deliveries)
         self._payloads = Payloads(node)
         self._known = KnownFiles(node.disk.take_up)
         self.machines = MachineService(node)
@@ -100,7 +104,7 @@ class NodeService:
 
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
-        jobs = (*self.pending.statuses(), *status.jobs)
+        jobs = (*self.pending.statuses(), *map(self.deliveries.describe, status.jobs))
         return replace(status, jobs=tuple(sorted(jobs, key=lambda job: -job.submitted_ms)))
 
     def sites(self) -> SitesStatus:
@@ -139,7 +143,8 @@ class NodeService:
         view = self._view(job)
         self._node.feed(sched.Watch(job))
         done, failed = map(format_frames, self._node.core.scheduler.views.ended_frames(job))
-        return JobDetail(job_status(self._node, view), done, failed, failures(self._node, view))
+        status = self.deliveries.describe(job_status(self._node, view))
+        return JobDetail(status, done, failed, failures(self._node, view))
 
     def frames(self, job: JobId, after: int) -> FramePage:
         if self.pending.name(job) is not None:
@@ -233,6 +238,8 @@ class NodeService:
         """Submit it once all files of its scene are there. Raises MayNotSubmit, NoEngine, and what `Steering.policy` raises."""
         self._check_may_submit()
         engine(request.engine)
+        if request.terms.destination is not None:
+            check_destination(request.terms.destination)
         after = tuple(self.find_job(text).hex() for text in request.terms.after)
         self._steering.policy(replace(request.terms, after=()))
         kept = replace(request, terms=replace(request.terms, after=after))

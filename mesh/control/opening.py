@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from mesh.blocks.tree import TreeEntry
 from mesh.control.bodies import CheckRequest, SubmitRequest
+from mesh.control.delivery.service import Deliveries
 from mesh.control.steering import BadTerms, Steering
 from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
@@ -20,12 +21,14 @@ from mesh.node.runtime import Node
 from mesh.scenes.folder import NotOfScene
 from mesh.sched import events as sched
 from mesh.wire.codec import Unencodable, job_id
+from mesh.wire.jobs import EditName
 
 
 class Opening:
-    def __init__(self, node: Node, steering: Steering) -> None:
+    def __init__(self, node: Node, steering: Steering, deliveries: Deliveries) -> None:
         self._node = node
         self._steering = steering
+        self._deliveries = deliveries
 
     def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
         """Its terms. Raises what `Steering.policy` raises."""
@@ -68,7 +71,10 @@ class Opening:
             raise BadTerms(reason=str(error)) from None
         if not node.core.scheduler.views.takes(manifest):
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
-        node.feed(sched.SubmitJob(job, manifest, node.me, node.rights.sign_job(job, policy), policy))
+        async with self._deliveries.opening(job, manifest, request.terms.destination):
+            node.feed(sched.SubmitJob(job, manifest, node.me, node.rights.sign_job(job, policy), policy))
+            if request.terms.unlisted:
+                node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
         await node.disk.records_written()
         return job
 

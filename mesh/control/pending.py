@@ -24,6 +24,7 @@ from mesh.engines.contract import Wish
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
 from mesh.errors import MeshError
+from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.ids import DIGEST_SIZE, Digest, JobId, short
 from mesh.model.status import FrameStatus, JobState, JobStatus
@@ -120,6 +121,7 @@ class PendingJobs:
         request = record.request
         width, height = request.size or (0, 0)
         options = read_options(request.engine, request.options)
+        place = request.terms.destination
         return JobStatus(
             job=job.hex(),
             short=short(job),
@@ -149,6 +151,11 @@ class PendingJobs:
             on=request.terms.on,
             order=request.terms.order.value,
             waiting=self._waiting.get(job, ""),
+            delivery=DeliveryState.PENDING
+            if place and place.deliver and not record.ended_ms
+            else DeliveryState.NONE,
+            destination=place.output if place else "",
+            unlisted=request.terms.unlisted,
         )
 
     def detail(self, job: JobId) -> JobDetail:

@@ -35,6 +35,7 @@ from mesh.control.bodies import (
     Withdrawal,
     Withdrawn,
 )
+from mesh.control.delivery.routes import DELIVERY_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.control.machines.routes import MACHINE_ROUTES
@@ -207,6 +208,7 @@ ROUTES: tuple[Route, ...] = (
         body=JobChange,
     ),
     *JOB_ROUTES,
+    *DELIVERY_ROUTES,
     Route(
         "act",
         "POST",

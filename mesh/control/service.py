@@ -25,6 +25,7 @@ from mesh.control.bodies import (
     SubmitReceipt,
     SubmitRequest,
 )
+from mesh.control.delivery.interface import DeliveryControl
 from mesh.control.jobs.bodies import DeletedJobs, RerenderReceipt, Resubmission, ResubmitRequest
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.terms import JobChange
@@ -171,6 +172,9 @@ class MeshService(Protocol):
     async def wait_events(self, after: int) -> tuple[EventStatus, ...]:
         """At least one event newer than number `after`."""
         ...
+
+    @property
+    def deliveries(self) -> DeliveryControl: ...
 
     @property
     def administration(self) -> Administration: ...

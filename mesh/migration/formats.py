@@ -40,6 +40,7 @@ PARTS: Mapping[str, Part] = {
     "peers": Part(2, ("identity/peers",)),
     "join": Part(2, ("join.json",)),
     "pending": Part(2, ("pending/*",)),
+    "deliveries": Part(2, ("deliveries/*",)),
     "records": Part(2, ("records.sqlite*",)),
     "blocks": Part(2, ("blocks/**/*",)),
     "orders": Part(2, ("orders",)),

@@ -87,7 +87,7 @@ class Consequences:
         reconsider_blocked(self._core, job)
         if retry:
             self._availability.insist(job)
-        if job.stored.absence is not None:  # the absent frames may have been delivered
+        if job.stored.absence is not None or job.end.unix_ms is not None:  # other frames may be delivered now
             self._core.wake((Alarm.AWAY, job.id), self._core.now)
         if job.end.unix_ms is not None and job.settled:  # it may have been kept only for its delivery
             self._core.wake((Alarm.RETAIN, job.id), self._core.now + self._core.config.settle_seconds)

@@ -64,6 +64,7 @@ from mesh.node.errors import (
     UnknownNode,
 )
 from mesh.render.pixels import unfold
+from tests.support.fake_deliveries import FakeDeliveries
 from tests.support.statuses import job_status, mesh_status
 
 
@@ -107,6 +108,7 @@ class FakeService:
     around: SitesStatus = field(default_factory=lambda: SitesStatus((), (), (), ()))
     checked: SitesCheck = field(default_factory=lambda: SitesCheck(()))
     administration: FakeAdministration = field(default_factory=FakeAdministration)
+    deliveries: FakeDeliveries = field(default_factory=FakeDeliveries)
     blobs: dict[bytes, bytes] = field(default_factory=dict)
     blob_names: list[str] = field(default_factory=list)
     marked: dict[str, tuple[Digest, int]] = field(default_factory=dict)

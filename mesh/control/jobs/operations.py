@@ -46,6 +46,7 @@ class NodeJobOperations:
     async def resubmit(self, job: JobId, request: ResubmitRequest) -> Resubmission:
         plan = await self._service.plan(job)
         new = (await self._service.submit(await self._successor(plan, request))).job
+        await self._service.deliveries.inherit(new, job)
         old = self._view(job)
         for node in old.excluded:
             self._node.feed(sched.ActOnJob(new, EditName.EXCLUDED, node, Participation.EXCLUDED.value))

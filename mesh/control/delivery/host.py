@@ -1,0 +1,38 @@
+"""What deliveries need of their node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from mesh.control.client import Client
+from mesh.control.delivery.writers import Writers
+from mesh.model.ids import JobId, NodeId
+from mesh.node.monitoring.revision import Revision
+from mesh.node.runtime import Node
+from mesh.sched.view_types import JobView
+from mesh.sched.views import Views
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryHost:
+    me: NodeId
+    views: Views
+    view: Callable[[JobId], JobView]
+    """Raises the error for a job that is unknown, has not started or needs a newer release."""
+    feed: Callable[[object], None]
+    """Passes an event to the scheduler."""
+    revision: Revision
+    connect: Callable[[], Client]
+    """Makes a client of the node's own control API, which connects when it is first used."""
+    warn: Callable[[str, str], None]
+    """Takes the kind and the text of an event."""
+    writers: Writers = field(default_factory=Writers)
+
+    @classmethod
+    def of(cls, node: Node, view: Callable[[JobId], JobView]) -> DeliveryHost:
+        connect = partial(Client, node.paths)
+        return cls(
+            node.me, node.core.scheduler.views, view, node.feed, node.revision, connect, node.event_log.warn
+        )

@@ -1,0 +1,29 @@
+"""The deliveries of a fake node, which only remember what they were asked."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from mesh.control.delivery.bodies import DeliveryDetail, WrittenFrames
+from mesh.model.delivery import Destination
+from mesh.model.ids import JobId
+
+
+@dataclass
+class FakeDeliveries:
+    details: dict[JobId, DeliveryDetail] = field(default_factory=dict)
+    asked: list[Destination] = field(default_factory=list)
+    reports: list[WrittenFrames] = field(default_factory=list)
+
+    def detail(self, job: JobId, _after: int) -> DeliveryDetail:
+        return self.details.get(job, DeliveryDetail())
+
+    async def deliver(self, _job: JobId, destination: Destination) -> None:
+        self.asked.append(destination)
+
+    async def inherit(self, job: JobId, source: JobId) -> None:
+        if source in self.details:
+            self.details[job] = self.details[source]
+
+    async def note_written(self, _job: JobId, report: WrittenFrames) -> None:
+        self.reports.append(report)
