@@ -132,6 +132,7 @@ class _Endpoint(click.ParamType[str]):
 @click.pass_context
 def join(
     ctx: click.Context,
+    /,
     code: str | None,
     has_code: bool,
     at: str | None,

@@ -27,13 +27,6 @@ def _urls(value: object) -> tuple[str, ...]:
     return tuple(dict.fromkeys(item.strip() for item in items if item))
 
 
-def _command(value: object) -> str | tuple[str, ...]:
-    words = value if isinstance(value, list) else [value]
-    if not all(isinstance(word, str) and "\0" not in word for word in words):
-        raise ValueError("a shell command, or a list of a program and its arguments")
-    return value.strip() if isinstance(value, str) else tuple(words)
-
-
 def _group(value: object) -> str:
     if not isinstance(value, str):
         raise ValueError("any text")
@@ -59,7 +52,7 @@ class NotifyConfig:
     urls: tuple[str, ...] = field(default=(), repr=False, metadata={"read": _urls, "secret": True})
     """Where notifications are sent: mail, Slack, Matrix, ntfy or any other service that Apprise supports."""
     command: str | tuple[str, ...] = field(
-        default="", repr=False, metadata={"read": _command, "secret": True}
+        default="", repr=False, metadata={"read": values.command, "secret": True}
     )
     """A command to run for each notification. It gets the text in environment variables, and as JSON on standard input."""
     events: tuple[AlertEvent, ...] = setting(tuple(AlertEvent), values.tuple_of(values.one_of(AlertEvent)))

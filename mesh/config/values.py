@@ -103,7 +103,7 @@ def command(value: object) -> str | tuple[str, ...]:
     words = value if isinstance(value, list) else [value]
     if not all(isinstance(word, str) and "\0" not in word for word in words):
         raise ValueError("a shell command, or a list of a program and its arguments")
-    return value.strip() if isinstance(value, str) else tuple(words)
+    return value.strip() if isinstance(value, str) else tuple(map(str, words))
 
 
 def tables(value: object) -> Mapping[str, Mapping[str, object]]:

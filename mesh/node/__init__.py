@@ -14,6 +14,8 @@ it, and that component feeds the result back as a new event. The components make
 
 **Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
 
+    doctor                            checks this machine and the farm
+    journal                           notifications and history
     status                            snapshots and diagnostics for the control API
     runtime, dispatcher               creates the components, and routes events and effects between them
     orders                            applies machine orders, schedules and idle detection

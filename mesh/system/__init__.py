@@ -8,6 +8,7 @@ Import an area and call it, without knowing the platform:
 **Areas.** `interface.py` specifies each one as a protocol, and `linux/` implements each one as a module:
 
     clocks       a clock that counts during suspend
+    commands     the shell, and the commands that `mesh doctor` proposes
     files        private files and folders, syncing, unbuffered reads and writes
     forking      the fork server that starts renderer processes
     keyboard     single key presses on a terminal
@@ -36,6 +37,7 @@ from typing import TYPE_CHECKING
 
 __all__ = [
     "clocks",
+    "commands",
     "files",
     "forking",
     "keyboard",
@@ -56,6 +58,7 @@ _PLATFORM = "linux"
 if TYPE_CHECKING:
     # These assignments make mypy check each Linux module against its protocol.
     import mesh.system.linux.clocks
+    import mesh.system.linux.commands
     import mesh.system.linux.files
     import mesh.system.linux.forking
     import mesh.system.linux.keyboard
@@ -72,6 +75,7 @@ if TYPE_CHECKING:
     from mesh.system import interface
 
     clocks: interface.Clocks = mesh.system.linux.clocks
+    commands: interface.Commands = mesh.system.linux.commands
     files: interface.FileSystem = mesh.system.linux.files
     forking: interface.Forking = mesh.system.linux.forking
     keyboard: interface.Keyboard = mesh.system.linux.keyboard

@@ -29,6 +29,19 @@ class Clocks(Protocol):
         """Return seconds on a clock that is never set and keeps counting while the machine is suspended."""
 
 
+class Commands(Protocol):
+    """Command lines that depend on the platform."""
+
+    SYNC_CLOCK: str
+    """The command with which a user makes the clock follow a time server."""
+
+    def in_shell(self, line: str) -> tuple[str, ...]:
+        """Return the program and arguments that run `line` in the system's shell."""
+
+    def open_port(self, protocol: str, port: int) -> str:
+        """Return the command with which a user opens a `tcp` or `udp` port in this machine's firewall. This may block."""
+
+
 class FileSystem(Protocol):
     PRIVATE_FILE: int
     """The mode of a file that only its owner can use."""

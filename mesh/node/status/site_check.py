@@ -41,7 +41,12 @@ async def check_sites(node: Node) -> SitesCheck:
     return SitesCheck(tuple(steps))
 
 
-async def _steps(node: Node) -> list[CheckStep]:
+async def check_other_sites(node: Node) -> list[CheckStep]:
+    """Check only the connections between this node and other sites. There are no steps if it knows of no other site."""
+    return await _steps(node, within_site=False)
+
+
+async def _steps(node: Node, *, within_site: bool = True) -> list[CheckStep]:
     members = [
         one for one in node.core.membership.members() if one.state in (NodeState.ALIVE, NodeState.SUSPECT)
     ]
@@ -49,12 +54,12 @@ async def _steps(node: Node) -> list[CheckStep]:
     near = [one for one in members if one.meta.site == mine and one.node != node.me]
     others = sorted({one.meta.site for one in members} - {mine})
     tries: list[Callable[[], Awaitable[Sequence[CheckStep]]]] = []
-    if near:
+    if near and within_site:
         tries.append(partial(_near, node, near[:_MAX_TRIED]))
     if others:
         tries.append(partial(_outside, node))
         tries += [partial(_site, node, site) for site in others]
-    if not tries:
+    if not tries and within_site:
         advice = "Add nodes with `mesh invite`, or run `mesh status` to see how this node searched for them."
         return [CheckStep(False, "No other node is known here.", advice)]
     steps: dict[int, Sequence[CheckStep]] = {}

@@ -1,0 +1,54 @@
+"""The results of `mesh doctor`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class Severity(StrEnum):
+    OK = "ok"
+    WARNING = "warning"
+    """The farm works, but not as well as it could, or not for much longer."""
+    PROBLEM = "problem"
+
+
+@dataclass(frozen=True, slots=True)
+class CheckResult:
+    check: str
+    """What was checked, such as `firewall` or `disk`."""
+    severity: Severity
+    message: str
+    fix: str = ""
+    """What to do on that machine. Every warning and problem has a fix."""
+    machine: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class DoctorRequest:
+    machines: tuple[str, ...] = ()
+    """The nodes to check, by name or ID. By default, all are checked."""
+
+
+@dataclass(frozen=True, slots=True)
+class DoctorReport:
+    results: tuple[CheckResult, ...]
+    """Grouped by machine, with this machine first."""
+
+
+def passed(check: str, message: str) -> CheckResult:
+    return CheckResult(check, Severity.OK, message)
+
+
+def warned(check: str, message: str, fix: str) -> CheckResult:
+    return CheckResult(check, Severity.WARNING, message, fix)
+
+
+def failed(check: str, message: str, fix: str) -> CheckResult:
+    return CheckResult(check, Severity.PROBLEM, message, fix)
+
+
+def from_error(check: str, error: object) -> CheckResult:
+    """Split one of our error messages into its first sentence, which states the problem, and the remedy that follows."""
+    message, _, fix = str(error).partition(". ")
+    return failed(check, f"{message.rstrip('.')}.", fix or "Correct that, and start the node again.")

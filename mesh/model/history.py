@@ -1,0 +1,98 @@
+"""The history of jobs and machines, as the control API reports it. Times are in seconds, or None if they are not known."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class HistoryRows(StrEnum):
+    """What one row of a table stands for."""
+
+    JOB = "job"
+    MACHINE = "machine"
+    BOTH = "both"
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryFilter:
+    """Selects history. A job must match every field that is set."""
+
+    job: str = ""
+    """A job's name, or a prefix of its ID."""
+    machine: str = ""
+    """A machine's name, or a prefix of its ID. The work of other machines is left out."""
+    user: str = ""
+    days: float = 0.0
+    """Only jobs that ended within this many days."""
+    last: int = 0
+    """Only this many of the newest jobs."""
+
+
+@dataclass(frozen=True, slots=True)
+class MachineWork:
+    """One machine's work on one job."""
+
+    node: str
+    name: str
+    frames: float
+    """It has a fraction if the machine rendered parts of frames."""
+    failures: int
+    queued_seconds: float | None
+    """From the submission until this machine began, without its transfer."""
+    transfer_seconds: float | None
+    load_seconds: float | None
+    render_seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class JobHistory:
+    """A job that has ended. Its transfer, load and render times are sums over its machines."""
+
+    job: str
+    short: str
+    name: str
+    submitter: str
+    engine: str
+    state: str
+    submitted_ms: int
+    ended_ms: int
+    delivered_ms: int
+    """0 if the frames have not been delivered."""
+    frames_total: int
+    frames_done: int
+    frames_failed: int
+    elapsed_seconds: float
+    """From the submission until rendering ended."""
+    queued_seconds: float | None
+    """The shortest time that any of its machines was queued."""
+    transfer_seconds: float | None
+    load_seconds: float | None
+    render_seconds: float
+    delivery_seconds: float | None
+    """From the end of rendering until the last file was written."""
+    unlisted: bool
+    """Whether it is a single frame from the add-on."""
+    machines: tuple[MachineWork, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class MachineHistory:
+    """One machine's work on all selected jobs."""
+
+    node: str
+    name: str
+    jobs: int
+    frames: float
+    failures: int
+    transfer_seconds: float | None
+    load_seconds: float | None
+    render_seconds: float
+
+
+@dataclass(frozen=True, slots=True)
+class FarmHistory:
+    jobs: tuple[JobHistory, ...]
+    """Newest first."""
+    machines: tuple[MachineHistory, ...]
+    """Sorted by name."""

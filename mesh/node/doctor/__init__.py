@@ -1,0 +1,8 @@
+"""Implements `mesh doctor`: checks this machine and the farm, and proposes a fix for everything that is wrong.
+
+offline    checks a machine on which no node is running
+service    checks a running node, and asks the other nodes to check theirs
+farm       compares what the nodes report: firewalls, multicast, clocks, releases and engines
+probes     tests another member's TCP and UDP port
+local      the checks that need only this machine's settings and files
+"""

@@ -1,0 +1,140 @@
+"""The checks that need only this machine's settings and files. They may block, so a node runs them in a thread."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+
+from mesh.blocks.disk import objection
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.engines.registry import engines
+from mesh.engines.sandbox_setting import unsandboxed
+from mesh.identity.folder import damage
+from mesh.identity.identity import Identity
+from mesh.identity.renewal import WARN_BEFORE
+from mesh.model.alerts import SendResult
+from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
+from mesh.model.words import engine_words, listed, size
+from mesh.node.rendering.installed import withheld
+from mesh.node.storage.disk_space import disk_spaces, nearest_existing
+from mesh.system import sandbox
+from mesh.wire.gossip import EngineBuild
+
+RESTART = "restart the node"
+JOIN_AGAIN = "Run `mesh invite` on an admin's machine, then run `mesh join --code` here and enter the code."
+
+
+def check_machine(
+    paths: Paths, config: NodeConfig, identity: Identity | None, builds: Sequence[EngineBuild], now: datetime
+) -> list[CheckResult]:
+    return [
+        *(check_certificates(identity, now) if identity else ()),
+        *check_disks(paths, config),
+        check_sandbox(paths, config),
+        *check_engines(paths, config, builds),
+        *check_devices(config, builds),
+    ]
+
+
+def check_certificates(identity: Identity, now: datetime) -> Iterator[CheckResult]:
+    ends = identity.certificate.not_valid_after_utc
+    if damaged := damage(identity):
+        yield from_error("certificates", damaged)
+    elif now > ends:
+        yield failed(
+            "certificates", f"The certificate expired on {ends:%Y-%m-%d}.", f"Stop the node. {JOIN_AGAIN}"
+        )
+    elif now > ends - WARN_BEFORE:
+        yield warned(
+            "certificates",
+            f"The certificate expires on {ends:%Y-%m-%d}, and has not been renewed.",
+            "Run `mesh join` here and on an admin's machine at the same time. The node then renews it.",
+        )
+    else:
+        yield passed("certificates", f"The certificate is valid until {ends:%Y-%m-%d}, and renews itself.")
+
+
+def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
+    for space in disk_spaces(paths, config):
+        elsewhere = (
+            f"set `folder` under [cache] in {paths.config_file} to a folder on another disk and {RESTART}"
+            if space.use == "cache" or not config.cache.folder
+            else "move the data folder to another disk and set MESH_HOME to it"
+        )
+        if refusal := objection(nearest_existing(space.folder)):
+            message = f"{space.folder} cannot be written: {refusal.strerror}."
+            yield failed("disk", message, f"Free some space and make that folder writable, or {elsewhere}.")
+        elif space.is_low:
+            fix = f"Free {size(space.min_free - space.free)} on that disk, or {elsewhere}."
+            yield warned("disk", f"Only {space}.", fix)
+        else:
+            yield passed("disk", f"{space}.")
+
+
+def disabled_engines(config: NodeConfig) -> tuple[str, ...]:
+    return withheld(unconfined=config.unconfined, settings=config.engines)
+
+
+def check_sandbox(paths: Paths, config: NodeConfig) -> CheckResult:
+    confined = sandbox.confinement()
+    message, upgrade = f"Renderers are {confined}.", "Use Linux 5.13 or later with Landlock enabled."
+    exposed = "A scene's scripts have all rights of the node's user."
+    if not config.slots:
+        return passed("sandbox", "This machine opens no other machines' scenes.")
+    if disabled := disabled_engines(config):
+        return failed(
+            "sandbox",
+            f"{message} That disables {listed(disabled)}.",
+            f"{upgrade} If you trust everyone who submits jobs, you can instead add `unconfined = true` at the top of "
+            f"{paths.config_file} and {RESTART}.",
+        )
+    if not confined.whole:
+        return warned("sandbox", f"{message} {exposed}", upgrade)
+    if turned_off := unsandboxed(config.engines):
+        fix = f"Unless a graphics card needs it, remove `sandbox = false` from {paths.config_file} and {RESTART}."
+        return warned("sandbox", f"The sandbox is turned off for {listed(turned_off)}. {exposed}", fix)
+    return passed("sandbox", message)
+
+
+def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
+    if not config.slots:
+        yield passed("engines", "This machine is set not to render.")
+        return
+    found = {build.name for build in builds} | set(disabled_engines(config))
+    for engine in engines():
+        if config.engines.get(engine.name) and engine.name not in found:
+            yield warned(
+                "engines",
+                f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found.",
+                f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}".strip(),
+            )
+    yield passed("engines", f"It has {engine_words(f'{one.name} {one.build}' for one in builds) or 'none'}.")
+
+
+def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
+    if not config.slots:
+        return
+    problems = [one for engine in engines() for one in engine.problems(config.engines.get(engine.name, {}))]
+    for problem in problems:
+        message, _, advice = problem.partition(". ")
+        check = f"Then {RESTART}, and confirm with `mesh engines test`."
+        yield warned("devices", f"{message.rstrip('.')}.", f"{advice} {check}".strip())
+    if not problems:
+        with_gpu = [f"{one.name} {one.build}" for one in builds if "gpu" in one.offers]
+        offered = f"{listed(with_gpu)} can use a GPU" if with_gpu else "No renderer uses a GPU"
+        yield passed("devices", f"{offered}. `mesh engines test` renders on each device.")
+
+
+def check_notify(paths: Paths, config: NodeConfig, results: Sequence[SendResult]) -> Iterator[CheckResult]:
+    """`results` has the outcome of validating, or of last using, each destination."""
+    command = config.notify.command
+    errors = {result.destination: result.error for result in results if result.error}
+    if isinstance(command, tuple) and command and shutil.which(command[0]) is None:
+        errors["the command"] = "its program was not found"
+    for destination, error in errors.items():
+        fix = f"Correct it under [notify] in {paths.config_file}, {RESTART}, and run `mesh notify test`."
+        yield failed("notify", f"Notifications to {destination} fail: {error}.", fix)
+    if results and not errors:
+        yield passed("notify", f"It sends to {listed(result.destination for result in results)}.")

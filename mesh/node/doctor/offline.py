@@ -1,0 +1,147 @@
+"""Checks a machine on which no node is running: would one start, and could it reach its mesh?"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+import trio
+
+from mesh import __version__
+from mesh.config.paths import Paths
+from mesh.config.settings import ANY_ADDRESS, NodeConfig
+from mesh.config.values import write_endpoint
+from mesh.engines.registry import engines
+from mesh.errors import MeshError
+from mesh.identity.certificates import utc_now
+from mesh.identity.errors import ClockBehind, NoMeshHere
+from mesh.identity.folder import load
+from mesh.identity.identity import Identity
+from mesh.migration.upgrade import require_current_identity
+from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
+from mesh.net.discovery.interfaces import describe_search, usable_interfaces
+from mesh.net.transport import tls
+from mesh.net.transport.endpoint import open_endpoint
+from mesh.net.transport.websocket import Broken
+from mesh.node.doctor.local import check_machine, check_notify, disabled_engines
+from mesh.node.doctor.probes import PROBE_SECONDS
+from mesh.node.journal.sending import check_urls
+from mesh.node.membership.local_member import check_member
+from mesh.node.rendering.installed import installed_engines
+from mesh.node.storage.data_folder import remembered_peers
+from mesh.system import commands
+from mesh.wire.effects import Address
+from mesh.wire.gossip import EngineBuild
+
+_MAX_DIALLED = 8
+
+
+async def check_offline(
+    paths: Paths, config: NodeConfig, *, ports_are_free: bool = True
+) -> list[CheckResult]:
+    """Pass `ports_are_free=False` if a node of this data folder is starting, and may hold its ports already."""
+    results = [passed("releases", f"This machine has release {__version__}.")]
+    identity = None
+    try:
+        require_current_identity(paths)
+        identity = load(paths.identity)
+        check_member(identity)
+    except NoMeshHere:
+        results.append(passed("certificates", "This machine is not in a mesh yet."))
+    except ClockBehind as error:
+        results.append(failed("clocks", from_error("", error).message, f"Run `{commands.SYNC_CLOCK}`."))
+    except MeshError as error:
+        identity = None
+        results.append(from_error("certificates", error))
+    if ports_are_free:
+        results += await _check_ports(paths, config)
+    results += _check_discovery(paths, config)
+    if identity is not None:
+        results += await _check_members(identity, config, remembered_peers(paths.identity)[:_MAX_DIALLED])
+    builds: list[EngineBuild] = []
+    try:
+        builds = await trio.to_thread.run_sync(_find_builds, config, abandon_on_cancel=True)
+        results += check_machine(paths, config, identity, builds, utc_now())
+    except MeshError as error:
+        results += [from_error("engines", one) for one in error.each]
+    return [*results, *check_notify(paths, config, await check_urls(config.notify))]
+
+
+def _find_builds(config: NodeConfig) -> list[EngineBuild]:
+    without = disabled_engines(config)
+    for engine in engines():
+        if config.slots and engine.name not in without:
+            engine.explore(config.engines.get(engine.name, {}))
+    return [one.told for one in installed_engines(config.engines, without)]
+
+
+async def _check_ports(paths: Paths, config: NodeConfig) -> list[CheckResult]:
+    listen = config.listen
+    try:
+        await (await open_endpoint(listen.host, listen.port)).aclose()
+        port = f"TCP and UDP port {listen.port} is free." if listen.port else "The node uses any free port."
+        results = [passed("ports", port)]
+    except MeshError as error:
+        results = [from_error("ports", error)]
+    control = ("127.0.0.1", config.control.port) if config.control.tcp and config.control.port else None
+    for setting, address in (
+        ("`port` under [control]", control),
+        ("`address` under [metrics]", config.metrics.address),
+    ):
+        try:
+            for listener in await open_listeners(address) if address else ():
+                await listener.aclose()
+        except OSError as error:
+            assert address is not None
+            results.append(cannot_listen(paths, setting, address, error))
+    return results
+
+
+async def open_listeners(address: Address) -> list[trio.SocketListener]:
+    """Raises OSError."""
+    host, port = address
+    return await trio.open_tcp_listeners(port, host=None if host == ANY_ADDRESS else host)
+
+
+def cannot_listen(paths: Paths, setting: str, address: Address, error: OSError) -> CheckResult:
+    message = f"The node cannot listen on {write_endpoint(address)}: {error.strerror or error}."
+    return failed(
+        "ports", message, f"Stop the program that uses it, or change {setting} in {paths.config_file}."
+    )
+
+
+def _check_discovery(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
+    discovery = config.discovery
+    names = {interface.name for interface in usable_interfaces(discovery)}
+    if discovery.enabled and (not names or (discovery.allow and not names & set(discovery.allow))):
+        fix = f"Connect the network, or correct `allow` and `deny` under [discovery] in {paths.config_file}."
+        yield warned("multicast", "None of the network interfaces that discovery may use is up.", fix)
+    else:
+        yield passed("multicast", f"Discovery uses {describe_search(discovery)}.")
+
+
+async def _check_members(
+    identity: Identity, config: NodeConfig, addresses: tuple[Address, ...]
+) -> list[CheckResult]:
+    """Dial the addresses at which the last run saw members. The TLS handshake succeeds only with a member."""
+    answered: list[Address] = []
+
+    async def dial(address: Address) -> None:
+        for proxy in config.site.proxies_to(address) if config.site.links else (None,):
+            with trio.move_on_after(PROBE_SECONDS), suppress(Broken):
+                async with tls.connected(address, identity.client_context(), proxy):
+                    answered.append(address)
+                    return
+
+    async with trio.open_nursery() as nursery:
+        for address in addresses:
+            nursery.start_soon(dial, address)
+    if answered:
+        return [passed("firewall", f"A member answers at {write_endpoint(answered[0])}.")]
+    if not addresses:
+        return []
+    message = f"No member answers at {', '.join(map(write_endpoint, addresses))}, where they were last seen."
+    fix = (
+        "Start a node on another machine with `mesh join`, and open its TCP port in that machine's firewall."
+    )
+    return [warned("firewall", message, fix)]

@@ -1,0 +1,231 @@
+"""Checks a running node's machine, asks the other members to check theirs, and answers when they ask."""
+
+from __future__ import annotations
+
+import math
+import secrets
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field, replace
+
+import trio
+
+from mesh.config.values import write_endpoint
+from mesh.gossip.events import Heard, Member
+from mesh.identity.certificates import utc_now
+from mesh.model.alerts import SendResult
+from mesh.model.doctor import CheckResult, DoctorReport, failed, passed, warned
+from mesh.model.features import Feature
+from mesh.model.ids import NodeId
+from mesh.model.status import Stage
+from mesh.net.discovery.beacons import INTERVAL
+from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset, is_online
+from mesh.node.doctor.local import check_machine, check_notify
+from mesh.node.doctor.probes import PortProber
+from mesh.node.journal.sending import check_urls
+from mesh.node.journal.service import JournalService
+from mesh.node.journal.writer import unix_ms
+from mesh.node.runtime import Node
+from mesh.node.status.site_check import check_other_sites
+from mesh.system import commands
+from mesh.wire.effects import DatagramReceived, MessageReceived, SendFailed
+from mesh.wire.journal import MAX_CHECKS, CheckupAnswer, CheckupLine, CheckupRequest, clipped
+
+ANSWER_SECONDS = 25.0
+_EXPLORE_SECONDS = 10.0
+"""How long a node that has just started waits for its search for renderers."""
+_AT_ONCE = 64
+_MAX_ASKERS = 8
+_WITNESSES = 3
+"""How many nodes of this site probe this node's ports."""
+
+
+@dataclass(slots=True)
+class _Asked:
+    number: int
+    done: trio.Event = field(default_factory=trio.Event)
+    answer: CheckupAnswer | None = None
+    received_ms: int = 0
+
+
+class Doctor:
+    def __init__(self, node: Node, journal: JournalService) -> None:
+        self._node, self._journal = node, journal
+        self._prober = PortProber(node)
+        self.port_problems: list[CheckResult] = []
+        """Ports that the node could not open, and runs without."""
+        self._asked: dict[tuple[NodeId, int], _Asked] = {}
+        self._askers: set[NodeId] = set()
+        self._beacon_at, self._beacon = -math.inf, trio.Event()
+        self._urls: tuple[SendResult, ...] | None = None
+        self._checking = trio.Lock()
+        self._nursery: trio.Nursery
+
+    async def run(self) -> None:
+        """Answer other nodes until cancelled."""
+        async with trio.open_nursery() as self._nursery:
+            self._node.listeners.append(self._listen)
+            try:
+                await trio.sleep_forever()
+            finally:
+                self._node.listeners.remove(self._listen)
+
+    def _listen(self, event: object) -> None:
+        match event:
+            case DatagramReceived():
+                self._prober.hear(event)
+            case Heard(node=node) if node is not None:
+                self._beacon_at = trio.current_time()
+                self._beacon.set()
+            case MessageReceived(sender=sender, message=CheckupRequest() as request):
+                if sender not in self._askers and len(self._askers) < _MAX_ASKERS:
+                    self._askers.add(sender)
+                    self._nursery.start_soon(self._answer, sender, request, unix_ms())
+            case MessageReceived(sender=sender, message=CheckupAnswer() as answer):
+                if asked := self._asked.get((sender, answer.number)):
+                    asked.answer, asked.received_ms = answer, unix_ms()
+                    asked.done.set()
+            case SendFailed(to=to, message=CheckupRequest(number=number)):
+                if asked := self._asked.get((to, number)):
+                    asked.done.set()
+
+    # --- this machine ---------------------------------------------------------------------------------
+
+    @property
+    def _me(self) -> Member:
+        me = self._node.core.membership.view(self._node.me)
+        assert me is not None
+        return me
+
+    def _is_near(self, member: Member) -> bool:
+        return is_online(member) and member.node != self._node.me and member.meta.site == self._me.meta.site
+
+    async def _answer(self, asker: NodeId, request: CheckupRequest, received_ms: int) -> None:
+        with self._node.survived(request):
+            member = self._node.core.membership.view(asker)
+            probes = member is not None and request.probe_back and self._is_near(member)
+            reached = await self._prober.probe(member) if member and probes else None
+            answer = replace(
+                await self._checkup(), number=request.number, received_ms=received_ms, reached=reached
+            )
+            self._node.transport.send(asker, answer)
+        self._askers.discard(asker)
+
+    async def _checkup(self) -> CheckupAnswer:
+        node, config = self._node, self._node.config
+        hears_beacons = await self._hears_beacons()
+        async with self._checking:
+            with trio.move_on_after(_EXPLORE_SECONDS):
+                while node.presence.meta().stage == Stage.EXPLORING:
+                    await node.revision.wait_change(node.revision.number)
+            if self._urls is None:
+                self._urls = await check_urls(config.notify)
+            errors = self._journal.errors
+            sent = [replace(one, error=one.error or errors.get(one.destination, "")) for one in self._urls]
+            builds, port = node.presence.meta().engines, self._me.address[1]
+
+            def check() -> tuple[list[CheckResult], list[str]]:
+                ports = (("tcp", port), ("udp", port), ("udp", config.discovery.port))
+                found = check_machine(node.paths, config, node.identity, builds, utc_now())
+                return [*found, *check_notify(node.paths, config, sent)], [
+                    commands.open_port(*one) for one in ports
+                ]
+
+            results, opening = await trio.to_thread.run_sync(check, abandon_on_cancel=True)
+        lines = tuple(
+            CheckupLine(one.check, one.severity.value, clipped(one.message, 1024), clipped(one.fix, 1024))
+            for one in (*self._check_network(), *results)
+        )
+        tcp, udp, discovery = (clipped(command, 1024) for command in opening)
+        return CheckupAnswer(
+            number=0,
+            lines=lines[:MAX_CHECKS],
+            received_ms=unix_ms(),
+            answered_ms=unix_ms(),
+            discovery_port=config.discovery.port if config.discovery.enabled else 0,
+            hears_beacons=hears_beacons,
+            has_seeds=bool(config.seeds),
+            open_commands=(tcp, udp, discovery),
+            reached=None,
+        )
+
+    def _check_network(self) -> Iterator[CheckResult]:
+        node = self._node
+        yield passed("ports", f"It listens on TCP and UDP at {write_endpoint(node.network_monitor.address)}.")
+        yield from self.port_problems
+        if alone := node.network_monitor.alone:
+            yield warned(
+                "firewall",
+                "No other node answers.",
+                f"Start the other nodes with `mesh join`. {alone.partition('. ')[2]}",
+            )
+
+    async def _hears_beacons(self) -> bool:
+        """Only listens. Every node sends a beacon at a fixed interval."""
+        node = self._node
+        if trio.current_time() - self._beacon_at <= 1.5 * INTERVAL:
+            return True
+        if node.config.discovery.enabled and any(map(self._is_near, node.core.membership.members())):
+            self._beacon = trio.Event() if self._beacon.is_set() else self._beacon
+            with trio.move_on_after(1.5 * INTERVAL):
+                await self._beacon.wait()
+                return True
+        return False
+
+    # --- the farm -------------------------------------------------------------------------------------
+
+    async def examine(self, only: Collection[NodeId] = ()) -> DoctorReport:
+        """Check the given members, or all. A few neighbours always take part, because they probe this node."""
+        node, members = self._node, self._node.core.membership.members()
+        near = [one.node for one in members if self._is_near(one) and one.meta.features & Feature.JOURNAL]
+        includes_me = not only or node.me in only
+        witnesses = near[:_WITNESSES] if includes_me else []
+        others = [
+            one for one in members if one.node != node.me and (not only or one.node in (*only, *witnesses))
+        ]
+        examined: list[Examination] = []
+        between_sites: list[CheckResult] = []
+        limiter = trio.CapacityLimiter(_AT_ONCE)
+
+        async def examine(member: Member) -> None:
+            async with limiter:
+                examined.append(await self._examine(member, probe_back=member.node in witnesses))
+
+        async def check_sites() -> None:
+            for step in await check_other_sites(node):
+                fine = passed("firewall", step.found)
+                between_sites.append(fine if step.done else failed("firewall", step.found, step.advice))
+
+        async with trio.open_nursery() as nursery:
+            for member in others:
+                nursery.start_soon(examine, member)
+            if includes_me:
+                nursery.start_soon(check_sites)
+            own = await self._checkup()
+        seen = [one.answer.reached for one in examined if one.answer and one.answer.reached]
+        reached = (any(tcp for tcp, _ in seen), any(udp for _, udp in seen)) if seen else None
+        examined.sort(key=lambda one: (one.member.name, one.member.node))
+        examined.insert(0, Examination(self._me, own, reached, (0.0, 0.0)))
+        comparison = FarmComparison(members, examined)
+        return DoctorReport(
+            tuple(
+                replace(result, machine=one.member.name)
+                for one in examined
+                if not only or one.member.node in only
+                for result in (*comparison.results(one), *(between_sites if one is examined[0] else ()))
+            )
+        )
+
+    async def _examine(self, member: Member, *, probe_back: bool) -> Examination:
+        reached = await self._prober.probe(member) if self._is_near(member) else None
+        if not is_online(member) or not member.meta.features & Feature.JOURNAL:
+            return Examination(member, reached=reached)
+        asked, sent_ms = _Asked(secrets.randbits(60)), unix_ms()
+        self._asked[member.node, asked.number] = asked
+        try:
+            self._node.transport.send(member.node, CheckupRequest(asked.number, probe_back))
+            with trio.move_on_after(ANSWER_SECONDS):
+                await asked.done.wait()
+        finally:
+            del self._asked[member.node, asked.number]
+        clock = clock_offset(sent_ms, asked.answer, asked.received_ms) if asked.answer else None
+        return Examination(member, asked.answer, reached, clock)

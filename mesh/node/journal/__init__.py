@@ -1,0 +1,11 @@
+"""Runs the farm's journal (`mesh/journal`) on a real node: notifications and history.
+
+service          feeds the state machine, and performs its effects
+job_watch        raises the alerts about jobs, and writes their history
+machine_watch    raises the alerts about lost machines and full disks
+writer           raises and clears alerts for those two
+history          builds the history records, and answers queries
+sending          sends a notification through Apprise or the owner's command
+apprise_child    the process that loads Apprise
+store            keeps the journal on disk
+"""

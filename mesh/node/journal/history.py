@@ -1,0 +1,166 @@
+"""Turns a job's ledger into a history record, and answers queries from the records in the journal."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+
+from mesh.config.names import composed
+from mesh.journal.table import DAY_MS
+from mesh.model.delivery import DeliveryState
+from mesh.model.history import FarmHistory, HistoryFilter, JobHistory, MachineHistory, MachineWork
+from mesh.model.ids import DIGEST_SIZE, NodeId, short
+from mesh.sched.ledger.phases import NodePhases
+from mesh.sched.view_types import JobView, ShareView
+from mesh.wire.codec import BadMessage, decode_record
+from mesh.wire.fields import MAX_SECONDS
+from mesh.wire.journal import MAX_BODY, MAX_MACHINES, JobHistoryRecord, JournalEntry, MachineRecord, clipped
+
+KEPT_DAYS = 400
+_MIN_PREFIX = 4
+
+
+def job_record(
+    view: JobView, phases: Mapping[NodeId, NodePhases], node_name: Callable[[NodeId], str]
+) -> JobHistoryRecord:
+    """`view` must come from a node that follows the job's ledger."""
+    manifest = view.manifest
+    shares = {node: ShareView(node, 0, 0, 0.0, 0, 0) for node, times in phases.items() if times.transfer}
+    shares |= {share.node: share for share in view.shares}
+    busiest = sorted(shares.values(), key=lambda share: (-share.seconds, share.node))[:MAX_MACHINES]
+    machines = []
+    for share in busiest:
+        times = phases.get(share.node)
+        machines.append(
+            MachineRecord(
+                share.node,
+                clipped(node_name(share.node), 64),
+                share.buckets / manifest.grid.count,
+                share.failures,
+                queued=_rounded(times.queued if times else None),
+                transfer=_rounded(times.transfer if times else None),
+                load=_rounded(times.load if times else None),
+                render=min(MAX_SECONDS, round(share.seconds, 3)),
+            )
+        )
+    return JobHistoryRecord(
+        clipped(manifest.name, 256),
+        clipped(manifest.submitter, 256),
+        clipped(f"{manifest.engine} {manifest.build}", 256),
+        view.state.value,
+        len(manifest.frames),
+        view.frames_done,
+        view.frames_failed,
+        view.ended_ms,
+        view.delivery.unix_ms if view.delivery.state is DeliveryState.DELIVERED else 0,
+        view.unlisted,
+        tuple(machines),
+    )
+
+
+def _rounded(seconds: float | None) -> float | None:
+    return None if seconds is None else min(MAX_SECONDS, round(seconds, 3))
+
+
+def farm_history(entries: Iterable[JournalEntry], wanted: HistoryFilter, now_ms: int) -> FarmHistory:
+    """Select from the journal's job entries. It takes a while for many jobs, so a node calls it in a thread."""
+    jobs: list[JobHistory] = []
+    for entry in sorted(entries, key=lambda entry: (-entry.at_ms, entry.key)):
+        job = _selected(entry, wanted, now_ms)
+        if job is not None:
+            jobs.append(job)
+            if len(jobs) == wanted.last:
+                break
+    work: dict[str, list[MachineWork]] = {}
+    for job in jobs:
+        for one in job.machines:
+            work.setdefault(one.node, []).append(one)
+    machines = sorted(map(_machine, work.values()), key=lambda one: (one.name, one.node))
+    return FarmHistory(tuple(jobs), tuple(machines))
+
+
+def _matches(text: str, name: str, identifier: bytes) -> bool:
+    digits = text.lower().replace("-", "")
+    return composed(text) in ("", composed(name)) or (
+        len(digits) >= _MIN_PREFIX and identifier.hex().startswith(digits)
+    )
+
+
+def _selected(entry: JournalEntry, wanted: HistoryFilter, now_ms: int) -> JobHistory | None:
+    try:
+        record = decode_record(JobHistoryRecord, entry.body, MAX_BODY)
+    except BadMessage:
+        return None
+    machines = tuple(one for one in record.machines if _matches(wanted.machine, one.name, one.node))
+    if (
+        len(entry.key) != DIGEST_SIZE
+        or not _matches(wanted.job, record.name, entry.key)
+        or wanted.user not in ("", record.submitter, record.submitter.partition("@")[0])
+        or (wanted.days and record.ended_ms < now_ms - wanted.days * DAY_MS)
+        or (wanted.machine and not machines)
+    ):
+        return None
+    return _job(entry, replace(record, machines=machines))
+
+
+def _total(seconds: Iterable[float | None]) -> float | None:
+    known = [one for one in seconds if one is not None]
+    return round(sum(known), 3) if known else None
+
+
+def _job(entry: JournalEntry, record: JobHistoryRecord) -> JobHistory:
+    work = tuple(
+        MachineWork(
+            one.node.hex(),
+            one.name,
+            round(one.frames, 3),
+            one.failures,
+            one.queued,
+            one.transfer,
+            one.load,
+            one.render,
+        )
+        for one in record.machines
+    )
+    return JobHistory(
+        job=entry.key.hex(),
+        short=short(entry.key),
+        name=record.name,
+        submitter=record.submitter,
+        engine=record.engine,
+        state=record.state,
+        submitted_ms=entry.at_ms,
+        ended_ms=record.ended_ms,
+        delivered_ms=record.delivered_ms,
+        frames_total=record.frames_total,
+        frames_done=record.frames_done,
+        frames_failed=record.frames_failed,
+        elapsed_seconds=max(0, record.ended_ms - entry.at_ms) / 1000,
+        queued_seconds=min(
+            (one.queued_seconds for one in work if one.queued_seconds is not None), default=None
+        ),
+        transfer_seconds=_total(one.transfer_seconds for one in work),
+        load_seconds=_total(one.load_seconds for one in work),
+        render_seconds=round(sum((one.render_seconds for one in work), 0.0), 3),
+        delivery_seconds=max(0, record.delivered_ms - record.ended_ms) / 1000
+        if record.delivered_ms
+        else None,
+        unlisted=record.unlisted,
+        machines=work,
+    )
+
+
+def _machine(work: list[MachineWork]) -> MachineHistory:
+    """`work` is sorted newest first. A node that never met the machine records its short ID in place of its name."""
+    node = work[0].node
+    unnamed = short(bytes.fromhex(node))
+    return MachineHistory(
+        node=node,
+        name=next((one.name for one in work if one.name != unnamed), unnamed),
+        jobs=len(work),
+        frames=round(sum(one.frames for one in work), 3),
+        failures=sum(one.failures for one in work),
+        transfer_seconds=_total(one.transfer_seconds for one in work),
+        load_seconds=_total(one.load_seconds for one in work),
+        render_seconds=round(sum(one.render_seconds for one in work), 3),
+    )

@@ -1,0 +1,179 @@
+"""Writes the history of jobs that have ended, and raises the alerts about jobs.
+
+Only nodes that follow a job's ledger do this. They all derive the same entries, so it does not matter which of them are online.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import trio
+
+from mesh.journal.alerts import alert_key
+from mesh.journal.events import EntryName
+from mesh.journal.notifier import BACKLOG_DAYS
+from mesh.journal.table import DAY_MS
+from mesh.model.alerts import AlertEvent
+from mesh.model.delivery import DeliveryState
+from mesh.model.ids import JobId, short
+from mesh.model.machines import Hold
+from mesh.model.status import ENDED, JobState
+from mesh.model.words import duration, plural
+from mesh.node.journal.history import KEPT_DAYS, job_record
+from mesh.node.journal.writer import JournalWriter, unix_ms
+from mesh.node.runtime import Node
+from mesh.node.status.report import failures, job_status
+from mesh.sched import notifications as sched
+from mesh.sched.events import Watch
+from mesh.sched.view_types import JobView
+from mesh.wire.codec import encode_record
+from mesh.wire.jobs import EditName
+from mesh.wire.journal import Alert, EntryKind, JobHistoryRecord, JournalEntry
+
+_SETTLE_POLLS = 3
+"""A job that has ended is checked for this many more polls, because the last ledger entries may still be on their way."""
+_COUNTER_BITS = 42
+_MAX_LEDGER_SIZE = 2**20 - 1
+
+
+class JobWatch:
+    def __init__(self, node: Node, writer: JournalWriter) -> None:
+        self._node, self._writer, self._views = node, writer, node.core.scheduler.views
+        self._changed: dict[JobId, None] = dict.fromkeys(self._views.jobs())
+        self._polled: dict[JobId, int] = dict.fromkeys(self._changed, 1)
+        """The jobs to check at the next poll, each with the number of polls that remain once it has ended."""
+        self._running: dict[JobId, JournalEntry] = {}
+        """The latest history of unfinished jobs. It is written only if the job is deleted."""
+
+    def notice(self, news: object) -> bool:
+        """Return whether `update` has something to do now."""
+        if isinstance(news, sched.JobKnown | sched.JobChanged | sched.JobEdited | sched.JobDropped):
+            self._changed[news.job] = None
+            self._polled[news.job] = _SETTLE_POLLS
+            return True
+        if isinstance(news, sched.ResultKnown):
+            self._polled[news.job] = _SETTLE_POLLS
+        return False
+
+    def entry_changed(self, name: EntryName) -> None:
+        """Another node may have written a job's history from an older ledger."""
+        if name[0] == EntryKind.JOB:
+            self._polled.setdefault(JobId(name[1]), 1)
+
+    def poll(self) -> None:
+        self._changed |= dict.fromkeys(self._polled)
+        self._polled = {job: polls - 1 for job, polls in self._polled.items() if polls > 1}
+
+    async def update(self) -> None:
+        while self._changed:
+            job = next(iter(self._changed))
+            del self._changed[job]
+            self._check(job)
+            await trio.lowlevel.checkpoint()
+
+    def _check(self, job: JobId) -> None:
+        view = self._views.job(job)
+        deleted = self._running.pop(job, None)
+        if view is None:
+            if deleted is not None:
+                self._write_history(deleted)
+            self._set_stall(job, None)
+            return
+        keepers = [node for node in view.keepers if self._writer.journal.knows(node)]
+        if view.submitter == self._node.me and not keepers and view.state not in ENDED:
+            self._node.feed(Watch(job))  # its keepers run an older release
+        if view.state not in ENDED and (view.complete_view or view.submitter == self._node.me):
+            self._polled.setdefault(job, _SETTLE_POLLS)
+        if not view.complete_view:
+            return
+        record = job_record(view, self._views.phases(job), self._node.directory.node_name)
+        if view.state in ENDED:
+            self._write_history(self._entry(view, record))
+            self._raise_end(view)
+        elif record.machines:
+            unfinished = replace(record, state=JobState.CANCELLED.value, ended_ms=unix_ms())
+            self._running[job] = self._entry(view, unfinished)
+        # Nodes may judge a stall differently, so only one of them does.
+        if [*keepers, view.submitter][0] == self._node.me:
+            self._set_stall(job, view)
+
+    # --- history --------------------------------------------------------------------------------------
+
+    def _entry(self, view: JobView, record: JobHistoryRecord) -> JournalEntry:
+        """The version grows with the ledger and the edits, so the node that knows the most wins."""
+        size = min(self._views.ledger_sum(view.job)[0], _MAX_LEDGER_SIZE)
+        version = size << _COUNTER_BITS | min(self._newest_edit(view.job, *EditName), 2**_COUNTER_BITS - 1)
+        submitted = view.manifest.submitted_ms
+        return JournalEntry(
+            EntryKind.JOB.value, view.job, version, submitted, KEPT_DAYS, encode_record(record)
+        )
+
+    def _write_history(self, entry: JournalEntry) -> None:
+        present = self._writer.journal.table.get(entry.kind, entry.key)
+        if present is None or (entry.version > present.version and entry.body != present.body):
+            self._writer.write(entry)
+
+    def _newest_edit(self, job: JobId, *names: EditName) -> int:
+        return max((edit.counter for edit in self._views.edits(job) if edit.name in names), default=0)
+
+    # --- alerts ---------------------------------------------------------------------------------------
+
+    def _raise_end(self, view: JobView) -> None:
+        job, state = view.job, view.delivery.state
+        frames, took = plural(len(view.manifest.frames), "frame"), duration(view.elapsed)
+        episode: tuple[EditName, ...]
+        if view.state is JobState.FAILED:
+            event, verb, episode = AlertEvent.JOB_FAILED, "has failed", (EditName.RETRY, EditName.RERENDER)
+            last = "".join(f" Last error: {one}." for one in failures(self._node, view)[:1])
+            text = f"{view.frames_failed} of {frames} failed. See: mesh logs {short(job)}.{last}"
+        elif view.state is JobState.DONE and state is DeliveryState.DELIVERED:
+            event, verb, episode = AlertEvent.JOB_DELIVERED, "is delivered", (EditName.RERENDER,)
+            text = (
+                f"{frames}, rendered in {took} and saved on {self._node.directory.node_name(view.submitter)}."
+            )
+        elif view.state is JobState.DONE and state in (DeliveryState.NONE, DeliveryState.PARTIAL):
+            event, verb, episode = AlertEvent.JOB_DELIVERED, "is rendered", (EditName.RERENDER,)
+            text = f"{frames}, rendered in {took}. If you have not saved them yet, run: mesh collect {short(job)}"
+        else:
+            return
+        at_ms = min(unix_ms(), max(view.ended_ms, view.delivery.unix_ms) or unix_ms())
+        if not view.unlisted and at_ms > unix_ms() - BACKLOG_DAYS * DAY_MS:
+            key = alert_key(event, job, self._newest_edit(job, *episode))
+            self._writer.raise_alert(key, _alert(event, view, verb, text), at_ms)
+
+    def _set_stall(self, job: JobId, view: JobView | None) -> None:
+        """Raise the alert for the job's present stall, if there is one, and clear those for earlier ones."""
+        event, key = AlertEvent.JOB_STALLED, None
+        if view is not None and not view.unlisted and self._is_stalled(view):
+            status = job_status(self._node, view)
+            reason = status.delivery_waiting if view.state in ENDED else status.waiting
+            again = self._newest_edit(job, EditName.RETRY, EditName.RERENDER)
+            key = alert_key(event, job, view.buckets_done, again)
+            text = f"{view.frames_done} of {plural(len(view.manifest.frames), 'frame')} rendered; {reason}"
+            self._writer.raise_alert(key, _alert(event, view, "is stalled", text), unix_ms())
+        for entry, alert in self._writer.open_alerts(event):
+            if alert.job == job and entry.key != key:
+                self._writer.clear(entry)
+
+    def _is_stalled(self, view: JobView) -> bool:
+        """Return whether the job cannot continue without help. Waiting for its turn or for a schedule is no stall."""
+        waits = view.waits
+        if view.state in ENDED:
+            return view.state is not JobState.CANCELLED and view.delivery.state is DeliveryState.HELD
+        if view.state is JobState.PAUSED or view.activities or waits.limited:
+            return False
+        if waits.after:
+            before = map(self._views.job, waits.after)
+            return any(one is None or one.state in (JobState.FAILED, JobState.CANCELLED) for one in before)
+        held = filter(None, map(self._node.core.membership.view, waits.held))
+        if any(member.meta.hold == Hold.OFF_SCHEDULE for member in held):
+            return False
+        return bool(waits.obstacles or waits.scene or waits.away_frames) or any(
+            one.is_current for one in view.missing
+        )
+
+
+def _alert(event: AlertEvent, view: JobView, verb: str, text: str) -> Alert:
+    name = view.manifest.name
+    message = f"The job {name} ({short(view.job)}) of {view.manifest.submitter} {verb}: {text}"
+    return Alert(event.value, f"{name} {verb}", message, view.job, name)

@@ -1,0 +1,167 @@
+"""Each finding of `mesh doctor` appears when something is wrong, and disappears when its fix is applied."""
+
+from __future__ import annotations
+
+import shutil
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.engines.blender import builds
+from mesh.engines.sandbox_setting import how_to_turn_off, is_sandboxed
+from mesh.gossip.events import Member
+from mesh.identity.certificates import utc_now
+from mesh.identity.folder import found_mesh
+from mesh.identity.renewal import sign_own
+from mesh.model.features import SUPPORTED
+from mesh.model.status import NodeState
+from mesh.node.doctor import local
+from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset
+from mesh.system import sandbox
+from mesh.system.confined import Confined
+from mesh.wire.gossip import EngineBuild, Meta
+from mesh.wire.journal import CheckupAnswer
+
+ANSWER = CheckupAnswer(0, (), 0, 0, 7402, True, False, ("open tcp", "open udp", "open discovery"), None)
+BUILTIN, BLENDER = EngineBuild("builtin", "builtin-1"), EngineBuild("blender", "4.5.4")
+GB = 1000**3
+
+
+def healthy(name, state=NodeState.ALIVE, **meta):
+    meta = Meta(**{"features": SUPPORTED, "release": "0.10.0", "engines": (BUILTIN, BLENDER), **meta})
+    member = Member(name.encode().ljust(32), name, (f"{name}.test", 7401), 1, 1, state, False, meta, 0.0, 0.0)
+    return Examination(member, ANSWER, (True, True), (0.0, 0.01))
+
+
+def farm_findings(*examined):
+    comparison = FarmComparison([one.member for one in examined], examined)
+    return [(one.member.name, found) for one in examined for found in comparison.results(one) if found.fix]
+
+
+def linus(**changes):
+    return replace(healthy("linus"), **changes)
+
+
+DEAF = replace(ANSWER, hears_beacons=False)
+
+
+@pytest.mark.parametrize(
+    ("broken", "check", "fix", "fixed"),
+    [
+        (
+            linus(reached=(False, True), answer=None),
+            "firewall",
+            "Open TCP port 7401 in its firewall.",
+            linus(),
+        ),
+        (linus(reached=(True, False)), "firewall", "with `open udp`", linus()),
+        (linus(answer=None), "node", "`mesh doctor --local`", linus()),
+        (
+            linus(answer=DEAF),
+            "multicast",
+            '`seeds = ["ada.test:7401"]`',
+            linus(answer=replace(DEAF, has_seeds=True)),
+        ),
+        (linus(answer=replace(DEAF, discovery_port=9)), "multicast", "`port = 7402`", linus()),
+        (linus(clock=(-60.0, 1.0)), "clocks", "timedatectl", linus(clock=(7.0, 3.0))),
+        (healthy("linus", release="0.9.0"), "releases", "install release 0.10.0", linus()),
+        (healthy("linus", engines=(BUILTIN,)), "engines", "`mesh engines install blender 4.5.4`", linus()),
+        (
+            healthy("linus", engines=(BLENDER,)),
+            "engines",
+            "the same release and libraries as on ada",
+            linus(),
+        ),
+        (healthy("linus", NodeState.DEAD), "node", "`mesh join`", healthy("linus", NodeState.LEFT)),
+    ],
+)
+def test_a_farm_check_blames_the_machine_that_differs(broken, check, fix, fixed):
+    ((machine, found),) = farm_findings(healthy("ada"), healthy("grace"), broken)
+    assert (machine, found.check) == ("linus", check)
+    assert fix in found.fix
+    assert farm_findings(healthy("ada"), healthy("grace"), fixed) == []
+
+
+def test_the_asking_machine_is_blamed_if_all_other_clocks_agree():
+    others = [replace(healthy(name), clock=(300.0, 0.01)) for name in ("grace", "linus")]
+    ((machine, found),) = farm_findings(healthy("ada"), *others)
+    assert (machine, "5:00 behind the other machines" in found.message) == ("ada", True)
+
+
+def test_a_slow_check_does_not_count_as_clock_offset():
+    answer = replace(ANSWER, received_ms=61_010, answered_ms=81_010)
+    assert clock_offset(1000, answer, 21_020) == (60.0, 0.01)
+
+
+@pytest.fixture
+def paths(tmp_path):
+    return Paths(tmp_path, tmp_path)
+
+
+def with_settings(paths, text):
+    paths.config_file.write_text(text)
+    return load_config(paths.config_file)
+
+
+def fixes(results):
+    return [one.fix for one in results if one.fix]
+
+
+def test_a_nearly_full_cache_disk_is_fixed_by_freeing_space_or_by_another_folder(paths, monkeypatch):
+    free = {paths.home: 50 * GB, paths.home / "small": 2 * GB, paths.home / "large": 900 * GB}
+    for folder in free:
+        folder.mkdir(exist_ok=True)
+    monkeypatch.setattr(shutil, "disk_usage", lambda folder: (1000 * GB, 0, free[folder]))
+    small = with_settings(paths, f"cache.folder = '{paths.home}/small'")
+    (fix,) = fixes(local.check_disks(paths, small))
+    assert fix.startswith("Free 3.0 GB on that disk, or set `folder` under [cache]")
+    assert (
+        fixes(local.check_disks(paths, with_settings(paths, f"cache.folder = '{paths.home}/large/new'")))
+        == []
+    )
+    free[paths.home / "small"] += 3 * GB
+    assert fixes(local.check_disks(paths, small)) == []
+
+
+def test_a_missing_sandbox_is_a_problem_until_the_owner_accepts_it_or_upgrades(paths, monkeypatch):
+    monkeypatch.setattr(sandbox, "confinement", lambda: Confined(0, seccomp=False))
+    found = local.check_sandbox(paths, load_config())
+    assert (found.severity, "blender" in found.message, "`unconfined = true`" in found.fix) == (
+        "problem",
+        True,
+        True,
+    )
+    assert local.check_sandbox(paths, with_settings(paths, "unconfined = true")).severity == "warning"
+    monkeypatch.setattr(sandbox, "confinement", lambda: Confined(6, seccomp=True))
+    assert local.check_sandbox(paths, load_config()).severity == "ok"
+
+
+def test_a_certificate_near_its_end_is_reported_until_it_is_renewed(paths):
+    identity = found_mesh(paths.identity, "studio", "ada")
+    ends = identity.certificate.not_valid_after_utc
+    assert fixes(local.check_certificates(identity, utc_now())) == []
+    assert "`mesh invite`" in fixes(local.check_certificates(identity, ends + timedelta(1)))[0]
+    soon = ends - timedelta(3)
+    assert "renews it" in fixes(local.check_certificates(identity, soon))[0]
+    assert fixes(local.check_certificates(identity.with_certificate(*sign_own(identity, soon)), soon)) == []
+
+
+def test_a_configured_engine_without_a_working_build_is_reported(paths):
+    config = with_settings(paths, "unconfined = true\n[engines.blender]\nprograms = ['/nowhere/blender']")
+    assert "`mesh engines install blender" in fixes(local.check_engines(paths, config, [BUILTIN]))[0]
+    assert fixes(local.check_engines(paths, config, [BUILTIN, BLENDER])) == []
+
+
+def test_a_card_that_needs_the_sandbox_off_is_reported_and_so_is_turning_it_off(paths, monkeypatch):
+    blocked = f"The card RTX works only outside the sandbox. {how_to_turn_off('blender')}"
+    monkeypatch.setattr(builds, "problems", lambda table: (blocked,) * is_sandboxed("blender", table))
+    monkeypatch.setattr(sandbox, "confinement", lambda: Confined(6, seccomp=True))
+    assert (
+        "`sandbox = false` under [engines.blender]" in fixes(local.check_devices(load_config(), [BLENDER]))[0]
+    )
+    config = with_settings(paths, "[engines.blender]\nsandbox = false")
+    assert fixes(local.check_devices(config, [BLENDER])) == []
+    assert "remove `sandbox = false`" in local.check_sandbox(paths, config).fix
