@@ -34,6 +34,7 @@ from mesh.identity.identity import Identity
 from mesh.model.ids import Boot, NodeId
 from mesh.net.discovery.advertised import AdvertisedAddress
 from mesh.net.discovery.beacons import FINGERPRINT_SIZE, Beacon, Beacons, ReceivedBeacon
+from mesh.net.discovery.interfaces import subnet_of
 from mesh.net.links.acceptor import MemberCheck
 from mesh.net.services.admin_requests import AdminEndpoint
 from mesh.net.services.join_endpoint import JoinEndpoint
@@ -383,7 +384,8 @@ class Node:
             self.feed(roster.Start())
             self.feed(sched.Removed(frozenset(self.roster.standing.removed)))
             self.orders.start()
-            self.feed(sites.Start(self.network_monitor.address, self.config.site.path))
+            address = self.network_monitor.address
+            self.feed(sites.Start(address, self.config.site.path, subnet_of(address[0])))
             self.feed(gossip.Start())
             self.feed(OlderKeys(tuple(key.number for key in self.identity.gossip_keys[1:])))
             self.feed(sched.Start(time.time_ns() // 1_000_000, bool(remembered_peers(self.paths.identity))))
@@ -408,7 +410,7 @@ class Node:
         """Handle a change of network. Peers now reach this node at `address`."""
         self._transport.redial()
         self.feed(gossip.Moved(address))
-        self.feed(sites.Moved(address))
+        self.feed(sites.Moved(address, subnet_of(address[0])))
         self._beacons.again()
 
     def _talk(self, node: NodeId, path: str) -> AbstractAsyncContextManager[WebSocket]:
@@ -504,7 +506,7 @@ class Node:
                 return
             case JobUnreadable():
                 self._stores.unreadable(news)
-            case gossip.Greet(address=address):
+            case gossip.Greet(address=address) | sites.DialNeighbour(address=address):
                 self.prober.greet(address)
                 return
             case gossip.LeftMesh():

@@ -19,6 +19,7 @@ PRIVATE = tuple(
     ]
 )
 """Addresses that mean something on their own network only (RFC 1918, 6598, 4193, loopback, link-local)."""
+_BEHIND = "behind-"
 
 
 def is_private(host: str) -> bool:
@@ -40,4 +41,9 @@ def is_on_link(host: str) -> bool:
 
 def site_behind(host: str) -> str:
     """What a site is called by the address of its router."""
-    return "behind-" + host.replace(":", "-")
+    return _BEHIND + host.replace(":", "-")
+
+
+def is_named(site: str) -> bool:
+    """Whether a user chose the site's name."""
+    return bool(site) and not site.startswith(_BEHIND)

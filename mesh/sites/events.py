@@ -20,6 +20,8 @@ class Start:
 
     address: Address
     site: str
+    subnet: str = ""
+    """That of `address`, in CIDR notation, or empty if it is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +29,7 @@ class Moved:
     """This machine's network is another."""
 
     address: Address
+    subnet: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +100,13 @@ class AskToDial:
 
     node: NodeId
     places: tuple[Address, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class DialNeighbour:
+    """Dial an address on this node's subnet. Met follows if a member answers there."""
+
+    address: Address
 
 
 @dataclass(frozen=True, slots=True)

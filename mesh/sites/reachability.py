@@ -4,13 +4,16 @@ Nobody can know that of himself: between two nodes may be a router that translat
 to dial back (as AutoNAT of libp2p does): one neighbour, and nodes that see this one from outside. A node whose owner has not said
 where it stands, and that others see behind a router, is at the site of that router: so laptops at home need no setting, and two
 of them behind one router find each other there. A node that gets out to nobody keeps to neighbours that do.
+
+Members with a named site on the node's own subnet take precedence over the router (`local_site.py`).
 """
 
 from __future__ import annotations
 
 import math
 import random
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
 
 from mesh.model.ids import NodeId
 from mesh.model.sites import NEVER
@@ -19,6 +22,7 @@ from mesh.sites.addresses import is_on_link, is_private, site_behind
 from mesh.sites.events import (
     NOWHERE,
     AskToDial,
+    DialNeighbour,
     Met,
     Moved,
     PeerAway,
@@ -30,6 +34,7 @@ from mesh.sites.events import (
     Start,
     Unseen,
 )
+from mesh.sites.local_site import LocalSite
 from mesh.wire.effects import Address, Notify, SetTimer, TimerFired
 from mesh.wire.relays import MOST_PLACES
 
@@ -69,6 +74,7 @@ class Reachability:
         self._rng = rng
         self._address: Address = NOWHERE
         self._owner_says = ""
+        self._local = LocalSite()
         self._peers: dict[NodeId, PeerSeen] = {}
         self._away: set[NodeId] = set()
         """Those of them that are out of reach. They are still asked: that may be for want of a way out of here."""
@@ -101,18 +107,18 @@ class Reachability:
         """One step. `now` is monotonic, in seconds."""
         effects: list[Effect] = []
         match event:
-            case Start(address=address, site=site):
+            case Start(address=address, site=site, subnet=subnet):
+                self._local = LocalSite("" if site else subnet)
                 self._address, self._owner_says = address, site
                 self._told = ReachChanged(site, NOWHERE, ())
-            case Moved(address=address):
+            case Moved(address=address, subnet=subnet):
                 self._address = address
-                self._came_by.clear()
-                self._seen.clear()
-                self._neighbour = None
-                self._unheard = False
-                self._dialled(None, NOWHERE)
-                self._pause = 0.0
-                self._timer = 0
+                if self._local.site:  # it was the site of the previous network
+                    self._told = replace(self._told, site="")
+                    effects.append(Notify(self._told))
+                self._local = LocalSite("" if self._owner_says else subnet)
+                self._start_over()
+                effects += self._dial_neighbours(self._peers.values())
             case PeerSeen(node=node):
                 if node == self._me or (self._peers.get(node) == event and node not in self._away):
                     return []  # most claims are news of work, which comes from everybody all the time
@@ -120,6 +126,9 @@ class Reachability:
                 self._away.discard(node)
                 self._remember(event)
                 self._believe(node)
+                self._local.follow(event)
+                self._drop_neighbours_word(event)
+                effects += self._dial_neighbours((event,))
             case PeerAway(node=node) if node in self._peers:
                 self._away.add(node)
             case PeerGone(node=node):
@@ -130,8 +139,11 @@ class Reachability:
                 self._came_by.pop(node, None)
                 if self._neighbour is not None and self._neighbour.by == node:
                     self._neighbour = None
-            case Met(node=node, address=address) if not is_on_link(address[0]):
-                self._met[node] = address
+            case Met(node=node, address=address):
+                if not is_on_link(address[0]):
+                    self._met[node] = address
+                if node in self._peers:
+                    self._local.met(self._peers[node], address)
             case ReachedAt(by=by, address=address) if by in self._peers:
                 if address != self._address or not is_private(address[0]) or self.seems_outside(by):
                     self._came_by[by] = address  # else by a true neighbour, who may be carried home tonight
@@ -147,8 +159,12 @@ class Reachability:
             case TimerFired(token=token) if token == self._timer:
                 self._timer = 0
                 effects += self.questions()
+                if candidates := list(filter(self._local.is_candidate, self._peers.values())):
+                    effects.append(Notify(DialNeighbour(self._rng.choice(candidates).address)))
             case _:
                 pass
+        if self._local.site not in ("", self._told.site):
+            self._start_over()  # those who seemed to be outside may be neighbours
         self._choose_relays()
         return effects + self._tell() + self._plan(event, now)
 
@@ -158,6 +174,30 @@ class Reachability:
         self._neighbour = None
         self._timer = 0
         return self._plan(None, now)
+
+    def _start_over(self) -> None:
+        """Forget what others have seen of this node, and ask again soon."""
+        self._came_by.clear()
+        self._seen.clear()
+        self._neighbour = None
+        self._unheard = False
+        self._dialled(None, NOWHERE)
+        self._pause = 0.0
+        self._timer = 0
+
+    def _dial_neighbours(self, peers: Iterable[PeerSeen]) -> list[Effect]:
+        return [
+            Notify(DialNeighbour(peer.address)) for peer in peers if self._local.is_first_of_its_site(peer)
+        ]
+
+    def _drop_neighbours_word(self, peer: PeerSeen) -> None:
+        """A newcomer that dialled our own address before it joined our site has shown nothing about other sites."""
+        seen = self._seen.get(peer.node)
+        vouched = self._voucher == peer.node and self._outside == self._address
+        if (vouched or (seen and seen.host == self._address[0])) and not self._is_outside(peer):
+            self._seen.pop(peer.node, None)
+            if vouched and is_private(self._address[0]):
+                self._dialled(None, NOWHERE)
 
     def address_of(self, node: NodeId) -> Address | None:
         """Where we have dialled it, whatever its claim says."""
@@ -230,8 +270,8 @@ class Reachability:
     @property
     def _site(self) -> str:
         hosts = [seen.host for seen in self._seen.values() if seen.host]
-        if self._owner_says or not hosts:
-            return self._owner_says or self._told.site
+        if self._owner_says or self._local.site or not hosts:
+            return self._owner_says or self._local.site or self._told.site
         return "" if hosts[-1] == self._address[0] else site_behind(hosts[-1])
 
     def _tell(self) -> list[Effect]:

@@ -73,3 +73,15 @@ def describe_search(config: DiscoveryConfig) -> str:
         return f"UDP port {config.port} on no interface: none is up, or [discovery] in mesh.toml allows none"
     where = ", ".join(f"{name} ({' '.join(addresses)})" for name, addresses in names.items())
     return f"UDP port {config.port} on {where}"
+
+
+def subnet_of(address: str) -> str:
+    """Return the subnet of one of this machine's addresses, in CIDR notation. It is empty for any other address, and for
+    that of a tunnel, whose subnet may span continents."""
+    host = address.partition("%")[0]
+    tunnels = {name for name, state in psutil.net_if_stats().items() if "pointopoint" in state.flags}
+    for name, addresses in psutil.net_if_addrs().items():
+        for each in addresses:
+            if name not in tunnels and each.netmask and each.address.partition("%")[0] == host:
+                return f"{host}/{int(ipaddress.ip_address(each.netmask)).bit_count()}"
+    return ""
