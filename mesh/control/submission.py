@@ -8,6 +8,7 @@ from __future__ import annotations
 import socket
 from collections import Counter
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -220,13 +221,19 @@ def job_name(job: JobWish) -> str:
 
 
 def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: MeshStatus) -> str:
-    """Chooses the engine's build for a job, among those on nodes that offer what it `needs`. Raises NoBuild."""
+    """Chooses the engine's build for a job, among those on nodes that offer what it `needs`. Raises NoBuild.
+
+    If no online node has a suitable build, the job is queued for one that an offline machine has.
+    """
+    online = _builds(engine.name, needs, mesh)
+    with suppress(NoBuild):
+        return engine.choose(options, online)
     try:
-        return engine.choose(options, _builds(engine.name, needs, mesh))
+        return engine.choose(options, (*online, *_offline_builds(engine.name, needs, mesh)))
     except NoBuild:
         if not needs:
             raise
-        engine.choose(options, _builds(engine.name, (), mesh))
+        engine.choose(options, (*_builds(engine.name, (), mesh), *_offline_builds(engine.name, (), mesh)))
         which = f" with {' and '.join(needs)}"
         raise NoBuild(engine=engine.name, which=which, hint=engine.without(options, needs)) from None
 
@@ -242,6 +249,14 @@ def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, .
         elif node.state in (NodeState.ALIVE, NodeState.SUSPECT):
             elsewhere.update(found)
     return tuple(dict.fromkeys((*here, *(build for build, _ in elsewhere.most_common()))))
+
+
+def _offline_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
+    """The builds of machines that are off. There are none while an online node may still find the renderer."""
+    if any(node.exploring for node in mesh.nodes):
+        return ()
+    found = (one for one in mesh.offline_renderers if one.engine == engine and set(needs) <= set(one.offers))
+    return tuple(dict.fromkeys(one.build for one in found))
 
 
 def find_build(

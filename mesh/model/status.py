@@ -289,6 +289,16 @@ class EventStatus:
 
 
 @dataclass(frozen=True, slots=True)
+class OfflineRenderer:
+    """A renderer that some machines had when they went off."""
+
+    engine: str
+    build: str
+    offers: tuple[str, ...]
+    machines: int
+
+
+@dataclass(frozen=True, slots=True)
 class MeshStatus:
     """Everything the live view shows, at one moment."""
 
@@ -310,6 +320,8 @@ class MeshStatus:
     """That all jobs together make now, by the time that is left to them: who joined late knows that, too."""
     alone: str = ""
     """That no other node answers although some should, what was tried, and what to do; empty where there is nobody to miss."""
+    offline_renderers: tuple[OfflineRenderer, ...] = ()
+    """A job can be queued for these if no online node has its renderer. The most common comes first."""
 
 
 @dataclass(frozen=True, slots=True)

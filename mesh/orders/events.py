@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from mesh.model.ids import NodeId
 from mesh.model.machines import Hold
+from mesh.wire.gossip import EngineBuild
 from mesh.wire.orders import Adapter, MachineOrder, MachineProfile, SavedOrders
 
 # --- events in ----------------------------------------------------------------------------------------
@@ -33,10 +34,12 @@ class IssueOrders:
 
 @dataclass(frozen=True, slots=True)
 class Whereabouts:
-    """This machine's site and network cards."""
+    """This machine's site, network cards and renderers."""
 
     site: str
     adapters: tuple[Adapter, ...]
+    engines: tuple[EngineBuild, ...] | None = None
+    """None keeps the last known renderers."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -74,7 +74,7 @@ class Orders:
         self._exchange = OrderExchange(self.book, lambda: [one for one in others() if understands(one)], rng)
         before = self.book.profile(self._me) or MachineProfile(site=config.site.path)
         self._where = ev.Whereabouts(before.site, before.adapters)
-        self._refused = before.refused
+        self._refused, self._engines = before.refused, before.engines
         self._unix_ms: int | None = None
         self._overrides = self.local.overrides
         self._timers: set[Clock] = set()
@@ -105,9 +105,10 @@ class Orders:
                 self.local.sample(event, now)
             case ev.Workload():
                 self._on_workload(event, now)
-            case ev.Whereabouts(site=site, adapters=adapters):
+            case ev.Whereabouts(site=site, adapters=adapters, engines=engines):
                 # Keep the last known cards, because the network goes down before a machine sleeps.
                 self._where = ev.Whereabouts(site, adapters or self._where.adapters)
+                self._engines = self._engines if engines is None else engines
                 self._publish(now)
             case ev.IssueOrders(drafts=drafts):
                 self._issue(drafts, now)
@@ -236,6 +237,7 @@ class Orders:
             overrides=tuple(self.local.settings()),
             receipts=tuple(receipts.items())[:MAX_RECEIPTS],
             refused=self._refused,
+            engines=self._engines,
         )
 
     def _save(self) -> None:

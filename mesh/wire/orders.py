@@ -13,7 +13,7 @@ from mesh.model.extensible import Extensible, OpenEnum
 from mesh.model.ids import NodeId
 from mesh.wire.base import Message
 from mesh.wire.fields import Counter
-from mesh.wire.gossip import Signature
+from mesh.wire.gossip import MOST_BUILDS, EngineBuild, Signature
 
 SHARDS = 256
 """Records are compared in groups, by the first byte of their machine's id."""
@@ -101,6 +101,8 @@ class MachineProfile(Extensible):
     """For each author, the start of its key and the highest serial received."""
     refused: Annotated[tuple[ShortHash, ...], AtMost(MAX_REFUSED)] = ()
     """The latest orders that it did not obey."""
+    engines: Annotated[tuple[EngineBuild, ...], AtMost(MOST_BUILDS)] = ()
+    """Its renderers, so that a job can be queued while it is off."""
     signature: Signature = b""
 
 

@@ -12,6 +12,7 @@ import trio
 
 from mesh.model.ids import NodeId
 from mesh.model.machines import hold_text
+from mesh.model.status import Stage
 from mesh.model.words import listed
 from mesh.node.machines.core import NodeCore
 from mesh.node.monitoring.event_log import EventLog
@@ -146,11 +147,14 @@ class OrderAgent:
             )
 
     async def _tell_time(self) -> None:
+        published = None
         for second in count():
             self._feed(ev.WallClock(_now_ms()))
-            if second % ADAPTER_SECONDS == 0:
-                me = self._membership.view(self._membership.me)
-                self._feed(ev.Whereabouts(me.meta.site if me else "", self._adapters()))
+            me = self._membership.view(self._membership.me)
+            engines = me.meta.engines if me and me.meta.stage != Stage.EXPLORING else None
+            if second % ADAPTER_SECONDS == 0 or engines != published:
+                published = engines
+                self._feed(ev.Whereabouts(me.meta.site if me else "", self._adapters(), engines))
                 if self._unsaved is not None:
                     self._save(self._unsaved)
             await trio.sleep(1)

@@ -30,6 +30,7 @@ from mesh.model.status import (
 from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
+from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.trust.convictions import case
 from mesh.sched.view_types import ActivityView, JobView
@@ -70,6 +71,7 @@ def mesh_status(node: Node) -> MeshStatus:
         cache_limit_bytes=usage.capacity,
         frames_a_minute=pace(jobs),
         alone=node.network_monitor.alone,
+        offline_renderers=offline_renderers(node),
     )
 
 
@@ -201,6 +203,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         removed=node.directory.is_removed,
         online=lambda one: one in node.core.membership.alive(),
         hold=node.directory.hold,
+        offline=partial(offline_candidates, node),
     )
 
 

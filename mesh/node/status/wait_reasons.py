@@ -41,6 +41,8 @@ class WaitReasons:
     online: Callable[[NodeId], bool] = lambda _node: True
     hold: Callable[[NodeId], str] = lambda _node: ""
     """Returns why a node starts no rendering, and until when."""
+    offline: Callable[[JobView], Iterable[NodeId]] = lambda _view: ()
+    """Returns the machines that could render a job if they were on."""
 
     def why(self, view: JobView) -> str:
         """Return the explanation, or an empty string if nothing blocks the job."""
@@ -67,6 +69,10 @@ class WaitReasons:
         if waits.obstacles and view.on and all(map(self.removed, view.on)):
             edit = self.command(view, "edit", "--on any")
             return f"it may run only on nodes that were removed from the mesh; allow other nodes with: {edit}"
+        if waits.obstacles and (names := sorted(map(self.node_name, self.offline(view)))):
+            which = " or ".join(names) if len(names) <= _NAMED else f"one of {len(names)} offline machines"
+            reasons = self._obstacles(view)
+            return f"no online node can render it: {reasons}; it continues when {which} is back{self._let_in(view)}"
         if waits.obstacles and view.on and not any(map(self.renders, view.on)):
             return self._nothing_renders(view)
         if {one for one, _ in waits.obstacles} == {Obstacle.BUILD}:

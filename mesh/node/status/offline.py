@@ -1,0 +1,58 @@
+"""The renderers of machines that are off, so that a job can be queued for them.
+
+They come from the machines' profiles, which every node keeps on disk (`mesh/orders`). A node of 0.1.0 publishes no profile,
+and is known only for as long as gossip remembers it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+
+from mesh.identity.certificates import node_id_of
+from mesh.model.ids import NodeId
+from mesh.model.sites import is_in
+from mesh.model.status import NodeState, OfflineRenderer
+from mesh.node.runtime import Node
+from mesh.sched.view_types import JobView
+from mesh.wire.gossip import Meta
+from mesh.wire.orders import MachineProfile
+
+
+def offline_renderers(node: Node) -> tuple[OfflineRenderer, ...]:
+    """Each distinct renderer of the machines that are off, the most common first."""
+    counts = Counter(engine for _, machine in _offline(node) for engine in machine.engines)
+    return tuple(
+        OfflineRenderer(one.name, one.build, one.offers, count) for one, count in counts.most_common()
+    )
+
+
+def offline_candidates(node: Node, view: JobView) -> list[NodeId]:
+    """The machines that are off, and that have the job's renderer and meet its restrictions as far as is known."""
+    manifest = view.manifest
+    return [
+        one
+        for one, machine in _offline(node)
+        if (not view.on or one in view.on)
+        and one not in (*view.excluded, *view.blocked, *view.distrusted)
+        and set(view.tags) <= set(machine.tags)
+        and is_in(view.policy.site, machine.site)
+        and any(
+            (engine.name, engine.build) == (manifest.engine, manifest.build)
+            and set(manifest.needs) <= set(engine.offers)
+            for engine in machine.engines
+        )
+    ]
+
+
+def _offline(node: Node) -> Iterator[tuple[NodeId, Meta | MachineProfile]]:
+    membership = node.core.membership
+    known: dict[NodeId, Meta | MachineProfile] = {
+        node_id_of(profile.key): profile for profile in node.core.orders.book.profiles()
+    }
+    for member in membership.members():
+        if member.state in (NodeState.ALIVE, NodeState.SUSPECT):
+            known.pop(member.node, None)
+        else:
+            known.setdefault(member.node, member.meta)
+    return ((one, machine) for one, machine in known.items() if not node.directory.is_removed(one))

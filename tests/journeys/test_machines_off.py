@@ -1,0 +1,42 @@
+"""A desk submits while its own node is off, and while every machine that renders is off."""
+
+from __future__ import annotations
+
+from tests.journeys.computers import computers, wait_until
+from tests.support.real_nodes import wait_for
+
+SUBMIT = "mesh submit scene.glb --resolution 48x32 --samples 1 --format png"
+
+
+def test_a_desk_uses_the_farm_whichever_of_them_is_off(tmp_path):
+    with computers(tmp_path, "farm", "desk") as (farm, desk):
+        settings = farm.home / "mesh.toml"
+        settings.write_text(settings.read_text().replace("[listen]", '[site]\npath = "paris"\n[listen]'))
+        farm_node = farm.joins("mesh join --create")
+        desk_node = desk.is_let_in(farm.types("mesh invite"), "--no-render")
+
+        # The desk has no site of its own, and joins that of its neighbour.
+        with farm.client() as client:
+            wait_for(client, lambda status: [node.site for node in status.nodes] == ["paris", "paris"])
+            wait_for(client, lambda status: not any(node.exploring for node in status.nodes))
+        desk.does("mesh leave")
+        desk_node.ended()
+
+        # Without its node, the desk still has the farm render, whether it waits or not.
+        desk.does(f"{SUBMIT} --name first --on farm --detach")
+        said = desk.does(f"{SUBMIT} --name second --after first")
+        assert "joins the mesh with a temporary one" in said
+        assert list(desk.files("renders")) == ["second.0001.png"]
+        with farm.client() as client:
+            assert [(job.name, job.state) for job in client.jobs()] == [("second", "done"), ("first", "done")]
+            wait_for(client, lambda status: status.nodes[1].state == "left")
+
+        # With the farm off, and after a restart of the desk, a job is queued for the farm's renderer.
+        farm.does("mesh leave")
+        farm_node.ended()
+        desk.joins()
+        queued = desk.types(f"{SUBMIT} --name third --on farm --detach")
+        assert "it continues when farm is back" in queued.text
+        collecting = desk.starts(queued.proposed("collect"))
+        farm.joins()
+        wait_until(lambda: "third.0001.png" in desk.files("renders"), collecting.__str__)
