@@ -3,12 +3,12 @@
 # Without them those tests say what they miss.
 set -eu
 missing=
-for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq \
+for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq gcc strace \
     systemd:systemd-analyze dbus:dbus-daemon polkitd:pkaction; do
     command -v "${package#*:}" >/dev/null 2>&1 || missing="$missing ${package%:*}"
 done
 # What the README has people install for Blender, and what a user's systemd needs.
-for package in libpam-systemd libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6; do
+for package in libc6-dev libpam-systemd libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6; do
     dpkg --status "$package" >/dev/null 2>&1 || missing="$missing $package"
 done
 [ -z "$missing" ] && exit 0

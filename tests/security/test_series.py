@@ -35,6 +35,7 @@ class Sent:
     origin: str = "shot"
     scripts: bool = False
     scene: str = "{}"
+    needs: tuple[str, ...] = ("gpu",)
 
 
 def rendered(tmp_path: Path, *jobs: Sent) -> list[tuple[int | None, str]]:
@@ -48,6 +49,7 @@ def rendered(tmp_path: Path, *jobs: Sent) -> list[tuple[int | None, str]]:
                 job((1,)),
                 submitter=sent.user,
                 submitted_ms=sent.time,
+                needs=sent.needs,
                 scene_root=Digest(bytes([sent.time]) * 32),
                 options=pack(options),
                 traits=Blender().traits(options),
@@ -76,8 +78,9 @@ def rendered(tmp_path: Path, *jobs: Sent) -> list[tuple[int | None, str]]:
         (Sent(1), Sent(2, origin="download"), False),
         (Sent(1, scripts=True), Sent(2, scripts=True), False),
         (Sent(1), Sent(2, scene='{"only first": true}'), False),
+        (Sent(1), Sent(2, needs=()), False),
     ],
-    ids=["later", "earlier", "other node", "other user", "other file", "scripts", "refused there"],
+    ids=["later", "earlier", "other node", "other user", "other file", "scripts", "refused there", "no GPU"],
 )
 def test_a_process_goes_on_only_within_its_series(
     tmp_path: Path, first: Sent, second: Sent, shared: bool

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import re
 import subprocess
 from pathlib import Path
 
+from mesh.engines.blender.settings import Options
 from tests.system.test_blender import ENGINE
 
 DEVICES = """
@@ -82,3 +84,32 @@ def test_a_card_on_which_only_workbench_works_offers_no_eevee(blender: Path) -> 
     assert re.findall("^with (.*)", done.stdout, re.MULTILINE) == ["SOFTWARE True", "INTEL False"], (
         done.stderr
     )
+
+
+STROKES = """
+import json, os, sys
+sys.path.append(sys.argv[1])
+import bpy
+from inside.inspect import look
+for add in (lambda: None, lambda: bpy.ops.object.grease_pencil_add(type="STROKE")):
+    bpy.context.scene.render.engine = "CYCLES"
+    add()
+    bpy.ops.wm.save_as_mainfile(filepath=sys.argv[2])
+    print("draws", look(sys.argv[2], json.loads(sys.argv[3]))["draws"], flush=True)
+os._exit(0)
+"""
+
+
+def test_grease_pencil_makes_a_cycles_scene_need_a_graphics_driver(blender: Path, tmp_path: Path) -> None:
+    command = [
+        blender,
+        "-I",
+        "-c",
+        STROKES,
+        ENGINE,
+        tmp_path / "shot.blend",
+        json.dumps(Options().wishes(None)),
+    ]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+
+    assert re.findall("^draws (.*)", done.stdout, re.MULTILINE) == ["False", "True"], done.stderr

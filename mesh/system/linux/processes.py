@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from types import FrameType
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 if TYPE_CHECKING:
     from mesh.system.interface import Redirect
@@ -39,7 +39,7 @@ def start(
     detached: bool = False,
     inherit: Sequence[int] = (),
 ) -> subprocess.Popen[bytes]:
-    popen = partial(
+    popen: partial[subprocess.Popen[Any]] = partial(
         subprocess.Popen,
         command,
         stdin=stdin,

@@ -75,7 +75,8 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,
         "renderers": renderers,
         "undefined": sorted(set(_undefined())),
-        "draws": any(renderer != "CYCLES" for renderer in renderers.values()),
+        "draws": any(renderer != "CYCLES" for renderer in renderers.values())
+        or any(map(_has_grease_pencil, scenes_of(scene))),
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(fluids()),
         "gpu": "gpu" in map(device_of, of_cycles(scene)),
@@ -92,6 +93,11 @@ def _denoises(scene: Any) -> bool:
     return (scene.render.engine == "CYCLES" and scene.cycles.use_denoising) or any(
         node.type == "DENOISE" for node in compositing_nodes(scene)
     )
+
+
+def _has_grease_pencil(scene: Any) -> bool:
+    """Blender draws Grease Pencil objects with the graphics driver, even over a Cycles image."""
+    return any(one.type in ("GPENCIL", "GREASEPENCIL") and not one.hide_render for one in scene.objects)
 
 
 def _undefined() -> Iterator[str]:
