@@ -14,6 +14,7 @@ from mesh.engines.events import EngineDone, EngineFailed
 from mesh.engines.exit_status import describe_exit
 from mesh.engines.host import EngineHost
 from mesh.model.units import Unit
+from mesh.system.linux.system_paths import SYSTEM
 from mesh.wire.effects import Attempt
 from tests.support.engine_lab import Listener, sleeping_job, with_host
 
@@ -55,7 +56,8 @@ def test_a_renderer_has_no_file_open_that_its_starter_or_another_one_has(tmp_pat
     def opened(process: psutil.Process | None) -> set[str]:
         assert process is not None
         files = Path(f"/proc/{process.pid}/fd").iterdir()
-        return {os.readlink(file) for file in files} - {"/dev/null", f"/proc/{process.pid}"}
+        rules = {f"/proc/{process.pid}/task", *(path for path in SYSTEM if path.startswith("/proc/"))}
+        return {os.readlink(file) for file in files} - {"/dev/null", *rules}
 
     async def body(host: EngineHost, listener: Listener) -> None:
         first = await renderer_of(host, listener, 1, tmp_path)

@@ -40,14 +40,16 @@ _SCOPES = 0b11
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """Rights to an open file, or to everything below an open folder.
-
-    The descriptor must stay open. A rule belongs to an inode, and /proc creates a new inode for a path
-    whenever Linux has dropped the old one from its cache.
-    """
+    """Rights to an open file, or to everything below an open folder."""
 
     descriptor: int
     rights: int
+
+    def release(self) -> None:
+        """Close the descriptor, unless it is in /proc. A rule belongs to an inode, and /proc creates a new inode for a
+        path whenever Linux has dropped the old one from its cache."""
+        if os.fstat(self.descriptor).st_dev != os.stat("/proc").st_dev:
+            os.close(self.descriptor)
 
 
 def version() -> int:

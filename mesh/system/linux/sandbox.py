@@ -104,6 +104,8 @@ def _restrict_files(read: list[Path], write: list[Path], thread_rights: int, *, 
         with closing(landlock.Ruleset(allowed, isolate=True)) as ruleset:
             allow_own_process(ruleset, thread_rights)
             ruleset.enforce()
+        for rule in allowed:
+            rule.release()
 
 
 def _drop_capabilities() -> None:
