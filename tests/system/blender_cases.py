@@ -251,7 +251,7 @@ def texture_cache(scene):
     scene.render.resolution_x, scene.frame_end = 264, 1
     scene.render.use_texture_cache = scene.render.use_auto_generate_texture_cache = True
     save()
-    alone(scene)
+    alone(reopen())
     shutil.rmtree("blender_tx")
 
 
