@@ -6,19 +6,21 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.soak import few
+from tests.support.soak import few, only_in_soak
 from tests.system import (
     test_addon,
     test_blender,
+    test_blender_again,
     test_blender_devices,
     test_blender_pieces,
     test_blender_surprises,
 )
 from tests.system.conftest import blender_or_skip
 from tests.system.test_blender import alone, scene
+from tests.system.test_blender_again import job, session, versions
 from tools.harness.system_blender import BETWEEN, NEWEST
 
-__all__ = ["alone", "scene"]
+__all__ = ["alone", "job", "scene", "session", "versions"]
 
 
 @pytest.fixture(scope="module", params=few((NEWEST, *BETWEEN)))
@@ -55,3 +57,10 @@ def test_the_button_brings_the_passes_of_f12(blender: Path, tmp_path: Path) -> N
 
 def test_the_files_of_nodes_are_foreseen(blender: Path, tmp_path: Path) -> None:
     test_blender_surprises.test_the_files_of_nodes_are_foreseen_as_blender_writes_them(blender, tmp_path)
+
+
+@only_in_soak
+def test_an_open_scene_is_reused_without_changing_the_picture(versions, job, session, capsys):
+    test_blender_again.test_after_each_edit_the_picture_is_that_of_a_file_just_opened(
+        versions, job, session, capsys, cut=False
+    )

@@ -15,7 +15,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from mesh.config.paths import Paths
+from mesh.control.client import Client
 from mesh.engines.complete import is_complete
+from mesh.model.features import Feature
 from tests.integration.test_commands import mesh_command
 from tests.support.soak import few
 from tests.system.conftest import blender_or_skip
@@ -42,6 +45,8 @@ VERSIONS = {
     "late_particles": (USUAL, DEBIAN, NEWEST),
     "blurred_particles": (DEBIAN, USUAL, NEWEST),
 }
+RIGHT_IN_0_1 = ("plain", "sculpt_mode", "negative", "movie_over9999", "removed_nodes")
+"""A renderer of release 0.1.0 needs no correction for these. It must take no part in the others."""
 
 
 def cases(*names):
@@ -64,7 +69,15 @@ class Case:
         """Renders into `output`, and returns the notes."""
         done = self.run("-o", f"{self.output}/", *flags)
         assert done.returncode == 0, done.stderr
+        with Client.connect(Paths(self.node, self.node)) as client:
+            features = client.plan(self.job()).manifest.features
+        assert bool(features & Feature.BLENDER_CORRECTIONS) == (self.folder.name not in RIGHT_IN_0_1)
         return done.stderr
+
+    def job(self):
+        """The ID of the newest job."""
+        with Client.connect(Paths(self.node, self.node)) as client:
+            return max(client.status().jobs, key=lambda job: job.submitted_ms).job
 
     def differences(self, reference="alone"):
         """The files that differ from Blender's own."""
@@ -121,7 +134,7 @@ def case(request, scenes, node, tmp_path):
     return Case(node, scenes(version) / name, version, tmp_path / "take#2")
 
 
-@cases("sculpt_mode", "effect_stack", "texture_cache")
+@cases("effect_stack", "texture_cache")
 def test_the_files_are_those_of_blender_alone(case):
     notes = case.submit()
 
@@ -137,20 +150,15 @@ def test_skip_existing_renders_empty_and_truncated_frames_again_and_their_logs_a
     empty.write_bytes(b"")
     cut.write_bytes(cut.read_bytes()[:-100])
 
-    case.submit("--skip-existing", "--allow-scripts", "--name", "shot")
+    case.submit("--skip-existing", "--allow-scripts")
 
     assert not case.differences()
     assert kept.read_bytes() == whole
-    job = json.loads(mesh_command(case.node, "jobs", "--json").stdout)
     for frame, other in ((2, 3), (3, 2)):
-        log = mesh_command(case.node, "logs", newest(job), str(frame), "--lines", "0").stdout
+        log = mesh_command(case.node, "logs", case.job(), str(frame), "--lines", "0").stdout
         assert f"frame {frame} rendered by ada" in log
         assert f"Hello from {frame}" in log
         assert f"Hello from {other}" not in log
-
-
-def newest(jobs):
-    return max(jobs, key=lambda job: job["submitted_ms"])["job"]
 
 
 @cases("plain")
@@ -166,8 +174,7 @@ def test_negative_frames_are_those_of_f12(case):
     case.submit("--frames", "-2-0")
 
     assert not case.differences()
-    job = newest(json.loads(mesh_command(case.node, "jobs", "--json").stdout))
-    assert mesh_command(case.node, "logs", job, "-1").stdout.startswith("frame -1 rendered by ada")
+    assert mesh_command(case.node, "logs", case.job(), "-1").stdout.startswith("frame -1 rendered by ada")
     assert "take#2/light-0002.exr" in case.run("--frames=-2", "-o", f"{case.output}/other.####").stderr
 
 

@@ -61,7 +61,7 @@ def frames_ahead(scene: Any) -> int:
     """Return how many frames after the rendered one its motion blur and motion vectors depend on."""
     blurs = [one for one in (scene.render, scene.eevee) if getattr(one, "use_motion_blur", False)]
     vectors = any(layer.use_pass_vector for layer in scene.view_layers)
-    return max([int(vectors), *(math.ceil(one.motion_blur_shutter) for one in blurs)])
+    return max([int(vectors), *(math.ceil(float(one.motion_blur_shutter)) for one in blurs)])
 
 
 def fluids() -> Iterator[tuple[str, Any]]:
