@@ -22,6 +22,7 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
     syncs, disk                        durability, and the file operations
     records                            the scheduler's durable records
     database, salvage                  SQLite access, and recovery from a damaged file
+    meter                              the bytes, rate and time left of a transfer
     memory_cache                       recently transferred blocks
 
 **Fetching** (a sans-I/O state machine). Start at `fetcher.py`:

@@ -333,15 +333,17 @@ class Fetcher:
             self._ticking = True
             yield SetTimer(GraceTimer(), now + self._config.grace)
 
-    def progress(self) -> tuple[int, int]:
-        """Return the bytes that have arrived and that are still missing, of all scenes that are being fetched.
+    def progress(self) -> tuple[Digest, int, int] | None:
+        """Return the root of the oldest scene that is being fetched, the bytes that have arrived, and those still missing.
 
-        The second number can drop suddenly, when a recipe shows that most of a file is already stored.
+        The last number can drop suddenly, when a recipe shows that most of a file is already stored.
         """
-        scenes = [blob for blob in self._swarm.blobs.values() if blob.wanted and blob.tentative]
-        wanted = (self._swarm.wants[digest].part for blob in scenes for digest in blob.open)
-        missing = chain(wanted, *(blob.backlog for blob in scenes))
-        return sum(blob.received for blob in scenes), sum(part.size for part in missing)
+        for blob in self._swarm.blobs.values():
+            if blob.wanted and blob.tentative:
+                parts = chain((self._swarm.wants[digest].part for digest in blob.open), blob.backlog)
+                if missing := sum(part.size for part in parts):
+                    return blob.root, blob.received, missing
+        return None
 
     def check(self) -> None:
         """The invariants. Raises AssertionError."""

@@ -7,6 +7,7 @@ flushes the store. Each stored file is remembered by its mark, so an interrupted
 from __future__ import annotations
 
 import os
+import stat
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
@@ -60,9 +61,8 @@ class Importer:
         Raises FileChanged if it is modified while it is read, and NotTheSameFile.
         """
         try:
-            # The mark is compared first, because opening something that is not a regular file could block.
             status = os.stat(path)
-            if mark_from(status) != mark:
+            if mark_from(status) != mark or not stat.S_ISREG(status.st_mode):  # opening a pipe would block
                 raise NotTheSameFile(path)
             settled = is_settled(status)
             with open(path, "rb", buffering=0) as file:

@@ -9,6 +9,7 @@ from typing import Protocol
 from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
 from mesh.control.submission import JobWish, Prepared, job_name, submit, submit_when_complete
+from mesh.control.uploads.sending import Progress
 
 
 class JobOrder(Protocol):
@@ -41,7 +42,7 @@ class JobOrder(Protocol):
     def only(self, frames: tuple[int, ...]) -> JobOrder: ...
 
     def send(
-        self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], /
+        self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], progress: Progress, /
     ) -> SubmitReceipt:
         """`submits` is called when there may be a job from then on; `warn` hears what was not known before."""
         ...
@@ -83,9 +84,9 @@ class ReadyOrder:
         return ReadyOrder(replace(self.prepared, plan=replace(self.prepared.plan, frames=frames)))
 
     def send(
-        self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], /
+        self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], progress: Progress, /
     ) -> SubmitReceipt:
-        return submit(client, self.prepared, submits=submits, warn=warn)
+        return submit(client, self.prepared, submits=submits, warn=warn, progress=progress)
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +123,12 @@ class LateOrder:
         return LateOrder(replace(self.job, wish=replace(self.job.wish, frames=frames)))
 
     def send(
-        self, client: Client, submits: Callable[[], None], _warn: Callable[[str], None], /
+        self,
+        client: Client,
+        submits: Callable[[], None],
+        _warn: Callable[[str], None],
+        _progress: Progress,
+        /,
     ) -> SubmitReceipt:
         submits()
         return submit_when_complete(client, self.job)

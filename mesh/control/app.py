@@ -131,7 +131,7 @@ async def _body_of(request: Request, route: Route) -> Any:
         return None
     if route.body is BYTES:
         return _Chunks(request, MAX_BLOB)
-    data = b"".join([chunk async for chunk in _Chunks(request, MAX_JSON)])
+    data = b"".join([chunk async for chunk in _Chunks(request, route.max_body or MAX_JSON)])
     try:
         body = json.loads(data)
         if route.legacy_body and isinstance(body, dict) and "settings" in body and "options" not in body:

@@ -53,6 +53,8 @@ class SubmitRequest:
     traits: Traits = Traits()  # noqa: RUF009 - frozen
     needs: tuple[str, ...] = ()
     terms: JobTerms = JobTerms()  # noqa: RUF009 - frozen
+    scene: Digest | None = None
+    """The `scene` that an upload returned. If it is given, `files` is ignored."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import http.client
 import json
 from collections.abc import Iterator
-from pathlib import Path
 from urllib.parse import urlencode
 
 from mesh.control import errors
@@ -58,6 +57,7 @@ from mesh.control.delivery.client import DeliveryClient
 from mesh.control.jobs.client import JobsClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.terms import JobChange
+from mesh.control.uploads.client import UploadClient
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest
 from mesh.model.site_status import SitesCheck, SitesStatus
@@ -66,7 +66,7 @@ from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
 
-class Client(DeliveryClient, MachineClient, JobsClient, BaseClient):
+class Client(DeliveryClient, MachineClient, JobsClient, UploadClient, BaseClient):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 
     def program(self) -> ProgramInfo:
@@ -178,17 +178,6 @@ class Client(DeliveryClient, MachineClient, JobsClient, BaseClient):
     def known_blobs(self, marks: tuple[str, ...]) -> tuple[StoredBlob | None, ...]:
         """What is stored already of files with these marks."""
         return self._post(KnownBlobs, "/v1/blobs/known", FileMarks(marks)).blobs
-
-    def put_blob(self, file: Path, name: str, mark: str = "") -> StoredBlob:
-        """Store the bytes of `file`, to be known again by `mark`. Raises UnreadableSceneFile, and what the node raises, such as DiskFull."""
-        try:
-            with file.open("rb") as stream:
-                size = file.stat().st_size
-                target = f"/v1/blobs?{urlencode({'name': name, 'mark': mark})}"
-                response = self._request("POST", target, stream, {"Content-Length": str(size)}, LONG_WAIT)
-                return self._read(StoredBlob, response)
-        except OSError as error:
-            raise errors.UnreadableSceneFile(file=file, reason=error.strerror or error) from error
 
     def get_blob(self, blob: Digest, job: str, seconds: float = LONG_WAIT) -> Iterator[bytes]:
         """The bytes of a payload, which may take so many `seconds` to come to this machine's node. Raises DownloadBroken

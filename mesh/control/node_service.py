@@ -31,7 +31,6 @@ from mesh.control.delivery.service import Deliveries
 from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
-from mesh.control.known_files import KnownFiles
 from mesh.control.machines.service import MachineService
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
@@ -40,6 +39,7 @@ from mesh.control.plain_pixels import plain
 from mesh.control.steering import Steering
 from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
+from mesh.control.uploads.service import Uploads
 from mesh.engines.registry import engine
 from mesh.identity.roles import Right
 from mesh.model.features import SUPPORTED, feature_names
@@ -81,7 +81,7 @@ class NodeService:
         self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
         self._opening = Opening(node, self._steering, self.deliveries)
         self._payloads = Payloads(node)
-        self._known = KnownFiles(node.disk.take_up)
+        self.uploads = Uploads(node.disk)
         self.machines = MachineService(node)
         self.administration = Administration(node)
         self.pending = PendingJobs(
@@ -89,7 +89,7 @@ class NodeService:
             node.config.jobs.keep_days,
             Host(
                 lambda job: choose_build(job.engine, job.plan.options, job.plan.needs, mesh_status(node)),
-                node.disk.put_file,
+                self.uploads.store,
                 self._opening.check,
                 self._opening.open,
                 lambda kind, sentence, job: node.event_log.say(kind, sentence, job=job),
@@ -185,14 +185,15 @@ class NodeService:
 
     async def known_files(self, marks: tuple[str, ...]) -> tuple[tuple[Digest, int] | None, ...]:
         """What `put_blob` answered for files with these marks, where all of that is still here."""
-        return await self._known.find(marks)
+        return await self._node.disk.known_files(marks)
 
     async def put_blob(self, chunks: AsyncIterator[bytes], name: str, mark: str = "") -> tuple[Digest, int]:
         """Cut a file's bytes into blocks and store them durably; the format shows in the bytes, so `name`
         is for people only. Returns (root, bytes). Raises DiskFull."""
         del name
         stored = await self._node.disk.put_stream(chunks)
-        self._known.note(mark, stored)
+        if mark:
+            await self._node.disk.remember(mark, stored)
         return stored
 
     async def get_blob(self, root: Digest, job: JobId, seconds: float) -> AsyncIterator[bytes]:

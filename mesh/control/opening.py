@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from mesh.blocks.tree import TreeEntry
+from mesh.blocks.tree import FILES_MAX_RELEASED, TreeEntry, check_limits
 from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.delivery.service import Deliveries
 from mesh.control.steering import BadTerms, Steering
@@ -12,6 +12,7 @@ from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
 from mesh.engines.registry import engines
 from mesh.model.extensible import features_of
+from mesh.model.features import Feature
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
@@ -39,14 +40,19 @@ class Opening:
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         node = self._node
         policy = self.check(request)
-        if request.entry not in (file.path for file in request.files):
+        scene_root = request.scene
+        if scene_root is None:
+            entries = tuple(TreeEntry(file.path, file.blob, file.size) for file in request.files)
+        else:
+            entries = await node.disk.tree(scene_root)
+        if request.entry not in (file.path for file in entries):
             raise NotOfScene(name=request.entry)
-        entries = tuple(TreeEntry(file.path, file.blob, file.size) for file in request.files)
-        scene_root = await node.disk.put_tree(entries)
+        check_limits(len(entries), sum(file.size for file in entries))
+        scene_root = scene_root or await node.disk.put_tree(entries)
         # What is not of a job yet may have been evicted, for its own last files even.
         if not await node.disk.whole(scene_root):
             raise SceneNotKept(
-                size=sum(file.size for file in request.files) / 1e6,
+                size=sum(file.size for file in entries) / 1e6,
                 folder=node.disk.store.folder,
                 room=node.disk.room() / 1e6,
             )
@@ -64,7 +70,8 @@ class Opening:
             traits=request.traits,
             needs=request.needs,
         )
-        manifest = replace(manifest, features=features_of((manifest, policy, _options(request))))
+        many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
+        manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
         try:
             job = job_id(manifest)
         except Unencodable as error:

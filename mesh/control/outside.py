@@ -7,7 +7,8 @@ By itself it takes what lies in its project (`Plan.project`), what is installed 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import cache
 from pathlib import Path
 
 from mesh.config.paths import Paths
@@ -39,11 +40,8 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
     scene = Path(os.path.abspath(files[0].local))
     project = project or project_of(scene)
     places = [_real(project), *map(_real, (*locations.SHARED_FOLDERS, *libraries))]
-    outside = {
-        file: real
-        for file in files[1:]
-        if not any(_holds(place, real := _real(file.local)) for place in places)
-    }
+    is_inside = _inside(places)
+    outside = {file: _real(file.local) for file in files[1:] if not is_inside(file.local)}
     if outside:
         raise (NoProject if project == scene else FilesOutside)(
             file=scene.name,
@@ -53,6 +51,23 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
             names=listed([_told(file, real) for file, real in outside.items()]),
             always=_for_always(outside.values(), scene),
         )
+
+
+def _inside(places: Sequence[Path]) -> Callable[[str | Path], bool]:
+    """Return a test for whether one of `places` holds a file. It resolves each folder once, because that is slow."""
+
+    @cache
+    def holds(path: str) -> bool:
+        real = _real(path)
+        return any(_holds(place, real) for place in places)
+
+    def is_inside(file: str | Path) -> bool:
+        folder, name = os.path.split(file)
+        return (not name.startswith(".") and holds(folder) and not os.path.islink(file)) or holds(
+            os.fspath(file)
+        )
+
+    return is_inside
 
 
 def _real(path: str | Path) -> Path:

@@ -9,28 +9,29 @@ from __future__ import annotations
 import logging
 import os
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import trio
 
 from mesh.config.settings import NodeConfig
-from mesh.control.bodies import FramePage, JobDetail, PendingRequest, ResultPage, SceneFile, SubmitRequest
+from mesh.control.bodies import FramePage, JobDetail, PendingRequest, ResultPage, SubmitRequest
 from mesh.control.legacy.settings import read_options
 from mesh.control.pending_shelf import PendingRecord, PendingShelf
 from mesh.control.submission import JobWish, Prepared, prepare
+from mesh.control.uploads.sending import StoredScene
 from mesh.engines.contract import Wish
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames
-from mesh.model.ids import DIGEST_SIZE, Digest, JobId, short
+from mesh.model.ids import DIGEST_SIZE, JobId, short
 from mesh.model.status import FrameStatus, JobState, JobStatus
 from mesh.node.errors import JobHasEnded
 from mesh.scenes.arrival import SETTLE_SECONDS, Arrival
-from mesh.scenes.pack import SceneNames
+from mesh.scenes.pack import SceneFile, SceneNames
 
 logger = logging.getLogger(__name__)
 
@@ -66,8 +67,8 @@ class Host:
 
     choose: Callable[[Prepared], str]
     """The build that is to render it. Raises NoBuild."""
-    put_file: Callable[[Path], Awaitable[tuple[Digest, int]]]
-    """Raises DiskFull, OSError."""
+    store: Callable[[Sequence[SceneFile]], Awaitable[StoredScene]]
+    """Stores the files of a scene. Raises DiskFault, FileChanged, UnreadableSceneFile."""
     check: Callable[[SubmitRequest], object]
     """Raises what is wrong with a request, beside its files."""
     submit: Callable[[SubmitRequest, int], Awaitable[JobId]]
@@ -266,18 +267,13 @@ class PendingJobs:
         build = self._host.choose(prepared)
         submitted_by = record.request.submitter
         self._host.check(prepared.request((), build, submitted_by))
-        files = []
-        for file in prepared.files:
-            root, size = await self._host.put_file(file.local)
-            files.append(SceneFile(file.tree_path, root, size))
+        stored = await self._host.store(prepared.files)
         lacking, now = await look()
         if lacking or now != marks:
             return lacking or "its files have stopped changing"
         if not self._waits(job):
             return ""  # cancelled meanwhile
-        started = await self._host.submit(
-            prepared.request(tuple(files), build, submitted_by), record.submitted_ms
-        )
+        started = await self._host.submit(prepared.request(stored, build, submitted_by), record.submitted_ms)
         self._keep(replace(record, started=started, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
         self._host.say(

@@ -40,3 +40,5 @@ class Route:
     """The body's form in release b57ee70, which has `settings` in place of `options`."""
     media_type: str = ""
     """If set, the handler returns text of this type instead of a dataclass."""
+    max_body: int = 0
+    """The size limit of its JSON body, if that is not the usual one."""

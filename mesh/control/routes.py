@@ -41,6 +41,7 @@ from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitR
 from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.terms import JobChange
+from mesh.control.uploads.routes import UPLOAD_ROUTES
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import EventStatus, JobState, JobStatus, MeshStatus, NodeStatus
 
@@ -244,6 +245,7 @@ ROUTES: tuple[Route, ...] = (
         KnownBlobs,
         body=FileMarks,
     ),
+    *UPLOAD_ROUTES,
     Route(
         "get_blob",
         "GET",

@@ -29,6 +29,7 @@ from mesh.control.delivery.interface import DeliveryControl
 from mesh.control.jobs.bodies import DeletedJobs, RerenderReceipt, Resubmission, ResubmitRequest
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.terms import JobChange
+from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.site_status import SitesCheck, SitesStatus
@@ -181,6 +182,9 @@ class MeshService(Protocol):
 
     @property
     def job_operations(self) -> JobOperations: ...
+
+    @property
+    def uploads(self) -> UploadService: ...
 
     @property
     def machines(self) -> MachineControl: ...

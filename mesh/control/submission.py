@@ -13,10 +13,10 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from mesh.control.bodies import CheckRequest, PendingRequest, SceneFile, SubmitReceipt, SubmitRequest
+from mesh.blocks.tree import check_limits
+from mesh.control.bodies import CheckRequest, PendingRequest, SubmitReceipt, SubmitRequest
 from mesh.control.choosing import this_user
 from mesh.control.client import Client
-from mesh.control.known_files import mark_of
 from mesh.control.legacy.settings import to_settings
 from mesh.control.legacy.wishes import (
     COMPUTED_SKY,  # noqa: F401 - public in b57ee70
@@ -26,6 +26,7 @@ from mesh.control.legacy.wishes import (
 )
 from mesh.control.outside import check_outside
 from mesh.control.terms import JobTerms
+from mesh.control.uploads.sending import Progress, StoredScene, store_scene
 from mesh.engines import contract
 from mesh.engines.contract import Engine, NoBuild, Plan
 from mesh.engines.options import pack
@@ -94,13 +95,14 @@ class Prepared:
         """The options and image size of a job for the built-in renderer, as release b57ee70 had them."""
         return to_settings(self.plan.options, self.plan.picture)
 
-    def request(self, files: tuple[SceneFile, ...], build: str, submitted_by: str) -> SubmitRequest:
+    def request(self, files: StoredScene, build: str, submitted_by: str) -> SubmitRequest:
         """The request to send once the node has the files."""
         plan = self.plan
         return SubmitRequest(
             name=self.name,
             submitter=submitted_by,
-            files=files,
+            files=() if isinstance(files, bytes) else files,
+            scene=files if isinstance(files, bytes) else None,
             entry=self.files[0].tree_path,
             frames=plan.frames,
             picture=picture_for(self.engine, plan.options, plan.picture, build),
@@ -175,8 +177,10 @@ def prepare(job: JobWish) -> Prepared:
             mistakes.add(problem)
         found = gather(scene, names_of(plan))
         files = found.files
+        check_limits(len(files), found.size)
         if not job.allow_outside:
-            by_scene = [file for file in files if file.tree_path not in found.extras or file is files[0]]
+            extras = set(found.extras)
+            by_scene = [file for file in files if file.tree_path not in extras or file is files[0]]
             check_outside(by_scene, plan.project, job.libraries)
         plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
     mistakes.tell()
@@ -281,24 +285,19 @@ def submit(
     sent: Callable[[int], None] = lambda _bytes: None,
     submits: Callable[[], None] = lambda: None,
     warn: Callable[[str], None] = lambda _warning: None,
+    progress: Progress = lambda _transfer: None,
 ) -> SubmitReceipt:
     """Uploads the files that the node does not have yet, then submits the job.
 
     `sent` is called with the size of each file, `submits` just before the job may come to exist, and `warn` with each
-    warning about the chosen build. Raises NoBuild, UnreadableSceneFile and the node's errors, such as DiskFull.
+    warning about the chosen build. `progress` is called about twice a second while files are stored.
+    Raises NoBuild, UnreadableSceneFile, FileChanged and the node's errors, such as DiskFull.
     """
     client.check(CheckRequest(prepared.terms))
     build, mesh = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
     for warning in prepared.warnings_of(build, mesh):
         warn(warning)
-    files: list[SceneFile] = []
-    marks = tuple(mark_of(file.local) for file in prepared.files)
-    known = client.known_blobs(marks)
-    for file, mark, there in zip(prepared.files, marks, known, strict=True):
-        stored = there or client.put_blob(file.local, file.tree_path, mark)
-        files.append(SceneFile(file.tree_path, stored.blob, stored.size))
-        sent(stored.size)
-    request = prepared.request(tuple(files), build, submitter())
+    request = prepared.request(store_scene(client, prepared.files, sent, progress), build, submitter())
     submits()
     return client.submit(request)
 

@@ -43,6 +43,8 @@ class Feature(IntEnum):
     """The node knows which frames of a job are delivered, and how long the job took. No job needs this."""
     JOURNAL = 1 << 9
     """The node replicates alerts and history (`mesh/journal`), and answers `mesh doctor`. No job needs this."""
+    MANY_FILES = 1 << 10
+    """The node reads scenes of more than 100,000 files."""
 
 
 SUPPORTED: int = sum(Feature)

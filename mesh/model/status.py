@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.transfer import TransferStatus
 from mesh.model.words import duration
 
 
@@ -125,6 +126,8 @@ class NodeStatus:
     """When the hold ends by itself, or 0."""
     memory_bytes: int = 0
     """The memory that it offers to renderers."""
+    transfer: TransferStatus | None = None
+    """The scene that it is storing, fetching or unpacking, if that takes more than a moment."""
 
     @property
     def builds(self) -> tuple[tuple[str, str, frozenset[str]], ...]:
@@ -262,6 +265,8 @@ class JobStatus:
     """The file name pattern of the frames. Only the submitting machine knows it."""
     unlisted: bool = False
     """Lists for people leave the job out once it is done or cancelled. The add-on submits single frames this way."""
+    preparing: str = ""
+    """Until the first result: the progress of the node that will have the scene first, in words."""
 
     LEGACY_FIELDS = ("relieved",)
 

@@ -72,6 +72,22 @@ class Activity:
     fraction: Byte
 
 
+SCENE_PREFIX = 4
+"""The bytes of a scene's root by which a transfer names it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Transfer:
+    """The progress of storing, fetching or unpacking a scene, in bytes and bytes per second."""
+
+    stage: Byte
+    """A position in `TRANSFER_STAGES`, or a later release's stage."""
+    scene: Annotated[bytes, AtMost(SCENE_PREFIX)]
+    done: Count
+    total: Count
+    rate: Count
+
+
 @dataclass(frozen=True, slots=True)
 class Meta:
     """What a node offers and does. Rumoured to everyone, so small; where it outgrows a datagram, the
@@ -124,6 +140,7 @@ class Meta:
     """A bit for each `AlertEvent` that it sends notifications about."""
     notify_group: Annotated[int, Range(0, 2**32 - 1)] = added(0)
     """A hash of `group` under `[notify]`."""
+    transfer: Transfer | None = added(None)
 
 
 @dataclass(frozen=True, slots=True)

@@ -94,6 +94,7 @@ def test_the_mesh_is_told_in_a_line() -> None:
     [
         ({"done": 3}, "3 of 24 frames, 1:35 left"),
         ({"done": 0, "total": 1}, "rendering"),
+        ({"done": 0, "preparing": "ada is fetching the scene: 1 MB"}, "ada is fetching the scene: 1 MB"),
         ({"waiting": "no node has the tag gpu"}, "no node has the tag gpu"),
         ({"state": JobState.PAUSED, "waiting": "go on with: mesh resume 7f3a"}, "paused"),
     ],

@@ -440,5 +440,6 @@ def test_a_large_scene_is_scheduled_a_few_blocks_at_a_time_and_reports_its_progr
     assert world.ended == [BlobReady(root)]
     assert world.shelf == full
     assert set(world.saves.values()) == {1}
-    assert {(0, size), (size, 0)} < seen
-    assert {received + missing for received, missing in seen} == {0, size}
+    assert {None, (root, 0, size)} < seen
+    assert {received + missing for _, received, missing in seen - {None}} == {size}
+    assert max(received for _, received, _ in seen - {None}) > 0.9 * size

@@ -50,7 +50,7 @@ def test_only_files_that_have_changed_are_sent_again(
     mesh(*again)
     mesh(*again)  # they are too new for a change within the same moment to show
     assert node.blob_names == 2 * ["triangle.gltf", "triangle.bin"]
-    monkeypatch.setattr("mesh.control.known_files.SETTLED_SECONDS", 0.0)
+    monkeypatch.setattr("mesh.blocks.marks.SETTLED_SECONDS", 0.0)
     node.blob_names.clear()
     mesh(*again)
     mesh(*again)

@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from mesh.blocks.errors import DiskFull
-from mesh.control.bodies import FramePage, PendingRequest, SubmitRequest
+from mesh.control.bodies import FramePage, PendingRequest, SceneFile, SubmitRequest
 from mesh.control.pending import Host, NotBegun, NothingToFollow, Pauses, PendingJobs
 from mesh.control.terms import JobTerms
 from mesh.engines.builtin.settings import Options
@@ -52,13 +52,16 @@ class Node:
     def host(self) -> Host:
         return Host(
             lambda _prepared: "builtin-1",
-            self.put_file,
+            self.store,
             self.check,
             self.submit,
             self.say,
             self.touch,
             self.warned.append,
         )
+
+    async def store(self, files) -> tuple[SceneFile, ...]:
+        return tuple([SceneFile(file.tree_path, *await self.put_file(file.local)) for file in files])
 
     async def put_file(self, path: Path) -> tuple[Digest, int]:
         self.stored.append(path.name)

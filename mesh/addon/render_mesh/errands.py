@@ -179,7 +179,7 @@ class Sending(Errand):
         if line.startswith("Note: "):
             self.notes.append(for_blender(line[len("Note: ") :]))
         elif not self.job:
-            self.stage = line.rstrip(".").lower()
+            self.stage = line[:1].lower() + line[1:].rstrip(".")
 
     def _look(self, job):
         self.stage, self.fraction = at_words(job), job["fraction"]

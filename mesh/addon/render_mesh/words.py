@@ -87,6 +87,8 @@ def at_words(job):
     """What a job is at, and how long it takes."""
     if job["waiting"] and job["state"] != "paused":  # that sentence names a command, and here is a button
         return job["waiting"]
+    if job.get("preparing"):  # nodes of 0.1.0 do not report it
+        return job["preparing"]
     if job["state"] != "running":
         return job["state"]
     done = f"{job['frames_done']} of {job['frames_total']} frames" if job["frames_total"] > 1 else "rendering"

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 import click
 
 from mesh.cli.collect import nothing_to_write
-from mesh.cli.common import telling
 from mesh.cli.orders import JobOrder
 from mesh.cli.printed import collect_command
 from mesh.cli.solo import any_node, for_commands, is_farm_member
@@ -15,6 +14,7 @@ from mesh.cli.submitting.command import note_submitting
 from mesh.cli.submitting.farm import find_farm, hand_over
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.planning import PlannedJob
+from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
 from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
@@ -106,8 +106,8 @@ def _report_left(planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags
 
 def _send(order: JobOrder, client: Client) -> SubmitReceipt:
     warnings: list[str] = []
-    with telling("Storing the scene on this machine's node."):
-        receipt = order.send(client, note_submitting, warnings.append)
+    with storing_progress() as progress:
+        receipt = order.send(client, note_submitting, warnings.append, progress)
     for warning in warnings:
         click.echo(f"Note: {warning}", err=True)
     return receipt

@@ -82,9 +82,12 @@ class Announcer:
         in_office = bool(membership.offices())
         root_key = has_root_key(self._credentials.identity.folder)
         round_trip = self._core.reach.round_trip
-        if self._presence.refresh(
+        before = self._presence.transfer
+        self._presence.transfer = self._stores.disk.transfers.current(self._core.fetcher.progress())
+        changed = self._presence.refresh(
             mine, self._stage(busy=bool(mine)), round_trip, in_office=in_office, root_key=root_key
-        ):
+        )
+        if changed or self._presence.transfer != before:
             self._tell_others()
             self._revision.bump()
 

@@ -21,7 +21,7 @@ from mesh.sched import events as sched
 from mesh.sched.view_types import ActivityView
 from mesh.sites.events import NOWHERE, ReachChanged
 from mesh.system import resources, sandbox
-from mesh.wire.gossip import Activity, Meta, handle_of
+from mesh.wire.gossip import Activity, Meta, Transfer, handle_of
 
 MAX_ACTIVITIES = 4
 
@@ -33,6 +33,7 @@ class NodeMetadata:
         self.configure(config)
         self.offer(engines)
         self.hold = HoldChanged()
+        self.transfer: Transfer | None = None
         self._fitness = RelayFitness(config.site.relay)
         self._reach = ReachChanged(config.site.path, NOWHERE, ())
         self._confined = replace(sandbox.confinement(), wrapped=sandbox.can_wrap()).to_byte()
@@ -148,4 +149,5 @@ class NodeMetadata:
             cloud_pool=config.site.cloud.pool,
             hold=self.hold.hold.value,
             hold_until_ms=self.hold.until_ms,
+            transfer=self.transfer,
         )

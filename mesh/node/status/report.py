@@ -27,9 +27,11 @@ from mesh.model.status import (
     ShareStatus,
     Stage,
 )
+from mesh.model.transfer import TransferStatus
 from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
+from mesh.node.status import transfers
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.trust.convictions import case
@@ -58,7 +60,8 @@ def mesh_status(node: Node) -> MeshStatus:
     views = {job: view for job in known.jobs() if (view := known.job(job)) is not None}
     told = reasons(node, views.get)
     usage = node.disk.store.usage()
-    jobs = tuple(job_status(node, view, told) for view in views.values())
+    scenes = transfers.SceneTransfers(node.core.membership.members())
+    jobs = tuple(job_status(node, view, told, scenes) for view in views.values())
     return MeshStatus(
         mesh=short(node.identity.fingerprint),
         name=node.identity.mesh_name,
@@ -98,6 +101,7 @@ def node_statuses(node: Node) -> tuple[NodeStatus, ...]:
 def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeStatus:
     meta = member.meta
     here = member.state in (NodeState.ALIVE, NodeState.SUSPECT)
+    transfer = transfers.status_of(meta.transfer) if here else None
     return NodeStatus(
         node=member.node.hex(),
         short=short(member.node),
@@ -117,7 +121,8 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
         buckets_done=meta.buckets_done,
         distrusted=verdicts(node, member.node),
         exclusive=meta.exclusive,
-        preparing=_PREPARING.get(meta.stage, "getting ready") if here else "",
+        preparing=_preparing(meta.stage, transfer, busy=bool(doing)) if here else "",
+        transfer=transfer,
         exploring=here and meta.stage == Stage.EXPLORING,
         offers=tuple(" ".join(engine.offers) for engine in meta.engines),
         key_trouble=(node.local_member.damage if member.node == node.me else "")
@@ -133,6 +138,12 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
         hold_until_ms=meta.hold_until_ms,
         memory_bytes=meta.memory << 20,
     )
+
+
+def _preparing(stage: int, transfer: TransferStatus | None, *, busy: bool) -> str:
+    if transfer and (stage in (Stage.FETCHING, Stage.OPENING) or (stage == Stage.READY and not busy)):
+        return transfers.describe(transfer)
+    return _PREPARING.get(stage, "getting ready")
 
 
 def _address(node: Node, member: Member) -> Address:
@@ -214,11 +225,18 @@ def _stays_here(node: Node, view: JobView) -> bool:
     return bool(able) and all(map(node.routing.is_closed, able))
 
 
-def job_status(node: Node, view: JobView, told: WaitReasons | None = None) -> JobStatus:
+def job_status(
+    node: Node, view: JobView, told: WaitReasons | None = None, scenes: transfers.SceneTransfers | None = None
+) -> JobStatus:
     manifest, picture = view.manifest, view.manifest.picture
     under_way = sum(activity.fraction * activity.unit.size for activity in view.activities)
     told = told or reasons(node)
     waiting = told.why(view)
+    preparing = ""
+    if view.state in (JobState.WAITING, JobState.RUNNING) and not view.buckets_done and not under_way:
+        preparing = (scenes or transfers.SceneTransfers(node.core.membership.members())).text(
+            manifest.scene_root
+        )
     return JobStatus(
         job=view.job.hex(),
         short=short(view.job),
@@ -285,6 +303,7 @@ def job_status(node: Node, view: JobView, told: WaitReasons | None = None) -> Jo
         delivered_ms=view.delivery.unix_ms if view.delivery.state is DeliveryState.DELIVERED else 0,
         delivery_waiting=told.why_undelivered(view),
         unlisted=view.unlisted,
+        preparing=preparing,
     )
 
 

@@ -166,10 +166,6 @@ class NodeDisk:
             self._hear(error)
             self._answer(blocks.LocalFailed(effect.root, str(error)))
         else:
-            if not missing:
-                self.transfers.fetch_ended(effect.root)
-            elif missing[0].place is not None:
-                self.transfers.fetch_began(effect.root)
             self._answer(blocks.LocalAnswer(effect.root, missing))
 
     # --- audits ---------------------------------------------------------------------------------------
@@ -233,13 +229,6 @@ class NodeDisk:
         """Return whether a blob, or a scene with all its files, is complete here. Raises BadRecipe or
         BadTree."""
         return not await trio.to_thread.run_sync(self.store.missing, root, limiter=self._limiter)
-
-    async def take_up(self, root: Digest) -> bool:
-        """Return whether a blob is complete here, and if so mark it as just stored."""
-        try:
-            return await trio.to_thread.run_sync(self.store.take_up, root, limiter=self._limiter)
-        except BadRecipe:
-            return False
 
     async def remember(self, mark: str, stored: Stored) -> None:
         """Record which blob the file with this mark has become. Raises DiskFault."""

@@ -17,6 +17,7 @@ import trio
 from mesh.blocks.errors import DiskFault, NoRoomToStore
 from mesh.blocks.file_index import Stored
 from mesh.blocks.importing import Importer, NotTheSameFile
+from mesh.blocks.meter import Meter
 from mesh.blocks.recipe import BLOCK_MAX
 from mesh.blocks.tree import TreeEntry, check_limits, check_paths
 from mesh.errors import MeshError
@@ -24,7 +25,6 @@ from mesh.model.ids import Digest
 from mesh.model.transfer import STORING
 from mesh.model.words import size
 from mesh.node.storage.disk import NodeDisk
-from mesh.node.storage.transfers import Meter
 from mesh.node.storage.upkeep import SYNC_SECONDS
 
 READERS = 2

@@ -1,0 +1,37 @@
+"""Converts the progress of a transfer between its gossiped form and the status that clients see."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from mesh.gossip.events import Member
+from mesh.model.status import NodeState
+from mesh.model.transfer import TRANSFER_STAGES, TransferStatus
+from mesh.wire.gossip import SCENE_PREFIX, Transfer
+
+
+def status_of(transfer: Transfer | None) -> TransferStatus | None:
+    """Returns None for a stage of a later release."""
+    if transfer is None or transfer.stage >= len(TRANSFER_STAGES):
+        return None
+    return TransferStatus.of(TRANSFER_STAGES[transfer.stage], transfer.done, transfer.total, transfer.rate)
+
+
+def describe(transfer: TransferStatus) -> str:
+    return f"{transfer.stage} the scene: {transfer.text}"
+
+
+class SceneTransfers:
+    """Finds, for each scene, the node that will have it first."""
+
+    def __init__(self, members: Iterable[Member]) -> None:
+        self._first: dict[bytes, tuple[float, str]] = {}
+        for member in members:
+            transfer = member.meta.transfer
+            if transfer and member.state is NodeState.ALIVE and (status := status_of(transfer)):
+                left = float("inf") if status.seconds_left is None else status.seconds_left
+                found = left, f"{member.name} is {describe(status)}"
+                self._first[transfer.scene] = min(found, self._first.get(transfer.scene, found))
+
+    def text(self, scene: bytes) -> str:
+        return self._first.get(scene[:SCENE_PREFIX], (0.0, ""))[1]
