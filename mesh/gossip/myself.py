@@ -39,8 +39,12 @@ class Myself:
         return self._table.own
 
     def update(self, meta: Meta, now: float) -> None:
-        """Tells new metadata, once it is time to."""
-        if self._publisher.update(meta):
+        """Publish new metadata at the next turn. A changed hold does not wait, because other nodes plan by it."""
+        if not self._publisher.update(meta):
+            return
+        if meta.hold != self.known.claim.meta.hold:
+            self._soon(now)
+        else:
             self.tell_again(now)
 
     def cut_off(self, marks: tuple[bytes, ...], now: float) -> None:
@@ -58,7 +62,8 @@ class Myself:
             self._outbox.timer(Clock.PUBLISH, self._publisher.next_time(now, self._table.live))
 
     def publish(self, now: float) -> None:
-        self._own(self._publisher.renew(now), now)
+        if not self.leaving:  # a timer from before the goodbye must not take it back
+            self._own(self._publisher.renew(now), now)
 
     def refute(self, now: float) -> None:
         """Somebody takes us for dead: say otherwise, louder than before."""

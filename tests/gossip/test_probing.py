@@ -387,6 +387,22 @@ def test_a_goodbye_is_told_around_and_then_we_are_gone() -> None:
     assert bench.effects == []
 
 
+def test_a_change_just_before_a_goodbye_does_not_take_it_back() -> None:
+    bench = lab(3, start=True)
+    bench.tell(UpdateMeta(Meta(load=9)))
+    bench.tell(Leave())
+    goodbye = bench.machine.record
+    bench.until(2.0)
+    assert bench.machine.record == goodbye
+
+
+def test_a_hold_is_published_at_once() -> None:
+    bench = lab(3, start=True)
+    bench.until(1.0)
+    bench.tell(UpdateMeta(Meta(hold=1)))
+    assert bench.machine.view(node(0)).meta.hold == 1
+
+
 def test_who_said_goodbye_is_neither_suspected_nor_remembered_for_ever() -> None:
     bench = lab(4, start=True)
     bench.hear(record_of(1, 1, left=True))

@@ -3,12 +3,11 @@
 import json
 from datetime import datetime, timedelta
 
-import psutil
-
 from mesh.engines.registry import TEST_ENGINES
 from mesh.model.status import JobState, NodeState
 from tests.journeys.computers import CTRL_C, computers, wait_until
 from tests.support.real_nodes import wait_for
+from tests.support.renderers import renderers_of, wait_for_end
 
 ENDLESS = "mesh submit scene.glb --engine sleep --milliseconds 9000000 --frames 1 --name endless --detach"
 
@@ -29,18 +28,18 @@ def test_an_admin_drains_configures_restarts_and_stops_another_machine(tmp_path,
         terminal = grace.is_let_in(ada.types("mesh invite"), "--tags desk")
         with ada.client() as admin:
             with grace.client() as client:
-                process = psutil.Process(client.program().pid)
+                pid = client.program().pid
             until(admin, "grace", lambda node: node.engines)
             ada.does(ENDLESS)
-            until(admin, "grace", lambda node: node.activities and not node.preparing)
-            assert process.children()
+            until(admin, "grace", lambda node: node.activities)
+            renderers = renderers_of(pid)
 
             # A drain leaves the current frame alone. Its user can still take the machine back at once.
             drained = ada.types("mesh machine drain --tag desk")
             assert "grace is drained after its current frame" in drained.text
             assert until(admin, "grace", lambda node: node.hold == "drained").activities
             assert "until you run `mesh free`" in grace.does("mesh busy")
-            wait_until(lambda: not process.children(), lambda: f"renderers remain: {process.children()}")
+            wait_for_end(renderers)
             waiting = (
                 wait_for(admin, lambda status: "grace is busy" in status.jobs[0].waiting).jobs[0].waiting
             )

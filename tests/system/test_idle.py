@@ -6,7 +6,6 @@ import sys
 import time
 from contextlib import closing, contextmanager
 
-import psutil
 import pytest
 from Xlib import X
 from Xlib.display import Display
@@ -14,8 +13,9 @@ from Xlib.ext import xtest
 
 from mesh.engines.registry import TEST_ENGINES
 from mesh.system.linux import user_input
-from tests.journeys.computers import computers, wait_until
+from tests.journeys.computers import computers
 from tests.support.real_nodes import wait_for
+from tests.support.renderers import renderers_of, wait_for_end
 from tests.system.desktop_stand_ins import bus
 
 
@@ -134,13 +134,11 @@ def test_a_node_renders_only_while_nobody_moves_the_mouse_and_outlives_the_x_ser
             ada.joins("mesh join --create")
             ada.does("mesh submit scene.glb --engine sleep --milliseconds 9000000 --frames 1 --detach")
             with ada.client() as client:
-                node = psutil.Process(client.program().pid)
-                wait_for(client, lambda status: status.nodes[0].activities and not status.nodes[0].preparing)
-                renderers = node.children(recursive=True)
+                renderers = renderers_of(client.program().pid)
                 move_mouse(display)
                 status = wait_for(client, lambda status: status.nodes[0].hold == "in-use")
                 assert "ada is in use until idle again" in status.jobs[0].waiting
-                wait_until(lambda: not any(one.is_running() for one in renderers), lambda: str(renderers))
+                wait_for_end(renderers)
         with ada.client() as client:
             status = wait_for(client, lambda status: status.nodes[0].activities)
             assert not status.jobs[0].failures

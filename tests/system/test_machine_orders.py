@@ -9,11 +9,13 @@ import psutil
 import pytest
 
 from mesh.control.machines.bodies import MachineRequest, MachineSettings, OrderOutcome, SetMachinesRequest
+from mesh.engines.registry import TEST_ENGINES
 from mesh.model.status import NodeState
 from mesh.node.orders.wake import PORT
 from tests.integration.test_commands import mesh_command
 from tests.journeys.computers import wait_until
 from tests.support.real_nodes import PATIENCE, is_done, wait_for
+from tests.support.renderers import renderers_of, wait_for_end
 from tests.system.test_addon import addon, press
 from tools.harness.namespaces import Network
 from tools.harness.processes import LOOPBACK, running_mesh, start_node, wait_for_members
@@ -54,6 +56,11 @@ def ada(tmp_path_factory):
         yield nodes["ada"]
 
 
+@pytest.fixture(autouse=True)
+def sleep_engine(monkeypatch):
+    monkeypatch.setenv(TEST_ENGINES, "1")
+
+
 def submit(node, scene, *options):
     scene.write_text("nothing")
     done = mesh_command(node.home, "submit", str(scene), "--engine", "sleep", "--detach", *options)
@@ -63,21 +70,18 @@ def submit(node, scene, *options):
 
 
 def test_a_memory_limit_restarts_the_renderer_with_that_limit(ada, tmp_path):
-    def limits():
-        found = psutil.Process(ada.process.pid).children(recursive=True)
-        return {one.rlimit(psutil.RLIMIT_DATA)[1] for one in found}
-
     with ada.connect() as client:
         job = submit(ada, tmp_path / "endless.txt", "--milliseconds", "9000000")
-        wait_for(client, lambda status: status.nodes[0].activities and not status.nodes[0].preparing)
-        before = psutil.Process(ada.process.pid).children(recursive=True)
+        before = renderers_of(ada.process.pid)
         client.set_machines(
             SetMachinesRequest(("local",), now=True, settings=MachineSettings(memory="3 GiB"))
         )
-        wait_until(lambda: not any(one.is_running() for one in before), lambda: str(before))
-        status = wait_for(client, lambda status: status.nodes[0].activities and not status.nodes[0].preparing)
-        assert 3 << 30 in limits()
-        assert not status.jobs[0].failures
+        wait_for_end(before)
+        wait_until(
+            lambda: 3 << 30 in [one.rlimit(psutil.RLIMIT_DATA)[1] for one in renderers_of(ada.process.pid)],
+            lambda: "no renderer has the limit",
+        )
+        assert not client.job(job).failures
         assert mesh_command(ada.home, "cancel", job).returncode == 0
 
 

@@ -85,5 +85,12 @@ MUTANTS = (
         "allowed",
         f"{_UNIT} is_obeyed",
     ),
+    Mutant(
+        "goodbye-taken-back",
+        "gossip/myself",
+        "if not self.leaving:  # a timer",
+        "if True:  # a timer",
+        "tests/gossip/test_probing.py -k take_it_back",
+    ),
     Mutant("orders-pile-up", "orders/book", "*replaced[:MAX_HISTORY]", "*replaced", f"{_UNIT} years"),
 )
