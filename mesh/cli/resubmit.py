@@ -5,9 +5,10 @@ from __future__ import annotations
 import click
 
 from mesh.cli.common import connect, json_option, print_json
-from mesh.cli.completers import complete_jobs
+from mesh.cli.completers import complete_jobs, complete_nodes, list_of
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.printed import collect_command
+from mesh.cli.terms import NameList
 from mesh.control.submission import submitter
 from mesh.engines.protocol import Existing
 from mesh.model.look import Look
@@ -56,8 +57,15 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
 @click.option(
     "--frames", required=True, metavar="SET|all", help="The frames to render again, such as 5-7 or 12,40."
 )
+@click.option(
+    "--exclude",
+    type=NameList("NODE,..."),
+    default=(),
+    shell_complete=list_of(complete_nodes),
+    help="Keep these nodes off the job from now on, such as the one that spoiled the frames.",
+)
 @json_option
-def rerender(job: str, frames: str, as_json: bool) -> None:
+def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> None:
     """Render some frames of a job again, in place.
 
     The job keeps its ID, its scene and its other frames, and the new results replace the old ones. Use this for frames that
@@ -69,10 +77,10 @@ def rerender(job: str, frames: str, as_json: bool) -> None:
     \b
     Examples:
       mesh rerender still-life --frames 5-7
-      mesh rerender 7f3a-91c2 --frames all
+      mesh rerender 7f3a-91c2 --frames all --exclude render2
     """
     with connect() as client:
-        receipt = client.rerender(job, frames)
+        receipt = client.rerender(job, frames, exclude)
     status = receipt.status
     if as_json:
         print_json(status)

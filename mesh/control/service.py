@@ -26,7 +26,13 @@ from mesh.control.bodies import (
     SubmitRequest,
 )
 from mesh.control.delivery.interface import DeliveryControl
-from mesh.control.jobs.bodies import DeletedJobs, RerenderReceipt, Resubmission, ResubmitRequest
+from mesh.control.jobs.bodies import (
+    DeletedJobs,
+    RerenderReceipt,
+    RerenderRequest,
+    Resubmission,
+    ResubmitRequest,
+)
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
@@ -80,8 +86,8 @@ class JobOperations(Protocol):
         """Raises BadFrameSet, NoBuild, and the errors of `plan` and `submit`."""
         ...
 
-    async def rerender(self, job: JobId, frames: str) -> RerenderReceipt:
-        """Raises NotYourJob, JobHasEnded if the job is cancelled, and errors about the frames."""
+    async def rerender(self, job: JobId, request: RerenderRequest) -> RerenderReceipt:
+        """Raises NotYourJob, JobHasEnded if the job is cancelled, and errors about the frames or nodes."""
         ...
 
     async def delete(self, jobs: Collection[JobId]) -> DeletedJobs:

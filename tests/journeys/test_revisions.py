@@ -60,11 +60,12 @@ def test_frames_are_rendered_again_and_a_deleted_job_leaves_a_machine_that_was_o
     first = desk.files("shot")
 
     assert "has no frame 5-7" in desk.types("mesh rerender shot --frames 3-7").text
-    again = desk.types("mesh rerender shot --frames 2-3")
+    again = desk.types("mesh rerender shot --frames 2-3 --exclude desk")
     desk.does(f"{again.proposed('collect')} -o again --format png")
     assert desk.files("again") == first
     with desk.client() as client:
         assert [len(client.attempts("shot", frame).attempts) for frame in (1, 2, 3, 4)] == [1, 2, 2, 1]
+        assert client.job("shot").status.excluded == ("desk",)
     assert "desk asked to render shot again (frames 2-3)" in admin.does("mesh log")
 
     desk.does("mesh submit late.glb --wait-for-files --frames 1 --detach")

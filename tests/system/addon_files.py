@@ -113,6 +113,19 @@ def movie() -> dict[str, Any]:
     return {"frames": sending.folder, "others": sending.other_folders, "commands": commands}
 
 
+def two_movies() -> dict[str, Any]:
+    """Two scenes of one file have movies in one folder."""
+    day = small_scene()
+    day.render.filepath, day.render.image_settings.file_format, day.frame_end = "//movie/day", "FFMPEG", 1
+    night = day.copy()
+    night.name, night.render.filepath, night.use_fake_user = "Night", "//movie/night", True
+    for scene in (day, night):
+        with bpy.context.temp_override(scene=scene):
+            sending = sent_by(bpy.ops.render_mesh.animation)
+        assert not sending.trouble, sending.trouble
+    return {"files": sorted(os.listdir(BLEND.parent / "movie"))}
+
+
 sys.stdout.write(json.dumps(globals()[sys.argv[1]]()) + "\n")
 sys.stdout.flush()
 os._exit(0)  # Blender may hang at its exit

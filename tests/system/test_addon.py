@@ -157,6 +157,15 @@ def test_it_is_told_where_the_files_of_a_movie_are_and_the_copied_command_makes_
     assert len(list((frames / "passes").glob("*.exr"))) == 2
 
 
+def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    assert with_files("two_movies", tmp_path, blender, ada)["files"] == [
+        "Küche_1-Night.0001.png",
+        "Küche_1-Scene.0001.png",
+    ]
+
+
 def in_a_window(script: str, folder: Path, node: NodeProcess) -> Any:
     screen = ["xvfb-run", "-a", "-s", "-screen 0 640x480x24"]
     window = [*screen, "blender", "--factory-startup", "--enable-event-simulate"]

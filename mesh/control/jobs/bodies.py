@@ -31,6 +31,8 @@ class Resubmission:
 class RerenderRequest:
     frames: str
     """A frame set, or `all`."""
+    exclude: tuple[str, ...] = ()
+    """Nodes to exclude from the job first, by name or ID."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,9 +19,9 @@ class JobsClient(BaseClient):
         """Submit a job again, optionally with other `frames`, and cancel the old job if it is unfinished."""
         return self._post(Resubmission, f"{job_path(job)}/resubmit", ResubmitRequest(frames, submitter))
 
-    def rerender(self, job: str, frames: str) -> RerenderReceipt:
-        """Render frames of a job again. `frames` is a frame set, or `all`."""
-        return self._post(RerenderReceipt, f"{job_path(job)}/rerender", RerenderRequest(frames))
+    def rerender(self, job: str, frames: str, exclude: tuple[str, ...] = ()) -> RerenderReceipt:
+        """Render frames of a job again, on any node but those in `exclude`. `frames` is a frame set, or `all`."""
+        return self._post(RerenderReceipt, f"{job_path(job)}/rerender", RerenderRequest(frames, exclude))
 
     def delete_jobs(self, *jobs: str) -> tuple[DeletedJob, ...]:
         """Remove jobs from every node. If any of them cannot be deleted, none is."""

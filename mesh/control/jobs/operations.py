@@ -5,7 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 
 from mesh.control.bodies import JobPlan, SubmitRequest
-from mesh.control.jobs.bodies import DeletedJob, DeletedJobs, RerenderReceipt, Resubmission, ResubmitRequest
+from mesh.control.finding import find_member
+from mesh.control.jobs.bodies import (
+    DeletedJob,
+    DeletedJobs,
+    RerenderReceipt,
+    RerenderRequest,
+    Resubmission,
+    ResubmitRequest,
+)
 from mesh.control.jobs.rerender import frames_to_rerender
 from mesh.control.jobs.successor import current_terms, successor_request
 from mesh.control.pending import PendingJobs
@@ -13,7 +21,7 @@ from mesh.control.service import MeshService
 from mesh.engines.contract import NoBuild
 from mesh.errors import MeshError, Mistakes
 from mesh.model.frames import format_frames
-from mesh.model.ids import JobId, short
+from mesh.model.ids import JobId, NodeId, short
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import JobHasEnded, NotYourJob
 from mesh.node.runtime import Node
@@ -48,8 +56,7 @@ class NodeJobOperations:
         new = (await self._service.submit(await self._successor(plan, request))).job
         await self._service.deliveries.inherit(new, job)
         old = self._view(job)
-        for node in old.excluded:
-            self._node.feed(sched.ActOnJob(new, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
+        self._exclude(new, old.excluded)
         waiting = [view for view in self._dependents(job) if job in view.after and not _has_started(view)]
         notes = self._replace(old, new)
         for dependent in waiting:
@@ -96,12 +103,15 @@ class NodeJobOperations:
 
     # --- rerender -------------------------------------------------------------------------------------
 
-    async def rerender(self, job: JobId, frames: str) -> RerenderReceipt:
+    async def rerender(self, job: JobId, request: RerenderRequest) -> RerenderReceipt:
         view = self._view(job)
         self._check_right(view, "rerender")
         if self._views.cancelled(job) and not view.waits.forgotten:
             raise JobHasEnded(name=view.manifest.name, state=JobState.CANCELLED, action="rerender")
-        text, chosen = frames_to_rerender(frames, view.manifest, short(job), self._views.rerenders(job))
+        text, chosen = frames_to_rerender(
+            request.frames, view.manifest, short(job), self._views.rerenders(job)
+        )
+        self._exclude(job, [find_member(self._node, name) for name in request.exclude])
         self._node.feed(sched.RerenderFrames(job, text))
         await self._node.disk.records_written()
         return RerenderReceipt(self._service.job(job).status, format_frames(chosen))
@@ -138,6 +148,10 @@ class NodeJobOperations:
                 others = ",".join(short(one) for one in dependent.after if one not in together)
                 command = reasons(self._node).command(dependent, "edit", f"--after {others or 'none'}")
                 raise JobIsNeeded(name=_name(view), dependent=_name(dependent), command=command)
+
+    def _exclude(self, job: JobId, nodes: Collection[NodeId]) -> None:
+        for node in nodes:
+            self._node.feed(sched.ActOnJob(job, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
 
     def _dependents(self, job: JobId) -> Iterator[JobView]:
         return filter(None, map(self._views.job, self._views.dependents(job)))

@@ -20,9 +20,7 @@ async def resubmit(call: Call) -> Resubmission:
 
 
 async def rerender(call: Call) -> RerenderReceipt:
-    return await call.service.job_operations.rerender(
-        call.service.find_job(call.path["id"]), call.body.frames
-    )
+    return await call.service.job_operations.rerender(call.service.find_job(call.path["id"]), call.body)
 
 
 async def delete_jobs(call: Call) -> DeletedJobs:
