@@ -78,6 +78,10 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "exclude": ("mesh.cli.edit", "exclude", "Stop nodes from rendering a job."),
     "include": ("mesh.cli.edit", "include", "Allow excluded or blocked nodes to render a job again."),
     "replay": ("mesh.cli.replay", "replay_command", "Trace one sample of a pixel again and print its path."),
+    "doctor": ("mesh.cli.doctor", "doctor", "Check this machine and the farm, and propose fixes."),
+    "history": ("mesh.cli.history", "history", "Show the time that ended jobs took, by job and by machine."),
+    "notify": ("mesh.cli.notify", "notify", "List the farm's latest alerts, or send a test notification."),
+    "metrics": ("mesh.cli.history", "metrics", "Print the farm's metrics in Prometheus's text format."),
     "addon": ("mesh.cli.addon", "addon", "Write the Blender add-on to a zip file."),
     "demo": ("mesh.cli.demo", "demo", "Render on three local nodes and kill one of them midway."),
     "completion": (
@@ -107,6 +111,7 @@ _SECTIONS = {
         "include",
         "replay",
     ),
+    "Monitoring": ("doctor", "history", "notify", "metrics"),
     "Shell": ("completion",),
 }
 """The groups in which `mesh --help` lists the commands. A test checks that they cover the table above."""

@@ -32,6 +32,7 @@ from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
 from mesh.control.machines.service import MachineService
+from mesh.control.monitoring.service import NodeMonitoring
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs
@@ -83,6 +84,7 @@ class NodeService:
         self._payloads = Payloads(node)
         self.uploads = Uploads(node.disk)
         self.machines = MachineService(node)
+        self.monitoring = NodeMonitoring(node, self.find_node, self.status)
         self.administration = Administration(node)
         self.pending = PendingJobs(
             folder,

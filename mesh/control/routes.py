@@ -39,6 +39,7 @@ from mesh.control.delivery.routes import DELIVERY_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.control.machines.routes import MACHINE_ROUTES
+from mesh.control.monitoring.routes import MONITORING_ROUTES
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES
@@ -333,6 +334,7 @@ ROUTES: tuple[Route, ...] = (
         RotatedKey,
     ),
     *MACHINE_ROUTES,
+    *MONITORING_ROUTES,
     Route(
         "leave",
         "POST",

@@ -34,6 +34,7 @@ from mesh.control.jobs.bodies import (
     ResubmitRequest,
 )
 from mesh.control.machines.protocol import MachineControl
+from mesh.control.monitoring.interface import Monitoring
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
@@ -185,6 +186,9 @@ class MeshService(Protocol):
 
     @property
     def administration(self) -> Administration: ...
+
+    @property
+    def monitoring(self) -> Monitoring: ...
 
     @property
     def job_operations(self) -> JobOperations: ...

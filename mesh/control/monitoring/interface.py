@@ -1,0 +1,35 @@
+"""What the monitoring routes need from a node."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from mesh.errors import ExitCode, MeshError
+from mesh.model.alerts import NotifyStatus, SendResult
+from mesh.model.doctor import DoctorReport
+from mesh.model.history import FarmHistory, HistoryFilter
+
+METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+
+
+class NoDestinations(MeshError):
+    """This machine sends no notifications. Set `urls` or `command` under [notify] in {file}, or run the command on a
+    machine that has them; `mesh notify` lists those."""
+
+    kind = "NoDestinations"
+    exit_code = ExitCode.USAGE
+
+
+class Monitoring(Protocol):
+    async def history(self, wanted: HistoryFilter) -> FarmHistory: ...
+
+    async def doctor(self, machines: Sequence[str]) -> DoctorReport:
+        """Raises UnknownNode or AmbiguousNode."""
+
+    async def notifications(self) -> NotifyStatus: ...
+
+    async def send_test(self) -> tuple[SendResult, ...]:
+        """Raises NoDestinations."""
+
+    async def metrics(self) -> str: ...
