@@ -29,7 +29,7 @@ _TOKEN = re.compile(
     rf"|(?P<group>{'|'.join(_GROUPS)})"
     rf"|(?P<days>(?P<first>{_DAY})(?:{_TO}(?P<last>{_DAY}))?)"
     rf"|(?P<hours>(?P<start>{_TIME}){_TO}(?P<stop>{_TIME}))"
-    r"|(?P<all>all[ -]?day|24 ?h(?:ours)?)|(?P<comma>,)|(?P<end>;|$)|[ :/&+.]|(?:and|from|on)\b"
+    r"|(?P<all>all[ -]?day|24 ?h(?:ours)?)|(?P<comma>,)|(?P<join>[/&+]|and\b)|(?P<end>;|$)|[ :.]|(?:from|on)\b"
 )
 
 
@@ -38,9 +38,16 @@ class _Rule:
     """Days and their hours, as far as they have been read."""
 
     days: list[frozenset[int]] = field(default_factory=list)
-    """One entry for each part between commas."""
+    """Days that are joined by a slash or `and` share one entry."""
     hours: list[Period] = field(default_factory=list)
     hours_first: bool = False
+
+    def add_days(self, days: frozenset[int], *, joined: bool) -> None:
+        # `Sat-Sun and Mon-Fri 19:00-08:00` is not a long way to say `daily`.
+        if joined and self.days and (len(days) == 1 or self.days[-1] | days != _EVERY_DAY):
+            self.days[-1] |= days
+        else:
+            self.days.append(days)
 
     def periods(self) -> Iterator[Period]:
         days = frozenset().union(*self.days)
@@ -80,12 +87,12 @@ def read_schedule(value: object) -> Schedule | None:
 def _plain(text: str) -> str:
     """Undo what word processors and shells add: other dashes and spaces, invisible marks, quotes."""
     text = "".join(one for one in unicodedata.normalize("NFKC", text) if unicodedata.category(one) != "Cf")
-    text = re.sub(r"[\u2010-\u2015\u2212]", "-", text.lower().replace("\n", ";"))
+    text = re.sub(r"[\u2010-\u2015\u2212]", "-", ";".join(text.lower().splitlines()))
     return " ".join(text.split()).strip("\"'“”‘’„")
 
 
 def _periods(text: str) -> Iterator[Period]:
-    rule, after_comma = _Rule(), False
+    rule, previous = _Rule(), ""
     for token in _tokens(text):
         if token["span"] or token["end"] is not None:
             yield from rule.periods()
@@ -98,15 +105,15 @@ def _periods(text: str) -> Iterator[Period]:
                 rule = _Rule()
             rule.hours_first = not rule.days
             rule.hours.append(_hours(token["start"], token["stop"]) if token["hours"] else Period(_EVERY_DAY))
-        elif not token["comma"]:
-            if rule.hours and (after_comma or not rule.hours_first):
+        elif token["days"] or token["group"]:
+            separated = previous == "comma" or (previous == "join" and not rule.days)
+            if rule.hours and (separated or not rule.hours_first):
                 if rule.hours_first and len(rule.days) == 1 and len(rule.days[0]) == 1:
                     raise ValueError("days before their hours, such as Mon, Wed 19:00-08:00")
                 yield from rule.periods()
                 rule = _Rule()
-            joined = rule.days.pop() if rule.days and not after_comma else frozenset()
-            rule.days.append(joined | _days(token))
-        after_comma = bool(token["comma"])
+            rule.add_days(_days(token), joined=previous == "join")
+        previous = token.lastgroup or ""
 
 
 def _tokens(text: str) -> Iterator[re.Match[str]]:
