@@ -42,6 +42,7 @@ class Announcer:
         self._revision = revision
         self._feed = feed
         self._has_closed_link = has_closed_link
+        self._published = 0
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """Announce a new set of installed engines."""
@@ -79,6 +80,10 @@ class Announcer:
         """Announce this node's activity if it has changed."""
         membership, views = self._core.membership, self._core.scheduler.views
         mine = [view for view in views.activities() if view.node == membership.me]
+        me = membership.view(membership.me)
+        if me is not None and me.incarnation != self._published:  # the status shows what gossip has published
+            self._published = me.incarnation
+            self._revision.bump()
         in_office = bool(membership.offices())
         root_key = has_root_key(self._credentials.identity.folder)
         round_trip = self._core.reach.round_trip
