@@ -18,6 +18,7 @@ from mesh.control.errors import NoNode
 from mesh.control.monitoring.history_csv import to_csv
 from mesh.errors import BadOption
 from mesh.model.history import (
+    CloudRun,
     FarmHistory,
     HistoryFilter,
     HistoryRows,
@@ -37,7 +38,7 @@ _PHASES = ("TRANSFER", "LOAD", "RENDER")
 @click.option(
     "--by",
     type=click.Choice([rows.value for rows in HistoryRows]),
-    help="Print one row for each job, each machine, or both. Default: job, or both if you name a JOB.",
+    help="Print one row for each job, each machine, both, or each run of a cloud machine. Default: job, or both if you name a JOB.",
 )
 @click.option("--machine", metavar="NAME", default="", help="Include only this machine's work.")
 @click.option("--user", metavar="NAME", default="", help="Include only this user's jobs.")
@@ -68,6 +69,7 @@ def history(
       mesh history
       mesh history shot                           # each machine's part in this job
       mesh history --by machine --days 30
+      mesh history --by cloud                     # machine hours
       mesh history --by both --csv > history.csv
     """
     if as_csv and as_json:
@@ -79,6 +81,8 @@ def history(
         print_json(found)
     elif as_csv:
         click.echo(to_csv(found, rows).encode(), nl=False)  # UTF-8, whatever the terminal uses
+    elif rows is HistoryRows.CLOUD:
+        _print_cloud(found.cloud)
     elif not found.jobs:
         which = "has ended yet" if wanted == HistoryFilter() else "that has ended matches"
         click.echo(f"No job {which}. `mesh jobs` lists the jobs that are still running.", err=True)
@@ -107,7 +111,6 @@ def _fetch(wanted: HistoryFilter) -> FarmHistory:
         from mesh.migration.formats import check_formats
         from mesh.node.journal.history import farm_history
         from mesh.node.journal.store import JOURNAL_FILE, JournalStore
-        from mesh.wire.journal import EntryKind
 
         home = Paths.locate().home
         if not (home / JOURNAL_FILE).exists():
@@ -115,7 +118,7 @@ def _fetch(wanted: HistoryFilter) -> FarmHistory:
         check_formats(home)
         click.echo("No node is running, so this is the history as of its last run.", err=True)
         with closing(JournalStore(home)) as store:
-            entries = [entry for entry in store.read() if entry.kind == EntryKind.JOB]
+            entries = store.read()
         return farm_history(entries, wanted, time.time_ns() // 1_000_000)
 
 
@@ -145,7 +148,7 @@ def _print_jobs(jobs: Sequence[JobHistory]) -> None:
                 job.short,
                 job.name,
                 job.submitter,
-                f"{datetime.fromtimestamp(job.ended_ms / 1000):%Y-%m-%d %H:%M}",
+                _moment(job.ended_ms),
             ),
             *(job.state, f"{job.frames_done}/{job.frames_total}", _seconds(job.elapsed_seconds)),
             *(_seconds(job.queued_seconds), *_phases(job), _seconds(job.delivery_seconds)),
@@ -180,6 +183,29 @@ def _print_machines(machines: Sequence[MachineHistory]) -> None:
         [one.name, str(one.jobs), _frames(one.frames), str(one.failures), *_phases(one)] for one in machines
     ]
     _table(("MACHINE",), ("JOBS", "FRAMES", "FAILURES", *_PHASES), rows)
+
+
+def _print_cloud(runs: Sequence[CloudRun]) -> None:
+    if not runs:
+        click.echo("No cloud machine has run.", err=True)
+        return
+    rows = [
+        [
+            run.name,
+            _moment(run.started_ms),
+            _moment(run.stopped_ms) if run.stopped_ms else "running",
+            f"{run.hours:.2f}",
+            f"{run.billed_hours:.2f}",
+        ]
+        for run in runs
+    ]
+    totals = sum(run.hours for run in runs), sum(run.billed_hours for run in runs)
+    rows.append(["total", "", "", *(f"{hours:.2f}" for hours in totals)])
+    _table(("MACHINE", "STARTED", "STOPPED"), ("HOURS", "BILLED"), rows)
+
+
+def _moment(unix_ms: int) -> str:
+    return f"{datetime.fromtimestamp(unix_ms / 1000):%Y-%m-%d %H:%M}"
 
 
 @click.command(cls=MeshCommand)

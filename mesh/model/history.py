@@ -12,6 +12,8 @@ class HistoryRows(StrEnum):
     JOB = "job"
     MACHINE = "machine"
     BOTH = "both"
+    CLOUD = "cloud"
+    """One run of a cloud machine."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,8 +93,23 @@ class MachineHistory:
 
 
 @dataclass(frozen=True, slots=True)
+class CloudRun:
+    """One run of a cloud machine, from its start command to its stop command."""
+
+    name: str
+    started_ms: int
+    stopped_ms: int
+    """0 while it runs."""
+    hours: float
+    billed_hours: float
+    """The hours rounded up to whole billing periods."""
+
+
+@dataclass(frozen=True, slots=True)
 class FarmHistory:
     jobs: tuple[JobHistory, ...]
     """Newest first."""
     machines: tuple[MachineHistory, ...]
     """Sorted by name."""
+    cloud: tuple[CloudRun, ...] = ()
+    """Newest first."""

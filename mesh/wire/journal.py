@@ -37,6 +37,7 @@ class EntryKind(IntEnum):
     ALERT = 1
     RECEIPT = 2
     JOB = 3
+    CLOUD_RUN = 4
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +112,18 @@ class JobHistoryRecord:
     """0 if the frames have not been delivered."""
     unlisted: bool
     machines: Annotated[tuple[MachineRecord, ...], AtMost(MAX_MACHINES)]
+
+
+@dataclass(frozen=True, slots=True)
+class CloudRunRecord:
+    """One run of a cloud machine, from its start command to its stop command."""
+
+    name: Annotated[str, AtMost(64)]
+    started_ms: Time
+    stopped_ms: Time
+    """0 while it runs."""
+    period: Annotated[float, Range(1, 1e9)]
+    """The billing period in seconds."""
 
 
 # --- replication --------------------------------------------------------------------------------------

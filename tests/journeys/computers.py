@@ -46,6 +46,16 @@ time.time_ns = lambda: nanoseconds() - {late} * 10**9
 certificates.utc_now = lambda: moment() - datetime.timedelta(seconds={late})
 """
 """Every Python process reads this first, where it is in the path: the time of day is another one."""
+_SHARED_CLOCK = """\
+import datetime, pathlib, time
+from mesh.identity import certificates
+seconds, nanoseconds, moment = time.time, time.time_ns, certificates.utc_now
+ahead = lambda: int(pathlib.Path({file!r}).read_text())
+time.time = lambda: seconds() + ahead()
+time.time_ns = lambda: nanoseconds() + ahead() * 10**9
+certificates.utc_now = lambda: moment() + datetime.timedelta(seconds=ahead())
+"""
+"""The same, but a file says by how many seconds the clock is ahead, so that it can be moved while nodes run."""
 _CARDS = """\
 from pathlib import Path
 from mesh.net.discovery import advertised
@@ -201,6 +211,10 @@ class Computer:
     def is_in_the_past(self, days: int) -> None:
         """From now on its commands find the clock set so far back."""
         self._pretends(_CLOCK.format(late=days * 86400))
+
+    def follows_clock(self, file: Path) -> None:
+        """From now on its clock is ahead by the number of seconds in `file`."""
+        self._pretends(_SHARED_CLOCK.format(file=str(file)))
 
     def has_network(self, address: str) -> None:
         """From now on, also for what runs, its one network card has this address, or none. Take one of those that every

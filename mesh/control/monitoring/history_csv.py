@@ -27,6 +27,7 @@ _HEADERS = {
         *("queued_seconds", *_TIMES, "delivery_seconds"),
     ),
     HistoryRows.MACHINE: ("node", "machine", "jobs", "frames", "failures", *_TIMES),
+    HistoryRows.CLOUD: ("machine", "started", "stopped", "hours", "billed_hours"),
     HistoryRows.BOTH: (
         *("job", "name", "submitter", "submitted", "node", "machine", "frames", "failures"),
         *("queued_seconds", *_TIMES),
@@ -54,6 +55,10 @@ def _time(unix_ms: int) -> datetime | None:
 
 
 def _rows(history: FarmHistory, by: HistoryRows) -> Iterator[tuple[object, ...]]:
+    if by is HistoryRows.CLOUD:
+        for run in history.cloud:
+            yield run.name, _time(run.started_ms), _time(run.stopped_ms), run.hours, run.billed_hours
+        return
     if by is HistoryRows.MACHINE:
         for one in history.machines:
             yield (

@@ -66,7 +66,10 @@ MONITORING_ROUTES = (
         "Get the history as CSV.",
         history_csv,
         str,
-        query=(*_FILTERS, Query("by", str, "job", "What a row stands for: `job`, `machine` or `both`.")),
+        query=(
+            *_FILTERS,
+            Query("by", str, "job", "What a row stands for: `job`, `machine`, `both` or `cloud`."),
+        ),
         media_type="text/csv; charset=utf-8",
     ),
     Route(

@@ -67,7 +67,8 @@ class NodeMonitoring:
     async def history(self, wanted: HistoryFilter) -> FarmHistory:
         await self.journal.loaded.wait()
         await self.journal.update()
-        entries = list(self.journal.journal.table.of_kind(EntryKind.JOB))
+        table = self.journal.journal.table
+        entries = [*table.of_kind(EntryKind.JOB), *table.of_kind(EntryKind.CLOUD_RUN)]
         return await trio.to_thread.run_sync(farm_history, entries, wanted, unix_ms(), abandon_on_cancel=True)
 
     async def doctor(self, machines: Sequence[str]) -> DoctorReport:

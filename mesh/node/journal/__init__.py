@@ -5,6 +5,7 @@ job_watch        raises the alerts about jobs, and writes their history
 machine_watch    raises the alerts about lost machines and full disks
 writer           raises and clears alerts for those two
 history          builds the history records, and answers queries
+cloud_runs       the records of cloud machines
 sending          sends a notification through Apprise or the owner's command
 apprise_child    the process that loads Apprise
 store            keeps the journal on disk

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 
 from mesh.config.names import composed
@@ -10,11 +10,20 @@ from mesh.journal.table import DAY_MS
 from mesh.model.delivery import DeliveryState
 from mesh.model.history import FarmHistory, HistoryFilter, JobHistory, MachineHistory, MachineWork
 from mesh.model.ids import DIGEST_SIZE, NodeId, short
+from mesh.node.journal.cloud_runs import cloud_runs
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.view_types import JobView, ShareView
 from mesh.wire.codec import BadMessage, decode_record
 from mesh.wire.fields import MAX_SECONDS
-from mesh.wire.journal import MAX_BODY, MAX_MACHINES, JobHistoryRecord, JournalEntry, MachineRecord, clipped
+from mesh.wire.journal import (
+    MAX_BODY,
+    MAX_MACHINES,
+    EntryKind,
+    JobHistoryRecord,
+    JournalEntry,
+    MachineRecord,
+    clipped,
+)
 
 KEPT_DAYS = 400
 _MIN_PREFIX = 4
@@ -62,10 +71,11 @@ def _rounded(seconds: float | None) -> float | None:
     return None if seconds is None else min(MAX_SECONDS, round(seconds, 3))
 
 
-def farm_history(entries: Iterable[JournalEntry], wanted: HistoryFilter, now_ms: int) -> FarmHistory:
-    """Select from the journal's job entries. It takes a while for many jobs, so a node calls it in a thread."""
+def farm_history(entries: Collection[JournalEntry], wanted: HistoryFilter, now_ms: int) -> FarmHistory:
+    """Select from the journal's entries. It takes a while for many jobs, so a node calls it in a thread."""
     jobs: list[JobHistory] = []
-    for entry in sorted(entries, key=lambda entry: (-entry.at_ms, entry.key)):
+    of_jobs = (entry for entry in entries if entry.kind == EntryKind.JOB)
+    for entry in sorted(of_jobs, key=lambda entry: (-entry.at_ms, entry.key)):
         job = _selected(entry, wanted, now_ms)
         if job is not None:
             jobs.append(job)
@@ -76,7 +86,7 @@ def farm_history(entries: Iterable[JournalEntry], wanted: HistoryFilter, now_ms:
         for one in job.machines:
             work.setdefault(one.node, []).append(one)
     machines = sorted(map(_machine, work.values()), key=lambda one: (one.name, one.node))
-    return FarmHistory(tuple(jobs), tuple(machines))
+    return FarmHistory(tuple(jobs), tuple(machines), cloud_runs(entries, wanted, now_ms))
 
 
 def _matches(text: str, name: str, identifier: bytes) -> bool:

@@ -1,0 +1,85 @@
+"""Reads from a node what the autoscaler needs to know."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from mesh.cloud.autoscaler import PoolSurvey, Sighting
+from mesh.cloud.demand import Demand
+from mesh.config.cloud import CloudConfig
+from mesh.gossip.events import Member
+from mesh.model.frames import parse_ranges
+from mesh.model.sites import is_in
+from mesh.model.status import JobState, NodeState, Stage
+from mesh.node.runtime import Node
+from mesh.sched.view_types import JobView
+
+_PREPARING = (Stage.FETCHING, Stage.OPENING, Stage.COMPILING)
+
+
+def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
+    """`started_ms` has the start time of each machine that the history shows as running."""
+    config, views = node.config.site.cloud, node.core.scheduler.views
+    names, members = set(config.names), node.core.membership.members()
+    # A name is reused by each new machine, so only its latest node counts.
+    latest = {one.name: one for one in sorted(members, key=lambda one: one.boot) if one.name in names}
+    seen = {name: found for name, one in latest.items() if (found := _sighting(one, started_ms.get(name, 0)))}
+    jobs = filter(None, map(views.job, views.jobs()))
+    return PoolSurvey(
+        is_leader=_is_leader(node),
+        demands=tuple(_demand(job) for job in jobs if _may_use_cloud(job, config)),
+        local=sum(_is_present(one) and is_working(one) for one in members if one.name not in names),
+        seen=seen,
+        productive=frozenset(
+            name for name, one in latest.items() if _is_present(one) and one.meta.buckets_done
+        ),
+        believed_running=frozenset(started_ms),
+    )
+
+
+def is_working(member: Member) -> bool:
+    return bool(member.meta.doing) or member.meta.stage in _PREPARING
+
+
+def _is_present(member: Member) -> bool:
+    return member.state in (NodeState.ALIVE, NodeState.SUSPECT) and not member.out_of_reach
+
+
+def _sighting(member: Member, started_ms: int) -> Sighting | None:
+    if _is_present(member):
+        return Sighting.WORKING if is_working(member) else Sighting.IDLE
+    return Sighting.LEFT if member.state is NodeState.LEFT and member.boot >= started_ms else None
+
+
+def _is_leader(node: Node) -> bool:
+    """Of the admins with the same pool, the one that has run longest leads. A node that starts displaces none."""
+    rivals = filter(None, map(node.core.membership.view, node.directory.admins()))
+    pool = node.config.site.cloud.pool
+    return node.identity.can_issue and not any(
+        one.meta.cloud_pool == pool and _is_present(one) and (one.boot, one.node) < (node.boot, node.me)
+        for one in rivals
+    )
+
+
+def _may_use_cloud(job: JobView, config: CloudConfig) -> bool:
+    waits = job.waits
+    return (
+        job.state in (JobState.WAITING, JobState.RUNNING)
+        and not (waits.after or waits.scene or waits.limited or waits.forgotten or waits.on_others)
+        and not job.on
+        and set(job.tags) <= set(config.tags)
+        and (not job.policy.site or is_in(job.policy.site, config.name))
+    )
+
+
+def _demand(job: JobView) -> Demand:
+    per_frame = job.manifest.grid.count
+    left = job.buckets_total - job.buckets_done - job.buckets_failed
+    if job.limit:
+        left = min(left, per_frame * len(parse_ranges(job.limit)))
+    rendered = sum(share.buckets for share in job.shares)
+    if rendered:
+        seconds: float | None = left * sum(share.seconds for share in job.shares) / rendered
+    else:
+        seconds = None if job.eta is None else job.eta * len({one.node for one in job.activities})
+    return Demand(job.job, -(-left // per_frame), seconds, is_stranded=bool(job.waits.obstacles))
