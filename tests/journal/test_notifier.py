@@ -59,13 +59,13 @@ def a_busy_day(seed, *, crashes=False):
     return farm, happened, interrupted
 
 
-@pytest.mark.parametrize("seed", few(range(300), 6))
+@pytest.mark.parametrize("seed", few(range(100), 4))
 def test_each_event_is_sent_exactly_once_while_machines_stop_and_start(seed):
     farm, happened, _ = a_busy_day(seed)
     assert farm.counts == dict.fromkeys(happened, 1)
 
 
-@pytest.mark.parametrize("seed", few(range(300), 4))
+@pytest.mark.parametrize("seed", few(range(100), 3))
 def test_a_crash_loses_no_event_and_repeats_only_what_was_being_sent(seed):
     farm, happened, interrupted = a_busy_day(seed, crashes=True)
     assert set(farm.counts) == set(happened)

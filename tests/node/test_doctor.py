@@ -126,6 +126,14 @@ def test_a_nearly_full_cache_disk_is_fixed_by_freeing_space_or_by_another_folder
     assert fixes(local.check_disks(paths, small)) == []
 
 
+def test_a_cache_folder_that_cannot_be_created_is_a_problem(paths):
+    config = with_settings(paths, f"notify.min_free = 1\ncache.folder = '{paths.home}/unmounted/cache'")
+    (paths.home / "unmounted").touch()
+    assert [one.severity for one in local.check_disks(paths, config)] == ["ok", "problem"]
+    (paths.home / "unmounted").unlink()
+    assert fixes(local.check_disks(paths, config)) == []
+
+
 def test_a_missing_sandbox_is_a_problem_until_the_owner_accepts_it_or_upgrades(paths, monkeypatch):
     monkeypatch.setattr(sandbox, "confinement", lambda: Confined(0, seccomp=False))
     found = local.check_sandbox(paths, load_config())

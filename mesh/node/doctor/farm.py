@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from statistics import median_low
 
 from mesh.config.values import write_endpoint
 from mesh.engines.registry import engines
@@ -145,14 +144,15 @@ class FarmComparison:
 
     @cached_property
     def _clocks(self) -> list[float]:
-        return [one.clock[0] for one in self._examined if one.clock is not None]
+        """The clock offsets, sorted so that their median is in the middle."""
+        return sorted(one.clock[0] for one in self._examined if one.clock is not None)
 
     def _clock(self, one: Examination) -> Iterator[CheckResult]:
         if one.clock is None or len(self._clocks) < 2:
             return
         # Of only two clocks, either may be the wrong one.
         majority = len(self._clocks) > 2
-        ahead = one.clock[0] - (median_low(self._clocks) if majority else 0.0)
+        ahead = one.clock[0] - (self._clocks[(len(self._clocks) - 1) // 2] if majority else 0.0)
         reference = "the other machines" if majority else self._asker.name
         if abs(ahead) - one.clock[1] > MAX_CLOCK_SECONDS:
             yield warned(

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Iterator, Sequence
 from datetime import datetime
+from pathlib import Path
 
 from mesh.blocks.disk import objection
 from mesh.config.paths import Paths
@@ -16,7 +18,7 @@ from mesh.identity.identity import Identity
 from mesh.identity.renewal import WARN_BEFORE
 from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
-from mesh.model.words import engine_words, listed, size
+from mesh.model.words import listed, size
 from mesh.node.rendering.installed import withheld
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
 from mesh.system import sandbox
@@ -56,6 +58,15 @@ def check_certificates(identity: Identity, now: datetime) -> Iterator[CheckResul
         yield passed("certificates", f"The certificate is valid until {ends:%Y-%m-%d}, and renews itself.")
 
 
+def _write_error(folder: Path) -> str:
+    """Return why the node could not write to `folder`, if so. Nothing is written outside that folder."""
+    if not os.path.isdir(folder):
+        parent = nearest_existing(folder)
+        return "" if parent.is_dir() and os.access(parent, os.W_OK) else f"it cannot be created in {parent}"
+    refusal = objection(folder)
+    return "" if refusal is None else str(refusal.strerror)
+
+
 def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
     for space in disk_spaces(paths, config):
         elsewhere = (
@@ -63,8 +74,8 @@ def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
             if space.use == "cache" or not config.cache.folder
             else "move the data folder to another disk and set MESH_HOME to it"
         )
-        if refusal := objection(nearest_existing(space.folder)):
-            message = f"{space.folder} cannot be written: {refusal.strerror}."
+        if refusal := _write_error(space.folder):
+            message = f"{space.folder} cannot be written: {refusal}."
             yield failed("disk", message, f"Free some space and make that folder writable, or {elsewhere}.")
         elif space.is_low:
             fix = f"Free {size(space.min_free - space.free)} on that disk, or {elsewhere}."
@@ -110,7 +121,8 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
                 f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found.",
                 f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}".strip(),
             )
-    yield passed("engines", f"It has {engine_words(f'{one.name} {one.build}' for one in builds) or 'none'}.")
+    names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
+    yield passed("engines", f"It has {listed(names) or 'no renderer'}.")
 
 
 def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:

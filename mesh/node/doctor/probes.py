@@ -8,6 +8,7 @@ from contextlib import suppress
 import trio
 
 from mesh.gossip.events import Member
+from mesh.net.transport import tls
 from mesh.net.transport.websocket import Broken
 from mesh.node.runtime import Node
 from mesh.wire.effects import DatagramReceived, SendDatagram
@@ -27,16 +28,22 @@ class PortProber:
             if isinstance(message, Ack) and message.probe in self._pings:
                 self._pings[message.probe].set()
 
-    async def probe(self, member: Member) -> tuple[bool, bool]:
-        """Return whether a member of this site answers over TCP, and over UDP."""
+    async def probe(self, member: Member) -> tuple[bool, bool] | None:
+        """Return whether a member of this site answers over TCP and over UDP, or None if this node cannot dial."""
+        try:
+            context = self._node.identity.client_context()
+        except OSError:  # the key files are damaged, which another check reports
+            return None
         number, connected = 1 + secrets.randbelow(2**32 - 1), False
         acked = self._pings[number] = trio.Event()
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._ping, member, number, acked)
                 with trio.move_on_after(PROBE_SECONDS), suppress(Broken):
-                    await self._node.transport.reach(member.node)
-                    connected = True
+                    # The node's own dialer would hide a closed port, because it can have the member dial back.
+                    async with tls.connected(member.address, context) as (_, certificate):
+                        tls.check_peer(certificate, member.node)
+                        connected = True
         finally:
             del self._pings[number]
         return connected, acked.is_set()

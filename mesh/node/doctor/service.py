@@ -97,7 +97,11 @@ class Doctor:
         return me
 
     def _is_near(self, member: Member) -> bool:
-        return is_online(member) and member.node != self._node.me and member.meta.site == self._me.meta.site
+        """Return whether the member should be reachable directly. Two nodes without a site may be on different networks."""
+        site = self._me.meta.site
+        if not is_online(member) or member.node == self._node.me or member.meta.site != site:
+            return False
+        return bool(site) or not self._node.core.reach.seems_outside(member.node)
 
     async def _answer(self, asker: NodeId, request: CheckupRequest, received_ms: int) -> None:
         with self._node.survived(request):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from contextlib import suppress
 from dataclasses import dataclass
@@ -45,5 +46,5 @@ def disk_spaces(paths: Paths, config: NodeConfig) -> list[DiskSpace]:
 
 
 def nearest_existing(folder: Path) -> Path:
-    """Return the folder, or the ancestor in which it would be created. Raises OSError."""
-    return next(one for one in (folder, *folder.parents) if one.exists())
+    """Return the folder, or the ancestor in which it would be created."""
+    return next(one for one in (folder, *folder.parents) if os.path.exists(one))
