@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any, TypeVar
 
 import click
 
 from mesh.cli.common import connect
 from mesh.cli.completers import complete_files, complete_jobs, list_of, one_of
+from mesh.cli.delivering import WrittenReporter, destination_of, remembered
 from mesh.cli.look import check_look, look_options, read_look
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.config.paths import Paths
 from mesh.control.outputs import Format, OutputPattern, frames_to_write, parse_output
 from mesh.engines.protocol import Existing
-from mesh.model.frames import parse_frames
+from mesh.model.delivery import UNDER_WAY, Destination
+from mesh.model.frames import format_frames, parse_frames
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.node.storage.folder_lock import using
@@ -90,9 +93,17 @@ def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: boo
 
 @click.command(cls=MeshCommand, checks=True)
 @click.argument("job", shell_complete=complete_jobs)
+@click.option("--frames", metavar="SET", help="Fetch only these frames, such as 5-7 or 1,12. Default: all.")
+@click.option(
+    "--deliver",
+    is_flag=True,
+    help="Have this machine's node write the missing frames, and exit. Without -o, they go to the job's destination.",
+)
 @output_options
 def collect(
     job: str,
+    frames: str | None,
+    deliver: bool,
     output: str | None,
     formats: tuple[Format, ...],
     overwrite: bool,
@@ -105,14 +116,20 @@ def collect(
     This works on any machine in the mesh, even if the one that submitted the job is offline. The command waits for frames
     that are still rendering. JOB is a job's name, its ID or a prefix of its ID.
 
+    The machine that submitted a job remembers its destination, and this command names it. On that machine, --deliver
+    restores frames that were deleted there, or sets a new destination with -o.
+
     \b
     Examples:
       mesh collect 7f3a-91c2
       mesh collect still-life -o final/shot.####.exr
+      mesh collect still-life --frames 5-7 -o check
       mesh collect still-life --skip-existing    # resume an interrupted download
+      mesh collect still-life --deliver          # restore missing frames in its destination
     """
     from mesh.cli.follow import Following, follow
     from mesh.cli.reports import choose_report
+    from mesh.control.collection import select_frames
 
     mistakes = slips()
     policy, look = Existing.SKIP, Look()
@@ -123,16 +140,62 @@ def collect(
     with mistakes, connect() as client:
         status = client.job(job).status
         check_look(look, status.files)
-        pattern = parse_output(output, status.name, formats, status.frames_total, status.files)
-        frames = frames_to_write(pattern, parse_frames(status.frames), policy)
+        chosen: Sequence[int] = parse_frames(status.frames)
+        if frames is not None:
+            chosen = select_frames(status.name, chosen, frames)
+        destination = destination_of(
+            output, formats, look, policy, "" if frames is None else format_frames(chosen)
+        )
+        if not deliver:
+            pattern = parse_output(output, status.name, formats, len(chosen), status.files)
+            if output is None:
+                _name_destination(status, pattern, destination.frames)
+            missing = frames_to_write(pattern, chosen, policy)
     mistakes.tell()
-    if not frames:
-        nothing_to_write(status, pattern, as_json)
+    if deliver:
+        _deliver(status, destination, is_new_place=output is not None, as_json=as_json)
         return
-    report = choose_report(as_json, str(pattern), len(frames))
+    present = tuple(set(chosen).difference(missing))
     # Keep a temporary node running for as long as this command needs it.
     with using(Paths.locate().home), connect() as client:
-        code = follow(
-            Following(client, status.job, frames, pattern, report, output, formats, look, existing=policy)
+        if not missing:
+            WrittenReporter(client, destination, present).report(status.job, ())
+            nothing_to_write(status, pattern, as_json)
+            return
+        report = choose_report(as_json, str(pattern), len(missing))
+        following = Following(
+            client, status.job, missing, pattern, report, output, formats, look, existing=policy
         )
+        code = follow(replace(following, present=present, selection=destination.frames))
     sys.exit(code)
+
+
+def _name_destination(job: JobStatus, pattern: OutputPattern, frames: str) -> None:
+    """Without -o the frames go to the default folder, even if the job has a destination. Tell the user about that one."""
+    if job.destination and job.destination != str(replace(pattern, folder=pattern.folder.absolute())):
+        command = f"mesh collect {job.short} --deliver{f' --frames {frames}' if frames else ''}"
+        click.echo(
+            f"Note: the destination of {job.name} is {job.destination}, and this command writes to {pattern}. "
+            f"To write missing frames to the destination instead, run: {command}",
+            err=True,
+        )
+
+
+def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as_json: bool) -> None:
+    """Hand the writing to the node. The remembered place also keeps its formats and look, unless the user gave others."""
+    from mesh.cli.reports import JsonReport
+
+    with connect() as client:
+        old = None if is_new_place else remembered(client, job.job).destination
+        if old is not None:
+            look = old.look if destination.look == Look() else destination.look
+            destination = replace(
+                destination, output=old.output, formats=destination.formats or old.formats, look=look
+            )
+        job = client.deliver(job.job, destination)
+    if as_json:
+        JsonReport().delivering(job)
+    elif job.delivery in UNDER_WAY:
+        click.echo(f"This machine's node writes the frames of {job.name} to {job.destination}.")
+    else:
+        click.echo(f"No rendered frame of {job.name} that you asked for is missing in {job.destination}.")

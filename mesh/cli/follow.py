@@ -11,6 +11,7 @@ from functools import partial
 
 import click
 
+from mesh.cli.delivering import WrittenReporter, destination_of, remembered
 from mesh.cli.pipes import drop_output
 from mesh.cli.printed import collect_command
 from mesh.cli.remarks import remark_sentence, unreachable_sites
@@ -23,6 +24,7 @@ from mesh.control.outputs import FolderLost, Format, OutputDiskFull, OutputPatte
 from mesh.engines.protocol import Existing
 from mesh.engines.writer_client import NameTaken, WriterClient, WriterDied
 from mesh.errors import ExitCode, MeshError
+from mesh.model.delivery import Destination
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import short
 from mesh.model.look import Look, Remark
@@ -60,6 +62,7 @@ class Choice(Enum):
     """What to do after Ctrl-C."""
 
     DETACH = "d"
+    DELIVER = "w"
     CANCEL = "c"
     GO_ON = "g"
 
@@ -86,6 +89,19 @@ class Following:
     existing: Existing = Existing.REFUSE
     in_farm: bool = False
     """Whether the temporary node is connected to other machines, which continue the job without it."""
+    selection: str = ""
+    """The user's --frames. The command ends once these are written."""
+    present: Sequence[int] = ()
+    """The frames that are skipped because they are already on the disk."""
+
+    @property
+    def resuming(self) -> Existing:
+        """What a later command does about existing files. It repeats --overwrite, since they may be from an earlier job."""
+        return Existing.OVERWRITE if self.existing is Existing.OVERWRITE else Existing.SKIP
+
+    @property
+    def destination(self) -> Destination:
+        return destination_of(self.output, self.formats, self.look, self.resuming, self.selection)
 
     @property
     def after_joining(self) -> str:
@@ -113,8 +129,8 @@ def follow(following: Following) -> ExitCode:
         raise FramesKept(
             reason=error,
             first=following.after_joining,
-            elsewhere=collect_command(name, "FOLDER", formats, look),
-            command=collect_command(name, following.output, formats, look),
+            elsewhere=collect_command(name, "FOLDER", formats, look) + _frames_flag(following),
+            command=collect_command(name, following.output, formats, look) + _frames_flag(following),
         ) from error
     except WriterDied as error:
         raise WriterLost(reason=error, first=following.after_joining, command=command) from error
@@ -140,7 +156,9 @@ def _follow(following: Following) -> ExitCode:
             work,
             following.look,
             existing=following.existing,
+            until_job_ends=not following.selection,
         )
+        reporter = WrittenReporter(following.client, following.destination, following.present)
         if following.receipt is not None:
             if following.own_node:
                 report.note(_company(following))
@@ -148,26 +166,33 @@ def _follow(following: Following) -> ExitCode:
         told: set[Remark] = set()
         while True:
             try:
-                job = _run(collector, report, partial(_tell_remark, following, told))
+                job = _run(collector, report, reporter, partial(_tell_remark, following, told))
                 break
             except KeyboardInterrupt:
-                following.client.close()  # discard any response that is still in flight
                 report.pause()
                 name = short(bytes.fromhex(collector.job))
-                choice = _ask(following, name)
+                can_deliver = _can_deliver(following, collector.job)
+                choice = _ask(following, name, can_deliver=can_deliver)
             if choice is Choice.GO_ON:
                 report.resume()
                 continue
             if choice is Choice.CANCEL:
                 following.client.act(collector.job, JobAction.CANCEL)
                 report.note(_cancelled(following, name, collector.frames_written))
+            elif choice is Choice.DELIVER:
+                report.note(_deliver(following, collector.job))
             else:
+                if can_deliver and not _asks(following):
+                    report.note(
+                        f"to have this machine's node write the frames, run: {_command(following, name)} --deliver"
+                    )
                 report.note(_how_to_collect(following, name))
             return ExitCode.INTERRUPTED
         if following.own_node and not following.in_farm and (others := _others(following)):
             report.note(f"not finished yet: {others}; to continue rendering, start a node with `mesh join`")
         report.close(Closing(job, collector.written, str(pattern), time.monotonic() - started))
-    return ExitCode.DONE if job.state is JobState.DONE else ExitCode.FRAMES_FAILED
+    has_all = following.selection and collector.written == len(following.frames)
+    return ExitCode.DONE if job.state is JobState.DONE or has_all else ExitCode.FRAMES_FAILED
 
 
 def _company(following: Following) -> str:
@@ -188,17 +213,25 @@ def _others(following: Following) -> str:
     return f"{jobs[0].name} ({jobs[0].short}){more}" if jobs else ""
 
 
-def _run(collector: Collector, report: Report, remark: Callable[[FrameWritten], None]) -> JobStatus:
+def _run(
+    collector: Collector, report: Report, reporter: WrittenReporter, remark: Callable[[FrameWritten], None]
+) -> JobStatus:
     job: JobStatus | None = None
-    for update in collector.run():
-        report.update(update)
-        if isinstance(update, Looked):
-            if job is None:  # a site that is cut off later is reported as an event
-                for note in unreachable_sites(update):
-                    report.note(note)
-            job = update.job
-        elif isinstance(update, FrameWritten):
-            remark(update)
+    try:
+        for update in collector.run():
+            report.update(update)
+            if isinstance(update, Looked):
+                if job is None:  # a site that is cut off later is reported as an event
+                    for note in unreachable_sites(update):
+                        report.note(note)
+                job = update.job
+                if reporter.is_due:
+                    reporter.report(collector.job, collector.frames_current)
+            elif isinstance(update, FrameWritten):
+                remark(update)
+    finally:
+        collector.client.close()  # discard any response that is still in flight
+        reporter.report(collector.job, collector.frames_current)
     assert job is not None
     return job
 
@@ -213,14 +246,32 @@ def _tell_remark(following: Following, told: set[Remark], written: FrameWritten)
         following.report.note(sentence)
 
 
-def _ask(following: Following, name: str) -> Choice:
+def _can_deliver(following: Following, job: str) -> bool:
+    """Whether the node can take over the writing. It has a destination only for jobs that were submitted here."""
+    return not following.whole_mesh and remembered(following.client, job).destination is not None
+
+
+def _deliver(following: Following, job: str) -> str:
+    """Hand the writing to the node, and return the note for the user."""
+    status = following.client.deliver(job, following.destination)
+    if following.own_node:
+        return f"the temporary node stops with this command; after `mesh join`, the frames are written to {status.destination}"
+    return f"{status.short} keeps running; this machine's node writes its frames to {status.destination}"
+
+
+def _asks(following: Following) -> bool:
+    return not (following.whole_mesh or isinstance(following.report, JsonReport)) and _can_ask()
+
+
+def _ask(following: Following, name: str, *, can_deliver: bool) -> Choice:
     """Ask what to do after Ctrl-C. Detaches if there is no terminal or no real choice."""
-    if following.whole_mesh or isinstance(following.report, JsonReport) or not _can_ask():
+    if not _asks(following):
         return Choice.DETACH
     stops = following.own_node and not following.in_farm
     leave = "[d]etach until a node runs here" if stops else "[d]etach and let it run"
-    click.echo(f"\n{name}: {leave}, [c]ancel it, or [g]o back to watching?", nl=False)
-    answers = {choice.value: choice for choice in Choice}
+    deliver = " detach and have the node [w]rite the frames," if can_deliver else ""
+    click.echo(f"\n{name}: {leave},{deliver} [c]ancel it, or [g]o back to watching?", nl=False)
+    answers = {choice.value: choice for choice in Choice if can_deliver or choice is not Choice.DELIVER}
     while True:
         try:
             answer = click.prompt("", default="d", show_default=False, prompt_suffix=" ").strip().lower()
@@ -229,7 +280,7 @@ def _ask(following: Following, name: str) -> Choice:
             return Choice.DETACH
         if answer[:1] in answers:
             return answers[answer[:1]]
-        click.echo("Type d, c or g:", nl=False)
+        click.echo(f"Type d,{' w,' if can_deliver else ''} c or g:", nl=False)
 
 
 def _can_ask() -> bool:
@@ -260,6 +311,10 @@ def _cancelled(following: Following, name: str, written: Sequence[int]) -> str:
 
 
 def _command(following: Following, name: str) -> str:
-    """The command that fetches the remaining frames. It repeats --overwrite, since files on disk may be from an earlier job."""
-    existing = Existing.OVERWRITE if following.existing is Existing.OVERWRITE else Existing.SKIP
-    return collect_command(name, following.output, following.formats, following.look, existing)
+    """The command that fetches the remaining frames."""
+    command = collect_command(name, following.output, following.formats, following.look, following.resuming)
+    return command + _frames_flag(following)
+
+
+def _frames_flag(following: Following) -> str:
+    return f" --frames {following.selection}" if following.selection else ""

@@ -9,11 +9,15 @@ import click
 
 from mesh.cli.common import connect, json_option, print_facts, print_json, print_table
 from mesh.cli.completers import complete_jobs
+from mesh.cli.delivering import deleted_frames, remembered
 from mesh.cli.edit import treatment
 from mesh.cli.misuse import MeshCommand
 from mesh.control.bodies import JobAction, JobDetail
 from mesh.control.convert import to_json
+from mesh.control.delivery.bodies import DeliveryDetail
 from mesh.errors import Mistakes
+from mesh.model.delivery import DeliveryState
+from mesh.model.frames import frames_in_words
 from mesh.model.status import ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
 from mesh.model.words import duration, listed, percent, picture, plural
 
@@ -43,13 +47,16 @@ def show(job: str, each: bool, as_json: bool) -> None:
         detail = client.job(job)
         frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
         nodes = () if as_json else client.nodes()
+        delivery = remembered(client, detail.status.job) if detail.status.destination else DeliveryDetail()
     if as_json:
         print_json({**to_json(detail), "frames": detail.frames or frames})
     elif each:
         rows = frame_rows(detail.status.job, frames, nodes)
         print_table(("frames", "state", "done", "by"), rows, right=("frames", "done"))
+        if detail.status.delivery is not DeliveryState.NONE:
+            click.echo(f"Delivered: {_delivered(detail.status, delivery)}")
     else:
-        _print_job(detail, nodes)
+        _print_job(detail, nodes, delivery)
 
 
 def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStatus]) -> list[tuple[str, ...]]:
@@ -78,7 +85,7 @@ def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> t
     return number, state, percent(min(0.99, frame.fraction + under_way)), listed(names)
 
 
-def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
+def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail) -> None:
     job = detail.status
     submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
     facts = {
@@ -88,13 +95,16 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
         "image": ", ".join(
             (*picture(job.width, job.height, job.samples), f"{job.engine} {job.build}".strip())
         ),
-        "frames": f"{job.frames} ({job.frames_done} of {job.frames_total} done)",
-        "done": detail.done or "none",
+        "frames": f"{job.frames} ({job.frames_done} of {job.frames_total} rendered)",
+        "rendered": detail.done or "none",
+        "delivered": _delivered(job, delivery),
         "failed": detail.failed or "none",
         "time": f"{duration(job.elapsed_seconds)}, {_left(job)}",
         "policy": treatment(job),
         "copies": "on other nodes too" if job.durable else "not yet on other nodes",
     }
+    if job.destination:
+        facts["output"] = job.destination
     if job.usage > 0:
         facts["nodes"] = f"{job.usage:.1f} working, averaged over ten seconds"
     if last_steps := [
@@ -110,9 +120,9 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
         facts["left out"] = "; ".join(job.left_out)
     if job.speculated:
         facts["twice"] = f"{plural(job.speculated, 'bucket')} also started elsewhere, because a node was slow"
-    if job.waiting:
-        facts["waiting"] = job.waiting
-    print_facts(job.name, job.short, facts, 7, job.verdicts)
+    if job.waiting or job.delivery_waiting:
+        facts["waiting"] = "; ".join(filter(None, (job.waiting, job.delivery_waiting)))
+    print_facts(job.name, job.short, facts, 9, job.verdicts)
     if job.shares:
         click.echo()
         print_table(
@@ -124,6 +134,19 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus]) -> None:
         click.echo()
         for failure in detail.failures:
             click.echo(f"  {failure}")
+
+
+def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
+    """How many frames were written. The submitting machine also knows which, and checks that they are still there."""
+    if job.delivery is DeliveryState.NONE:
+        return f"none; fetch the frames with: mesh collect {job.short}" if job.frames_done else "none"
+    count = f"{job.frames_delivered} of {job.frames_total}"
+    text = f"{delivery.written} ({count})" if delivery.written else count
+    if deleted := deleted_frames(delivery):
+        return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
+    if job.delivery is DeliveryState.REPLACED:
+        return f"{text}; another job writes the other frames to the same files"
+    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED else text
 
 
 def _left(job: JobStatus) -> str:

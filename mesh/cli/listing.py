@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -11,9 +12,11 @@ import click
 from mesh.cli.common import connect, json_option, print_json, print_table
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.numbers import Whole
-from mesh.control.choosing import JobChoice, choose, this_user
+from mesh.control.choosing import JobChoice, this_user
+from mesh.model.delivery import UNDER_WAY
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.words import duration, listed, percent, plural
+from mesh.ui.delivered import delivered_cell
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -64,14 +67,28 @@ class States(click.ParamType[tuple[JobState, ...]]):
     help="List only this user's jobs. ada@studio selects those submitted from one machine.",
 )
 @click.option("--last", type=Whole(1), metavar="N", help="List only the newest N of the matching jobs.")
+@click.option(
+    "--all", "everything", is_flag=True, help="Also list finished single frames from the Blender add-on."
+)
 @json_option
-def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int | None, as_json: bool) -> None:
+def jobs(
+    states: tuple[JobState, ...],
+    mine: bool,
+    user: str | None,
+    last: int | None,
+    everything: bool,
+    as_json: bool,
+) -> None:
     """List jobs, optionally filtered.
 
     The newest job comes first. Other commands accept a job's name, its ID or a prefix of its ID.
 
     A terminal shows at most 40 jobs unless --last asks for more, and unfinished jobs take precedence over finished ones.
-    Piped output and --json include every job.
+    Piped output has no such limit. Single frames from the Blender add-on are left out once they are done or cancelled, unless
+    you add --all. --json always includes them.
+
+    `rendered` counts the frames that the mesh has. `delivered` counts those that were written on the submitting machine, and
+    has a check mark once all are.
 
     \b
     Examples:
@@ -86,7 +103,12 @@ def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int |
     mistakes.tell()
     choice = JobChoice(states, this_user() if mine else user or "", last or 0)
     with connect() as client:
-        found = client.jobs(choice)
+        found = client.jobs(choice if as_json else replace(choice, last=0))
+    hidden = 0
+    if not (as_json or everything):
+        hidden = sum(job.hidden for job in found)
+        found = tuple(job for job in found if not job.hidden)
+    found = found[:last]
     if as_json:
         print_json(found)
     elif found:
@@ -96,24 +118,24 @@ def jobs(states: tuple[JobState, ...], mine: bool, user: str | None, last: int |
             click.echo(
                 f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
             )
-    elif choice == JobChoice():
-        click.echo("No jobs yet. Submit one: mesh submit shot.blend")
-    else:
+    elif choice != JobChoice():
         click.echo("No job matches. `mesh jobs` lists all jobs.")
+    elif not hidden:
+        click.echo("No jobs yet. Submit one: mesh submit shot.blend")
+    if hidden:
+        click.echo(f"{plural(hidden, 'single frame')} not shown. Use --all to list everything.", err=True)
 
 
 def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:
     """Select as many jobs as fit on a screen or two, preferring unfinished ones and keeping the order."""
-    under_way = tuple(state for state in JobState if state not in ENDED)
-    first = choose(found, JobChoice(under_way, last=_ENOUGH))
-    ended = choose(found, JobChoice(ENDED))[: _ENOUGH - len(first)]
-    kept = {job.job for job in (*first, *ended)}
+    by_interest = sorted(found, key=lambda job: job.state in ENDED and job.delivery not in UNDER_WAY)
+    kept = {job.job for job in by_interest[:_ENOUGH]}
     return [job for job in found if job.job in kept]
 
 
 def _print_jobs(shown: Sequence[JobStatus]) -> None:
     print_table(
-        ("job", "name", "state", "done", "frames", "failed", "left", "by"),
+        ("job", "name", "state", "done", "rendered", "delivered", "failed", "left", "by"),
         [
             (
                 job.short,
@@ -121,14 +143,15 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
                 job.state.value,
                 percent(job.fraction),
                 f"{job.frames_done}/{job.frames_total}",
+                delivered_cell(job),
                 str(job.frames_failed),
                 duration(job.eta_seconds),
                 job.submitter,
             )
             for job in shown
         ],
-        right=("done", "frames", "failed", "left"),
-        spare=("by", "failed", "left", "frames", "done"),
+        right=("done", "rendered", "failed", "left"),
+        spare=("by", "failed", "left", "done", "delivered", "rendered"),
     )
     waiting: dict[str, list[JobStatus]] = {}
     for job in shown:
@@ -136,6 +159,9 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             waiting.setdefault(job.waiting, []).append(job)
     for reason, alike in waiting.items():
         click.echo(f"{_names(alike)} {'is' if len(alike) == 1 else 'are'} waiting: {reason}.")
+    for job in shown:
+        if job.delivery_waiting:
+            click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
 
 
 def _names(jobs: Sequence[JobStatus]) -> str:

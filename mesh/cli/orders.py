@@ -10,6 +10,7 @@ from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
 from mesh.control.submission import JobWish, Prepared, job_name, submit, submit_when_complete
 from mesh.control.uploads.sending import Progress
+from mesh.model.delivery import Destination
 
 
 class JobOrder(Protocol):
@@ -39,7 +40,14 @@ class JobOrder(Protocol):
         """Of a frame as it is put together; 0 where that is not known."""
         ...
 
+    @property
+    def output(self) -> str:
+        """See `Plan.output`."""
+        ...
+
     def only(self, frames: tuple[int, ...]) -> JobOrder: ...
+
+    def to(self, destination: Destination) -> JobOrder: ...
 
     def send(
         self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], progress: Progress, /
@@ -80,6 +88,13 @@ class ReadyOrder:
         picture = self.prepared.plan.picture
         return 0 if picture.has_last_step else picture.frame_bytes
 
+    @property
+    def output(self) -> str:
+        return self.prepared.plan.output
+
+    def to(self, destination: Destination) -> ReadyOrder:
+        return ReadyOrder(replace(self.prepared, terms=replace(self.prepared.terms, destination=destination)))
+
     def only(self, frames: tuple[int, ...]) -> ReadyOrder:
         return ReadyOrder(replace(self.prepared, plan=replace(self.prepared.plan, frames=frames)))
 
@@ -118,6 +133,13 @@ class LateOrder:
     @property
     def frame_bytes(self) -> int:
         return 0
+
+    @property
+    def output(self) -> str:
+        return ""
+
+    def to(self, destination: Destination) -> LateOrder:
+        return LateOrder(replace(self.job, terms=replace(self.job.terms, destination=destination)))
 
     def only(self, frames: tuple[int, ...]) -> LateOrder:
         return LateOrder(replace(self.job, wish=replace(self.job.wish, frames=frames)))

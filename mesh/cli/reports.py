@@ -32,6 +32,7 @@ _EVERY = 10.0
 _CTRL_C = 2
 """Columns that the live view leaves free for the terminal's `^C`, which would otherwise wrap to a new line."""
 _LEAST = 10
+_ENDINGS = {JobState.DONE: "is done", JobState.CANCELLED: "is cancelled", JobState.FAILED: "has failed"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +102,7 @@ class EventFilter:
 
 
 class JsonReport(_Quiet):
-    """One JSON object a line: `{"event": "submitted" | "note" | "writing" | "frame" | "progress" | "log" | "closed", ...}`."""
+    """One JSON object a line: `{"event": "submitted" | "note" | "writing" | "frame" | "progress" | "log" | "closed" | "delivering", ...}`."""
 
     def __init__(self) -> None:
         self._events = EventFilter()
@@ -147,6 +148,10 @@ class JsonReport(_Quiet):
             seconds=round(closing.seconds, 3),
             shares=to_json(job.shares),
         )
+
+    def delivering(self, job: JobStatus) -> None:
+        """Report that the node has taken over the writing."""
+        self._print("delivering", **_named(job), output=job.destination)
 
     def nothing_to_write(self, job: JobStatus | None, output: str) -> None:
         """Report that every requested frame already exists. `job` is None if none was submitted."""
@@ -333,7 +338,7 @@ def print_closing(console: Console, closing: Closing) -> None:
     from mesh.ui.progress_view import shares_table
 
     job = closing.job
-    ended = {JobState.DONE: "is done", JobState.CANCELLED: "is cancelled"}.get(job.state, "has failed")
+    ended = _ENDINGS.get(job.state, "is not finished yet")
     failed = f", {job.frames_failed} failed" if job.frames_failed else ""
     what = f"{plural(closing.written, 'frame')} written to {closing.output}"
     console.print(

@@ -6,6 +6,7 @@ import click
 
 from mesh.cli.common import connect, json_option, print_json
 from mesh.cli.completers import complete_jobs, complete_nodes, list_of
+from mesh.cli.delivering import where_frames_go
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.printed import collect_command
 from mesh.cli.terms import NameList
@@ -49,7 +50,7 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
     _note_waiting(new)
     moved = f" {listed(dependents)} will start after it." if dependents else ""
     command = collect_command(new.short, None, (), Look())
-    click.echo(f"{new.name} was resubmitted as {new.short}.{moved} Fetch its frames with: {command}")
+    click.echo(f"{new.name} was resubmitted as {new.short}.{moved} {where_frames_go(new, command)}")
 
 
 @click.command(cls=MeshCommand)
@@ -88,7 +89,7 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
     _note_waiting(status)
     command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
     click.echo(
-        f"{status.name} ({status.short}) renders {receipt.frames} again. Fetch the frames with: {command}"
+        f"{status.name} ({status.short}) renders {receipt.frames} again. {where_frames_go(status, command)}"
     )
 
 

@@ -62,13 +62,28 @@ from mesh.cli.terms import terms_options
     is_flag=True,
     help="Submit the job and exit. The frames stay in the mesh until you run `mesh collect`.",
 )
+@click.option(
+    "--deliver",
+    is_flag=True,
+    help="Submit the job and exit. This machine's node writes the frames, also after a restart.",
+)
+@click.option(
+    "--unlisted",
+    is_flag=True,
+    help="Leave the job out of job lists once it is done, as the Blender add-on does with single frames.",
+)
+@click.option(
+    "--scene-output",
+    is_flag=True,
+    help="Write the frames to the output path that is set in the .blend file, instead of -o.",
+)
 @terms_options
 @output_options
 def submit(scene: tuple[Path, ...], **given: Any) -> None:
     """Render a scene on the mesh and save the frames here.
 
     SCENE is a file of type {kinds}. The files that it refers to are uploaded with it. Frames are written as they finish.
-    Ctrl-C asks whether to detach from the job or cancel it. If no node is running on this machine, the command starts a
+    Ctrl-C asks whether to detach from the job, leave the writing to the node, or cancel the job. If no node is running on this machine, the command starts a
     temporary one, so it works without any setup. On a member of a mesh, that node uses the other machines.
 
     Each SCENE becomes a job of its own, and so does each --scene. Nothing is submitted unless all of them pass the checks.

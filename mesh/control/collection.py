@@ -159,6 +159,11 @@ class Collector:
     def frames_written(self) -> tuple[int, ...]:
         return tuple(self._own)
 
+    @property
+    def frames_current(self) -> Iterable[int]:
+        """The written frames, without those that have to be written again."""
+        return self._used.keys()
+
     def run(self) -> Iterator[Update]:
         """Until the job has ended and what there is of it is written; run again after an interruption, it
         goes on with what is missing. Raises PayloadsLost, the writer's errors, and those about a disk;

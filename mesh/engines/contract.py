@@ -122,6 +122,10 @@ class Plan(Generic[Options]):
     """
     name: str = ""
     """The job's name unless the user gives one. Empty means the name of the scene file."""
+    output: str = ""
+    """Where the scene itself says to write its frames, as `-o` would: a folder with a trailing slash, or a pattern without an
+    extension. It is used only if the user asks for it, and is not part of the job.
+    """
 
 
 # --- in the renderer process ------------------------------------------------------------------------------

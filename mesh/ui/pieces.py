@@ -96,6 +96,8 @@ _EVENT_STYLES = {
     "work-reassigned": "yellow",
     "scene-warning": "yellow",
     "job-finished": "green",
+    "job-delivered": "green",
+    "delivery-held": "red",
 }
 
 

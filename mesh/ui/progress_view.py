@@ -43,7 +43,7 @@ def render_progress(
     title = Text.assemble(
         (job.name, "bold"), (f"  {job.short}  ·  {facts}", QUIET), no_wrap=True, overflow="ellipsis"
     )
-    counts = f"{job.frames_done}/{job.frames_total} frames"
+    counts = f"{job.frames_done}/{job.frames_total} rendered"
     tail = f"  {percent(job.fraction)}  {counts}  {_left(job)}"
     style = JOB_STYLES[job.state]
     overall = Text.assemble(bar(job.fraction, max(10, width - len(tail) - 2), style), tail)

@@ -14,6 +14,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.site_status import site_words
 from mesh.model.status import (
     ENDED,
@@ -23,6 +24,7 @@ from mesh.model.status import (
     NodeStatus,
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
+from mesh.ui.delivered import STYLES, delivered_cell
 from mesh.ui.pieces import (
     ACCENT,
     JOB_STYLES,
@@ -102,7 +104,7 @@ def render_status(
     ]
     if jobs:
         parts += [
-            jobs_table(jobs, width, hidden=len(status.jobs) - len(jobs), selected=selected),
+            jobs_table(jobs, width, hidden=len(_listed_jobs(status)) - len(jobs), selected=selected),
             *(Text(f" {line}", "yellow", no_wrap=True, overflow="ellipsis") for line in reasons),
             Text(),
         ]
@@ -119,7 +121,8 @@ def rows_of(status: MeshStatus) -> list[NodeStatus | JobStatus]:
 
 
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
-    return sorted(status.jobs, key=lambda job: job.state in ENDED)
+    jobs = (job for job in status.jobs if not job.hidden)
+    return sorted(jobs, key=lambda job: job.state in ENDED and job.delivery not in UNDER_WAY)
 
 
 def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[str]:
@@ -127,13 +130,15 @@ def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[st
     lines: list[str] = []
     for job in jobs:
         left = None if most is None else most - len(lines)
-        if job.waiting and left != 0:
+        if _reason(job) and left != 0:
             lines += textwrap.wrap(_reason(job), width - 1, max_lines=left, placeholder=" …")
     return lines
 
 
 def _reason(job: JobStatus) -> str:
-    return f"{job.name} is waiting: {job.waiting}"
+    if job.waiting:
+        return f"{job.name} is waiting: {job.waiting}"
+    return job.delivery_waiting and f"{job.name} is not delivered yet: {job.delivery_waiting}"
 
 
 def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:
@@ -249,6 +254,7 @@ def nodes_table(
 
 def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected: str = "") -> RenderableType:
     """The table of jobs and their progress."""
+    delivers = any(job.delivery is not DeliveryState.NONE for job in jobs)
     wide, narrow = width >= WIDE, width < _NARROW
     table = _table(width)
     table.add_column("job", no_wrap=True)
@@ -262,7 +268,9 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
     table.add_column("state", no_wrap=True)
     table.add_column("done" if narrow else "", no_wrap=True, justify="right")
     if not narrow:
-        table.add_column("frames", justify="right", no_wrap=True)
+        table.add_column("rendered" if delivers else "frames", justify="right", no_wrap=True)
+        if delivers:
+            table.add_column("delivered", no_wrap=True)
         table.add_column("left", justify="right", no_wrap=True)
     for job in jobs:
         style = JOB_STYLES[job.state]
@@ -281,8 +289,11 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
         if narrow:
             cells += [percent(job.fraction)]
         else:
-            done = Text.assemble(bar(job.fraction, 20 if wide else 12, style), " ", percent(job.fraction))
-            cells += [done, frames, duration(job.eta_seconds)]
+            done = Text.assemble(
+                bar(job.fraction, 20 if wide else 6 if delivers else 12, style), " ", percent(job.fraction)
+            )
+            delivered = [Text(delivered_cell(job), STYLES.get(job.delivery, ""))] if delivers else []
+            cells += [done, frames, *delivered, duration(job.eta_seconds)]
         table.add_row(*cells, style="reverse" if job.job == selected else None)
     return _with_rest(widened(table, width), hidden, "job")
 
@@ -300,10 +311,10 @@ def print_once(console: Console, status: MeshStatus) -> None:
         console.print(render_status(status, console.width))
         return
     with console.capture() as shown:
-        jobs = tuple(replace(job, waiting="") for job in status.jobs)
+        jobs = tuple(replace(job, waiting="", delivery_waiting="") for job in status.jobs)
         console.print(render_status(replace(status, events=(), jobs=jobs), console.width))
         for job in status.jobs:
-            if job.waiting:
+            if _reason(job):
                 console.print(Text(f" {_reason(job)}", "yellow"), soft_wrap=True)
         console.print()
         for event in status.events[-_PRINTED_EVENTS:]:

@@ -18,6 +18,7 @@ import numpy as np
 import pytest
 
 from mesh.addon.render_mesh import program
+from mesh.addon.render_mesh.animation import Animation
 from mesh.addon.render_mesh.errands import Errand, Finding, Sending
 from mesh.addon.render_mesh.farm import Farm
 from mesh.addon.render_mesh.frames import buckets_of, frame_set, output_pattern
@@ -28,10 +29,13 @@ from mesh.addon.render_mesh.words import (
     SETTINGS,
     at_words,
     cut_short_words,
+    delivery_words,
     ended_words,
     farm_words,
     for_blender,
+    job_icon,
     lines_of,
+    listed_jobs,
     options_in,
     with_commands,
 )
@@ -39,6 +43,7 @@ from mesh.cli.addon import own_program
 from mesh.config.paths import Paths
 from mesh.control.bodies import JobDetail
 from mesh.control.convert import to_json
+from mesh.control.delivery.bodies import DeliveredFrame, DeliveryDetail
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
 from mesh.model.units import Grid, Unit
@@ -92,7 +97,7 @@ def test_the_mesh_is_told_in_a_line() -> None:
 @pytest.mark.parametrize(
     ("changes", "words"),
     [
-        ({"done": 3}, "3 of 24 frames, 1:35 left"),
+        ({"done": 3}, "3 of 24 frames rendered, 1:35 left"),
         ({"done": 0, "total": 1}, "rendering"),
         ({"done": 0, "preparing": "ada is fetching the scene: 1 MB"}, "ada is fetching the scene: 1 MB"),
         ({"waiting": "no node has the tag gpu"}, "no node has the tag gpu"),
@@ -106,8 +111,35 @@ def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
 def test_jobs_that_are_over_are_told_apart_by_their_time() -> None:
     sent = time.mktime((2025, 3, 7, 14, 5, 0, 0, 0, -1))
     job = {"submitted_ms": 1000 * sent, "elapsed_seconds": 95.0, "state": "done"}
-    assert ended_words(job, sent + 600) == "14:05, took 1:35"
+    assert ended_words(job, sent + 600) == "14:05, rendered in 1:35"
     assert ended_words(job | {"state": "cancelled"}, sent + 86400) == "07 Mar 14:05, cancelled"
+
+
+@pytest.mark.parametrize(
+    ("delivery", "delivered", "icon", "words"),
+    [
+        ("none", 0, "RENDER_RESULT", "not delivered"),
+        ("pending", 3, "IMPORT", "3 of 24 delivered"),
+        ("held", 3, "ERROR", "3 of 24 delivered"),
+        ("replaced", 3, "RENDER_RESULT", "3 of 24 delivered, replaced by a newer job"),
+        ("delivered", 24, "CHECKMARK", "24 of 24 delivered"),
+    ],
+)
+def test_a_rendered_job_has_a_check_mark_only_once_it_is_delivered(
+    delivery: str, delivered: int, icon: str, words: str
+) -> None:
+    job = to_json(job_status(done=24, delivery=delivery, frames_delivered=delivered))
+    assert (job_icon(job), delivery_words(job)) == (icon, words)
+
+
+def test_finished_single_frames_are_not_listed_and_undelivered_jobs_come_first() -> None:
+    jobs = (
+        job_status("old still", 1, 1, unlisted=True),
+        job_status("delivered", 24, delivery="delivered"),
+        job_status("still", 0, 1, unlisted=True),
+        job_status("undelivered", 24, delivery="pending"),
+    )
+    assert [job["name"] for job in listed_jobs(to_json(jobs))] == ["still", "undelivered", "delivered"]
 
 
 def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:
@@ -223,10 +255,18 @@ def test_a_picture_that_was_left_as_it_was_is_not_shown_as_the_mesh_s(
     monkeypatch: pytest.MonkeyPatch, kept: str, shown: str
 ) -> None:
     farm = Farm(Installation())
-    files = [{"path": "out/1.png"}, {"path": "out/masks/1.png"}]
-    event = {"event": "frame", "frame": 1, "files": files, "kept": [kept]}
-    monkeypatch.setattr(farm.installation, "run", lambda _words, hear, *_: hear(event))
-    sending = ended(Sending(farm, "shot", ["shot.blend"]).begin())
+    job = job_status(done=1, total=1, delivery="delivered")
+    frame = DeliveredFrame(1, ("out/1.png", "out/masks/1.png"), (kept,))
+    answers = {
+        "plan": {"manifest": {"entry": "shot.blend"}, "files": []},
+        "7f": {"status": to_json(job)},
+        "delivery": to_json(DeliveryDetail(folder="out", written="1", recent=(frame,))),
+    }
+    monkeypatch.setattr(farm, "node", SimpleNamespace(get=lambda path, **_: answers[Path(path).name]))
+    monkeypatch.setattr(
+        farm.installation, "run", lambda _, hear, *__: hear({"event": "submitted", "job": "7f"})
+    )
+    sending = ended(Animation(farm, "shot", ["shot.blend"]).begin())
     assert (sending.trouble, sending.picture, sending.folder) == ("", shown, "out")
 
 
@@ -335,14 +375,18 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     changed = Sending(farm, "note", seventh, 7, str(tmp_path / "changed"), earlier=[sending])
     assert Path(ended(changed.begin()).picture).read_text() == "that is 0007"
 
-    # An animation is written by a command of its own.
+    # An animation is written by the node.
     output = ["--frames", "1-3", "--output", str(tmp_path / "frames" / "a.##")]
-    animation = ended(Sending(farm, "note", [*words, *output]).begin())
+    animation = ended(Animation(farm, "note", [*words, *output]).begin())
     assert (animation.trouble, animation.fraction) == ("", 1.0)
     assert {file.name for file in (tmp_path / "frames").iterdir()} == {"a.01.txt", "a.02.txt", "a.03.txt"}
 
+    # Its name finds it, and the single frames of that name are left out of the list.
+    assert farm.node.get("/v1/jobs/note")["status"]["job"] == animation.job
+    assert [job["job"] for job in listed_jobs(farm.node.get("/v1/jobs")["jobs"])] == [animation.job]
+
     # Where all frames are there and are to stay, that is said.
-    (note,) = ended(Sending(farm, "note", [*words, *output, "--skip-existing"]).begin()).notes
+    (note,) = ended(Animation(farm, "note", [*words, *output, "--skip-existing"]).begin()).notes
     assert note.startswith("all frames already exist")
 
     # F12 may show its frames, until something else is written in their place.
@@ -385,9 +429,9 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
 
 
 def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
-    assert cut_short_words({8, 1, 2, 7, 11}, overwrites=True).startswith(
+    assert cut_short_words("1-2,7-8,11", overwrites=True).startswith(
         "cancelled after writing frames 1-2, 7-8, 11. To continue, delete any older frames"
     )
-    assert cut_short_words({3}, overwrites=False).startswith(
+    assert cut_short_words("3", overwrites=False).startswith(
         "cancelled after writing frame 3. Press Render Animation to render the missing"
     )

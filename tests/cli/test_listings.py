@@ -159,7 +159,7 @@ def test_nothing_is_done_to_any_job_where_a_name_is_wrong(mesh: Mesh, node: Fake
 
 def test_every_constraint_that_was_set_is_shown_and_no_other(mesh: Mesh, node: FakeService) -> None:
     mesh("submit", "triangle.gltf", "--detach")
-    assert "  policy  default settings\n" in mesh("show", "triangle").out
+    assert "  policy    default settings\n" in mesh("show", "triangle").out
     (detail,) = node.details.values()
     status = replace(
         detail.status,
@@ -178,7 +178,7 @@ def test_every_constraint_that_was_set_is_shown_and_no_other(mesh: Mesh, node: F
     node.details[JobId(bytes.fromhex(status.job))] = replace(detail, status=status)
     (policy,) = (line for line in mesh("show", "triangle").out.splitlines() if line.startswith("  policy"))
     assert policy == (
-        "  policy  priority 3, category film, only nodes tagged gpu and fast, only on render1 or render2, only nodes "
+        "  policy    priority 3, category film, only nodes tagged gpu and fast, only on render1 or render2, only nodes "
         "with 16.0 GB of memory, not on render3, blocked after failures: render4, after layout (7f3a-91c2), only "
         "frames 1-50 for now, frames scattered, at most 4 frames assigned at a time"
     )

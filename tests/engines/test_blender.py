@@ -228,6 +228,7 @@ FACTS = {
     **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "missing_bakes", "whole"), ()),
     "empty_layers": (),
     "beside": (),
+    "output": "/tmp/####",
     "scenes": ["Scene"],
     **dict.fromkeys(("unknown_format", "unsaved", "corrected"), False),
     **dict.fromkeys(

@@ -206,7 +206,7 @@ def test_the_progress_of_a_job_names_who_renders_what() -> None:
     mesh = busy_mesh()
     lines = text(render_progress(job, mesh, mesh.events, 11, "renders/a.####.{exr,png}", 80), 80)
     assert lines[0] == f" still-life  {job.short}  ·  24 frames  ·  960×540  ·  64 samples  ·  builtin"
-    assert "45 %  11/24 frames  1:35 left" in lines[1]
+    assert "45 %  11/24 rendered  1:35 left" in lines[1]
     assert lines[3].split() == ["●", "render1", "frame", "12", "━━━━━━────", "57", "%", "11", "frames"]
     assert any("render4 died" in line for line in lines)
     assert lines[-1] == " 11 frames written to renders/a.####.{exr,png}"
@@ -251,7 +251,7 @@ def test_the_live_report_draws_and_ends_with_the_closing_table() -> None:
         report.close(Closing(done, 24, "renders", 100.0))
     shown = screen.getvalue()
     assert "submitted as abab-abab, also stored on render2" in shown
-    assert "12/24 frames" in shown
+    assert "12/24 rendered" in shown
     assert "frame 12 is rendered; fetching and writing its 1.5 GB of pixels" in shown
     assert "is done: 24 frames written to renders, in 1:40." in shown
     assert shown.rstrip().endswith("\x1b[?25h") or "\x1b[?25h" in shown, "the cursor is shown again"

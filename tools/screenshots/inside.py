@@ -111,7 +111,7 @@ def steps() -> Steps:
     if session.sent[0].trouble:
         raise RuntimeError(session.sent[0].trouble)
 
-    animation = ("shot.blend", "--name", "turntable", "--resolution", "160x112", "--detach")
+    animation = ("shot.blend", "--name", "turntable", "--resolution", "160x112", "--deliver")
     subprocess.run(["mesh", "submit", *animation], check=True)
     yield from until(lambda: any(job["frames_done"] >= 20 for job in session.farm.status["jobs"]))
     yield from show_image()

@@ -1,68 +1,93 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The sending of an animation, whose frames a command writes to the scene's output. Knows nothing of Blender."""
+"""Submits an animation, and follows it while this machine's node writes its frames. It does not use Blender.
 
+The node continues when Blender is closed, so nothing here is needed for the frames to arrive.
+"""
+
+import os
 import time
 from contextlib import suppress
 
 from .errands import Sending
 from .farm import AGAIN
 from .node import NoNode, Refused
-from .program import NodeMissed
-from .words import cut_short_words
+from .program import LOOK
+from .words import ENDED, UNDER_WAY, cut_short_words, delivery_words
 
 
 class Animation(Sending):
-    def __init__(self, farm, name, words, writing, claim, **more):
-        """`writing` are the words that say where and how frames are written, `claim` is that of these frames."""
-        super().__init__(farm, name, [*words, *writing], **more)
-        self._writing = writing
-        self._claim = claim
-        self._written = set()
+    is_animation = True
 
-    def do(self):
-        try:
-            return super().do()
-        finally:
-            self._claim.release()
+    def __init__(self, farm, name, words, **more):
+        """`words` include the output. The animation is submitted after the `earlier` ones, so that the last one that the
+        user started gets the files."""
+        super().__init__(farm, name, words, **more)
+        self._cursor = 0
 
     def _submit(self):
-        self.stage = "stopping the earlier job that writes these frames"
-        self._claim.end_older(self._cancel_older)
-        try:
-            trouble = "" if self._claim.is_lost else super()._submit()
-        except NodeMissed:
-            if not self.job:
-                raise
-            trouble = self._fetch_rest()
-        if self._claim.is_lost:
+        while any(one.is_animation and not (one.job or one.is_over) for one in self._earlier):
+            self.stage = "waiting for the previous animation to be submitted"
+            time.sleep(LOOK)
+        return self._run_submit("--deliver")
+
+    def _hear(self, event):
+        if event["event"] == "closed":
+            self.folder = os.path.dirname(event["output"])
+            self.notes.append("all frames already exist. Enable Output > Overwrite to render them again")
+        super()._hear(event)
+
+    def _follow(self):
+        is_first = True
+        while not self._farm.is_left:
+            try:
+                job = self._farm.job(self.job) or self._farm.node.get(f"/v1/jobs/{self.job}")["status"]
+                delivery = self._farm.node.get(f"/v1/jobs/{self.job}/delivery", after=self._cursor)
+                if is_first:
+                    self._cancel_displaced(delivery["displaced"])
+                    is_first = False
+            except NoNode:
+                self.stage = "the remaining frames will arrive when the farm runs on this machine again"
+                time.sleep(AGAIN)
+                continue
+            self._look(job)
+            self.stage = ", ".join(filter(None, (self.stage, delivery_words(job))))
+            self._take_frames(delivery)
+            if job["delivery"] == "replaced" or (job["state"] in ENDED and job["delivery"] not in UNDER_WAY):
+                return self._finish(job, delivery)
+            self._farm.wait(1.0)
+        return ""
+
+    def _take_frames(self, delivery):
+        self._cursor = delivery["cursor"]
+        if delivery["written"] or delivery["recent"]:
+            self.folder = delivery["folder"]
+        for frame in delivery["recent"]:
+            picture, *others = frame["files"]
+            self.other_folders = sorted({*self.other_folders, *map(os.path.dirname, others)} - {self.folder})
+            if (
+                picture not in frame["kept"]
+            ):  # a file that was kept shows whatever was rendered or painted before
+                self._bring(frame["frame"], picture)
+
+    def _finish(self, job, delivery):
+        """Returns what went wrong, if anything did."""
+        if job["delivery"] == "replaced":
             self.stage = "cancelled"
             self.notes.append("this job was stopped because a newer job writes the same frames")
-        elif self.stage == "cancelled" and self._written:
-            self.notes.append(cut_short_words(self._written, "--overwrite" in self._writing))
-        return trouble
+        elif job["state"] == "cancelled":
+            self.stage = "cancelled"
+            if delivery["written"]:
+                self.notes.append(cut_short_words(delivery["written"], "--overwrite" in self._words))
+        elif job["state"] == "failed":
+            return " ".join(job["failures"]) or "The job failed."
+        return ""
 
-    def _bring(self, frame, picture):
-        self._written.add(frame)
-        super()._bring(frame, picture)
-
-    def _fetch_rest(self):
-        """Once the node is back, however often it goes."""
-        while True:
-            self.stage = "the remaining frames will arrive when the farm runs on this machine again"
-            time.sleep(AGAIN)
-            if self._claim.is_lost or self._unwanted:
-                return ""
-            if self._farm.status:
-                with suppress(NodeMissed):
-                    return self._command(["collect", self.job, *self._writing, "--json"])
-
-    def _command(self, words):
-        return self._farm.installation.run(words, self._hear, self._note, self._is_wanted, self._claim.file)
-
-    def _cancel_older(self, job):
-        end = "has been cancelled"
-        try:
-            self._farm.node.post(f"/v1/jobs/{job}/cancel")
-        except (NoNode, Refused):  # it is rendered already, say
-            end = "has stopped writing"
-        self.notes.append(f"an earlier job was still writing to the same files and {end}")
+    def _cancel_displaced(self, jobs):
+        """The node has stopped these jobs from writing our frames. One that has no others left need not be rendered."""
+        for job in jobs:
+            end = "now leaves them to this job"
+            with suppress(Refused):  # it has ended or was deleted
+                if self._farm.node.get(f"/v1/jobs/{job}")["status"]["delivery"] == "replaced":
+                    self._farm.node.post(f"/v1/jobs/{job}/cancel")
+                    end = "has been cancelled"
+            self.notes.append(f"an earlier job was still writing to the same files and {end}")

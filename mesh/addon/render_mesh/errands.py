@@ -15,7 +15,6 @@ from .arrived import Arrived
 from .farm import NotStarted
 from .frames import buckets_of, planes_of
 from .node import NoNode, Refused
-from .program import NodeMissed
 from .words import at_words, for_blender, unforeseen
 
 COMING = 600.0
@@ -60,7 +59,7 @@ class Errand:
                 "The farm has stopped on this machine. "
                 "Its jobs continue on the other machines, or when you start it here again."
             )
-        except (Refused, NotStarted, NodeMissed) as error:
+        except (Refused, NotStarted) as error:
             self.trouble = for_blender(str(error))
         except OSError as error:
             self.trouble = f"{error.filename or 'Render farm'}: {error.strerror}"
@@ -76,17 +75,18 @@ class Errand:
 
 
 class Sending(Errand):
-    """A job from this Blender: found in `mesh submit`, then followed until it has ended."""
+    """A single frame from this Blender. It is submitted with `mesh submit`, and followed until its picture is here."""
+
+    is_animation = False
 
     def __init__(
         self, farm, name, words, frame=None, picture="", code="", start=False, history=None, earlier=()
     ):
-        """`words` follow `mesh submit`, the scene first. Of a single `frame` the file is saved as `picture`; where there is none, the command
-        writes all frames itself, whether Blender runs or not. `start` allows for a node to be started here, with an invite
-        `code` or without. The job is added to `history`. Where an `earlier` sending was of the very same, its picture is taken."""
+        """`words` are the arguments of `mesh submit`, with the scene first. The file of `frame` is saved as `picture`. With
+        `start`, a node is started here, using the invite `code` if there is one. The job is added to `history`. If an
+        `earlier` sending had the same content, its picture is used."""
         super().__init__(farm, name)
         self.job = ""
-        self.is_animation = frame is None
         self.is_repeatable = {"--allow-missing", "--allow-scripts"}.isdisjoint(words)
         """The same files give the same pictures. But what was missing may be there later, and a script may read anything."""
         self.notes = []
@@ -117,17 +117,16 @@ class Sending(Errand):
             if self.job:
                 self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
             return ""
-        if self.stage == "cancelled":  # the command calls that a failure, but somebody wanted it
-            return ""
-        if trouble or not self._picture or self._take_earlier():
+        if trouble or not self.job:
             return trouble
         return self._follow()
 
     def _submit(self):
-        self.stage = "inspecting the scene"
-        return self._command(["submit", *self._words, *(["--detach"] if self._picture else []), "--json"])
+        return self._run_submit("--detach", "--unlisted")
 
-    def _command(self, words):
+    def _run_submit(self, *flags):
+        self.stage = "inspecting the scene"
+        words = ["submit", *self._words, *flags, "--json"]
         return self._farm.installation.run(words, self._hear, self._note, self._is_wanted)
 
     def _is_wanted(self):
@@ -154,22 +153,6 @@ class Sending(Errand):
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
             if self._history:
                 self._history.add(self.job, self.arrived.stamps if self.is_repeatable else None)
-        elif event["event"] == "frame":
-            picture, *others = (file["path"] for file in event["files"])
-            self.folder = os.path.dirname(picture)
-            folders = {*self.other_folders, *map(os.path.dirname, others)}
-            self.other_folders = sorted(folders - {self.folder})
-            if picture not in event["kept"]:  # else it is of whatever was rendered or painted before
-                self._bring(event["frame"], picture)
-        elif event["event"] == "note":
-            self.notes.append(event["text"])
-        elif event["event"] == "progress":
-            self._look(event["job"])
-        elif event["event"] == "closed" and event.get("state") == "cancelled":
-            self.stage = "cancelled"
-        elif event["event"] == "closed" and not self.job:
-            self.folder = os.path.dirname(event["output"])
-            self.notes.append("all frames already exist. Enable Output > Overwrite to render them again")
 
     def _bring(self, frame, picture):
         self.arrived.add(frame, picture)
@@ -185,6 +168,8 @@ class Sending(Errand):
         self.stage, self.fraction = at_words(job), job["fraction"]
 
     def _follow(self):
+        if self._take_earlier():
+            return ""
         seen, due, planes = 0, [], None
         while True:
             # The node itself is asked, so that it is an error where it or the job is gone.

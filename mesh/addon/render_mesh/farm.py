@@ -48,6 +48,11 @@ class Farm:
     def leave(self):
         self._left.set()
 
+    @property
+    def is_left(self):
+        """Whether `status` is no longer kept up to date."""
+        return self._left.is_set()
+
     def wait(self, seconds):
         """Until there is news, or so long. Not for Blender's own thread."""
         with self._changed:

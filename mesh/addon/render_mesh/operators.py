@@ -100,7 +100,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
-    """Save the file and render all frames on the farm, into the scene's output folder. You can keep working or close Blender"""
+    """Save the file and render all frames on the farm, into the scene's output folder. You can keep working, close Blender or shut down"""
 
     bl_idname = "render_mesh.animation"
     bl_label = "Render Animation on the Farm"

@@ -13,9 +13,12 @@ from .settings import checkbox
 from .words import (
     SETTINGS,
     at_words,
+    delivery_words,
     ended_words,
     farm_words,
+    job_icon,
     lines_of,
+    listed_jobs,
     options_in,
     unsaved_words,
     with_commands,
@@ -25,14 +28,6 @@ SHOWN = 6
 """Jobs at most."""
 LETTER = 7
 """Pixels of an average letter, to break lines: labels do not do that themselves."""
-ICONS = {
-    "waiting": "SORTTIME",
-    "running": "RENDER_ANIMATION",
-    "paused": "PAUSE",
-    "done": "CHECKMARK",
-    "failed": "ERROR",
-    "cancelled": "REMOVE",
-}
 
 
 class RENDER_PT_mesh(bpy.types.Panel):
@@ -92,11 +87,10 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
     @classmethod
     def poll(cls, _context):
         status = session.session.farm.status
-        return status is not None and bool(status["jobs"])
+        return status is not None and bool(listed_jobs(status["jobs"]))
 
     def draw(self, context):
-        jobs = sorted(session.session.farm.status["jobs"], key=lambda job: job["state"] in _ENDED)
-        for job in jobs[:SHOWN]:
+        for job in listed_jobs(session.session.farm.status["jobs"])[:SHOWN]:
             self._draw_job(context, job)
             for sending in session.session.sent:
                 # Below its job while that runs: above, its buttons would move away as the first frame comes.
@@ -107,7 +101,10 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
         column, state = self.layout.column(align=True), job["state"]
         row = column.row()
         frames = "frame" if job["frames_total"] == 1 else "frames"
-        row.label(text=f"{job['name']}, {frames} {job['frames']}", icon=ICONS[state])
+        row.label(text=f"{job['name']}, {frames} {job['frames']}", icon=job_icon(job))
+        if job.get("destination") and job["frames_delivered"]:
+            opener = row.operator("wm.path_open", text="", icon="FILE_FOLDER", emboss=False)
+            opener.filepath = os.path.dirname(job["destination"])
         for action, icon in _ACTIONS[state]:
             button = row.operator("render_mesh.act", text="", icon=icon, emboss=False)
             button.job, button.action = job["job"], action
@@ -121,9 +118,12 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
                 _write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
                 _tell(context, column, failure, "ERROR")
+        if words := delivery_words(job):
+            _write(context, column, words, icon="BLANK1")
+        if job.get("delivery_waiting"):
+            _tell(context, column, job["delivery_waiting"], "ERROR" if job["delivery"] == "held" else "INFO")
 
 
-_ENDED = ("done", "failed", "cancelled")
 _ACTIONS = {
     "waiting": (("pause", "PAUSE"), ("cancel", "X")),
     "running": (("pause", "PAUSE"), ("cancel", "X")),

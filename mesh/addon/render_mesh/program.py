@@ -7,19 +7,12 @@ import shutil
 import subprocess
 import tempfile
 import time
-from contextlib import nullcontext
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOOK = 0.05
 """Seconds between two looks at what a command has written."""
 _PREFIX = "mesh: "
 """Begins each sentence about what went wrong."""
-_NO_MESH = 3
-"""The code with which a command ends that has no node."""
-
-
-class NodeMissed(Exception):
-    """A command has found no node, or lost it; in its own words."""
 
 
 class Installation:
@@ -54,16 +47,13 @@ class Installation:
             environment["PATH"] = f"{os.path.dirname(self._blender)}{os.pathsep}{environment.get('PATH', '')}"
         return subprocess.Popen([self.program, *words], env=environment, start_new_session=True, **pipes)
 
-    def run(self, words, hear, note, wanted, output=None):
+    def run(self, words, hear, note, wanted):
         """Run a command to its end. `hear` gets each JSON object that it prints, `note` each line for people, as they come;
         once `wanted` says no, it is ended. Gives what went wrong in its own words, empty where nothing did.
-        What it prints is added to the file `output`, where there is one. Raises NodeMissed, OSError."""
+        Raises OSError."""
         # Files and not pipes: a pipe would break when Blender is closed, and the command with it.
-        with (
-            nullcontext(output) if output else tempfile.TemporaryFile() as said,
-            tempfile.TemporaryFile() as told,
-        ):
-            events, lines, complaints = Lines(said, said.tell()), Lines(told), []
+        with tempfile.TemporaryFile() as said, tempfile.TemporaryFile() as told:
+            events, lines, complaints = Lines(said), Lines(told), []
             process = self.start(words, stdin=subprocess.DEVNULL, stdout=said, stderr=told)
             while True:
                 ended = process.poll() is not None
@@ -81,17 +71,15 @@ class Installation:
                 time.sleep(LOOK)
         if process.returncode and not complaints:
             complaints.append(f"`mesh {words[0]}` exited with code {process.returncode}.")
-        if process.returncode == _NO_MESH:
-            raise NodeMissed(" ".join(complaints))
         return " ".join(complaints)
 
 
 class Lines:
     """The lines of a file that another process writes."""
 
-    def __init__(self, file, start=0):
+    def __init__(self, file):
         self._file = file.fileno()
-        self._at = start
+        self._at = 0
         self._rest = b""
 
     def fresh(self):

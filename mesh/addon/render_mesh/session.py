@@ -11,7 +11,6 @@ import bpy
 
 from . import caption, edits, window
 from .animation import Animation
-from .claims import Claim
 from .errands import Asking, Finding, Having, Sending, Starting
 from .farm import Farm
 from .history import History
@@ -71,17 +70,17 @@ class Session:
             self._wait_for_images(sending)
 
     def send_animation(self, name, words, output, scene, **start):
-        """Have the mesh render all frames, which are written to `output`, and by no older job any more. Raises OSError."""
+        """Have the farm render all frames. This machine's node writes them to `output`, in place of any older job."""
         self.word = ""
-        claim = Claim(
-            os.path.join(bpy.utils.user_resource("CONFIG"), "render_mesh", "claims"),
-            output
-            if "#" in output
-            else os.path.join(output, name),  # in a folder they are called after the job
-            range(scene.frame_start, scene.frame_end + 1, scene.frame_step),
-        )
-        writing = ["--output", output, "--overwrite" if scene.render.use_overwrite else "--skip-existing"]
-        sending = Animation(self.farm, name, words, writing, claim, history=_history(scene), **start).begin()
+        words = [
+            *words,
+            "--output",
+            output,
+            "--overwrite" if scene.render.use_overwrite else "--skip-existing",
+        ]
+        sending = Animation(
+            self.farm, name, words, history=_history(scene), earlier=self.sent[:], **start
+        ).begin()
         self._remember(sending, scene)
         if scene.render_mesh.wait:
             self._wait_for_images(sending)

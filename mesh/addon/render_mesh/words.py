@@ -5,7 +5,6 @@ import re
 import shlex
 import textwrap
 import time
-from itertools import groupby
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
@@ -13,6 +12,17 @@ SETTINGS = {
     "--allow-outside": "Allow Outside Files",
 }
 """What options of `mesh submit` are called in the panel."""
+ENDED = ("done", "failed", "cancelled")
+UNDER_WAY = ("pending", "held")
+"""The states of a delivery in which a node still has frames to write."""
+_ICONS = {
+    "waiting": "SORTTIME",
+    "running": "RENDER_ANIMATION",
+    "paused": "PAUSE",
+    "done": "RENDER_RESULT",
+    "failed": "ERROR",
+    "cancelled": "REMOVE",
+}
 
 
 def for_blender(text):
@@ -90,17 +100,46 @@ def at_words(job):
     if job.get("preparing"):  # nodes of 0.1.0 do not report it
         return job["preparing"]
     if job["state"] != "running":
-        return job["state"]
-    done = f"{job['frames_done']} of {job['frames_total']} frames" if job["frames_total"] > 1 else "rendering"
+        return "rendered" if job["state"] == "done" else job["state"]
+    done = (
+        f"{job['frames_done']} of {job['frames_total']} frames rendered"
+        if job["frames_total"] > 1
+        else "rendering"
+    )
     return done if job["eta_seconds"] is None else f"{done}, {duration(job['eta_seconds'])} left"
 
 
 def ended_words(job, now):
-    """What tells a job that is over from others of its name: `14:05, took 1:35`, with the day where that is another."""
+    """What tells a job that is over from others of its name: `14:05, rendered in 1:35`, with the day where that is another."""
     sent = time.localtime(job["submitted_ms"] / 1000)
     when = time.strftime("%H:%M" if sent[:3] == time.localtime(now)[:3] else "%d %b %H:%M", sent)
-    end = f"took {duration(job['elapsed_seconds'])}" if job["state"] == "done" else job["state"]
+    end = f"rendered in {duration(job['elapsed_seconds'])}" if job["state"] == "done" else job["state"]
     return f"{when}, {end}"
+
+
+def delivery_words(job):
+    """How many of a job's frames are on the disk of the machine that submitted it."""
+    state = job.get("delivery", "none")  # the running node may be older than the add-on
+    if state == "none":
+        return "not delivered" if job["state"] == "done" else ""
+    count = f"{job['frames_delivered']} of {job['frames_total']} delivered"
+    return f"{count}, replaced by a newer job" if state == "replaced" else count
+
+
+def job_icon(job):
+    """A check mark means that the files are on the disk."""
+    delivery = job.get("delivery")
+    if delivery == "held":
+        return "ERROR"
+    if job["state"] == "done" and delivery in ("delivered", "pending"):
+        return "CHECKMARK" if delivery == "delivered" else "IMPORT"
+    return _ICONS[job["state"]]
+
+
+def listed_jobs(jobs):
+    """The jobs that the panel lists, unfinished ones first. Single frames are left out once they are done or cancelled."""
+    shown = (job for job in jobs if not (job.get("unlisted") and job["state"] in ("done", "cancelled")))
+    return sorted(shown, key=lambda job: job["state"] in ENDED and job.get("delivery") not in UNDER_WAY)
 
 
 def counted(count, word):
@@ -117,13 +156,11 @@ def duration(seconds):
 
 
 def cut_short_words(frames, overwrites):
-    """Of a cancelled animation that has written these frames. Nodes render them in no order, so no folder shows where it stopped."""
-    runs = [
-        [frame for _, frame in run]
-        for _, run in groupby(enumerate(sorted(frames)), lambda one: one[1] - one[0])
-    ]
-    named = ", ".join(f"{run[0]}-{run[-1]}" if len(run) > 1 else str(run[0]) for run in runs)
-    written = f"cancelled after writing frame{'s' * (len(frames) > 1)} {named}"
+    """Describes a cancelled animation that has written the frame set `frames`. Machines render out of order, so the folder
+    does not show where it stopped."""
+    written = (
+        f"cancelled after writing frame{'s' * (not frames.lstrip('-').isdigit())} {frames.replace(',', ', ')}"
+    )
     if not overwrites:
         return f"{written}. Press Render Animation to render the missing frames"
     return (

@@ -57,6 +57,8 @@ class Resolution(click.ParamType[tuple[int, int]]):
 
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
+_YIELDING = ("deliver", "unlisted", "scene_output")
+"""Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 
 def _hidden(param: click.Parameter, taken: set[str]) -> click.Parameter:
@@ -98,8 +100,9 @@ class SubmitCommand(Sectioned):
         params = super().get_params(ctx)
         renderer = chosen_engine(ctx)
         own = list(options_of(renderer))
+        taken = {flag for param in own for flag in param.opts}
+        params = [param for param in params if param.name not in _YIELDING or taken.isdisjoint(param.opts)]
         if renderer.writes_files:
-            taken = {flag for param in own for flag in param.opts}
             params = [_hidden(param, taken) if param.name in _OF_PIXELS else param for param in params]
         place = next(index for index, param in enumerate(params) if param.name == "name")
         return [*params[:place], *own, *params[place:]]

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
+
+import click
 
 from mesh.cli.collect import existing_policy
 from mesh.cli.look import read_look
@@ -29,6 +31,9 @@ class SubmitFlags:
     allow_missing: bool
     allow_outside: bool
     detach: bool
+    """The command exits once the jobs are submitted. --deliver implies this."""
+    deliver: bool
+    scene_output: bool
     terms: JobTerms
     output: str | None
     formats: tuple[Format, ...]
@@ -37,6 +42,11 @@ class SubmitFlags:
     as_json: bool
     given: Mapping[str, Any]
     """All parameters as click parsed them, including the renderer's own options."""
+
+    @property
+    def detach_flag(self) -> str:
+        """The option that made the command detach, for messages."""
+        return "--deliver" if self.deliver else "--detach"
 
 
 def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
@@ -48,6 +58,9 @@ def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
         look = read_look(given)
     with mistakes:
         existing = existing_policy(given["overwrite"], given["skip_existing"])
+    with mistakes:
+        if given.get("scene_output") and (given["output"] is not None or given["wait_for_files"]):
+            raise click.UsageError("--scene-output cannot be used with -o or --wait-for-files.")
     return SubmitFlags(
         frames=frames,
         resolution=given["resolution"],
@@ -56,8 +69,10 @@ def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
         wait_for_files=given["wait_for_files"],
         allow_missing=given["allow_missing"],
         allow_outside=given["allow_outside"],
-        detach=given["detach"],
-        terms=read_terms(given),
+        detach=given["detach"] or bool(given.get("deliver")),
+        deliver=bool(given.get("deliver")),
+        scene_output=bool(given.get("scene_output")),
+        terms=replace(read_terms(given), unlisted=bool(given.get("unlisted"))),
         output=given["output"],
         formats=given["formats"],
         look=look,

@@ -29,13 +29,19 @@ from mesh.migration.formats import check_formats
 
 
 class NoNodeToDetach(MeshError):
-    """--detach leaves the job to the mesh, but no node is running on this machine. Start one with `mesh join`."""
+    """{flag} leaves the job to the mesh, but no node is running on this machine. Start one with `mesh join`."""
 
     exit_code = ExitCode.NO_MESH
 
 
 class FramesUnknown(MeshError):
     """The frame range of {scene} is unknown until the file exists. With --wait-for-files, specify the frames with --frames."""
+
+    exit_code = ExitCode.USAGE
+
+
+class NoSceneOutput(MeshError):
+    """{file} has no output path of its own, so --scene-output cannot be used. Choose a place with -o."""
 
     exit_code = ExitCode.USAGE
 
@@ -61,6 +67,8 @@ class PlannedJob:
     pattern: OutputPattern
     frames: tuple[int, ...]
     """The frames to render. With --skip-existing, those that are already on disk are left out."""
+    output: str | None
+    """The user's -o, or the scene's own output path."""
 
 
 def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> list[PlannedJob]:
@@ -95,8 +103,12 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
     with mistakes:
         check_look(flags.look, () if order is None else order.files)
     with mistakes:
-        pattern, frames = _output(target, order, flags)
-        planned = None if order is None else PlannedJob(order, pattern, frames)
+        if order is not None or not flags.scene_output:
+            output = (
+                _scene_output(target, order) if order is not None and flags.scene_output else flags.output
+            )
+            pattern, frames = _output(target, order, flags, output)
+            planned = None if order is None else PlannedJob(order, pattern, frames, output)
     with mistakes:
         _ask_node(job, order, flags)
     return planned
@@ -135,15 +147,21 @@ def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:
     return LateOrder(job)
 
 
+def _scene_output(target: SceneTarget, order: JobOrder) -> str:
+    if not order.output:
+        raise NoSceneOutput(file=target.file.name)
+    return order.output
+
+
 def _output(
-    target: SceneTarget, order: JobOrder | None, flags: SubmitFlags
+    target: SceneTarget, order: JobOrder | None, flags: SubmitFlags, output: str | None
 ) -> tuple[OutputPattern, tuple[int, ...]]:
     """The names of the files, and the frames to render. `order` is None if the scene could not be inspected."""
     frames = flags.frames or (1,) if order is None else order.frames
     files = () if order is None else order.files
     name = target.name or target.file.stem if order is None else order.name
-    pattern = parse_output(flags.output, name, flags.formats, len(frames), files)
-    if not flags.detach:
+    pattern = parse_output(output, name, flags.formats, len(frames), files)
+    if flags.deliver or not flags.detach:
         frames = frames_to_write(pattern, frames, flags.existing, () if order is None else order.beside)
         with work_folder(pattern) as work:
             check_room(work.parent, 0 if order is None else order.frame_bytes)
@@ -167,4 +185,4 @@ def _ask_node(job: JobWish | None, order: JobOrder | None, flags: SubmitFlags) -
     except NoNode as error:
         check_formats(Paths.locate().home)
         if flags.detach and (flags.wait_for_files or not is_farm_member(Paths.locate())):
-            raise NoNodeToDetach() from error
+            raise NoNodeToDetach(flag=flags.detach_flag) from error

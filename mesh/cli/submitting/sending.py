@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 import click
 
 from mesh.cli.collect import nothing_to_write
+from mesh.cli.delivering import destination_of, where_frames_go
 from mesh.cli.orders import JobOrder
 from mesh.cli.printed import collect_command
 from mesh.cli.solo import any_node, for_commands, is_farm_member
@@ -23,22 +25,46 @@ from mesh.model.ids import short
 
 
 class FarmUnreachable(MeshError):
-    """--detach leaves the job to the mesh, but no node is running on this machine and no other machine answers. Start this
+    """{flag} leaves the job to the mesh, but no node is running on this machine and no other machine answers. Start this
     machine's node with `mesh join`, which keeps the job until they are back."""
 
     exit_code = ExitCode.NO_MESH
 
 
+class NodeCannotDeliver(MeshError):
+    """{name} is submitted, but the node on this machine still runs an older release, which does not write frames. Restart the
+    node, then run: {command} --deliver"""
+
+
 def submit_detached(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> None:
     """Submit the jobs, print the commands that collect their frames, and return without waiting for them."""
+    jobs = _with_frames(jobs, flags)
+    if not jobs:
+        return
     with any_node(Paths.locate()) as (client, temporary):
         started_for_farm = temporary and is_farm_member(Paths.locate())
         if started_for_farm and not find_farm(client, flags.terms.after):
-            raise FarmUnreachable()
+            raise FarmUnreachable(flag=flags.detach_flag)
         for planned in jobs:
-            receipt = _send(planned.order, client)
+            receipt = _send(_detached_order(planned, flags), client)
             stranded = temporary and not (started_for_farm and hand_over(client, receipt.job.hex()))
             _report_detached(client, planned, receipt, flags, stranded=stranded)
+
+
+def _with_frames(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> list[PlannedJob]:
+    """The jobs that have anything to render. The others are reported."""
+    for planned in jobs:
+        if not planned.frames:
+            nothing_to_write(None, planned.pattern, flags.as_json)
+    return [planned for planned in jobs if planned.frames]
+
+
+def _detached_order(planned: PlannedJob, flags: SubmitFlags) -> JobOrder:
+    """With --detach, the node only remembers the place, and only if the user chose one."""
+    if not flags.deliver and planned.output is None:
+        return planned.order
+    destination = destination_of(planned.output, flags.formats, flags.look, flags.existing)
+    return planned.order.only(planned.frames).to(replace(destination, deliver=flags.deliver))
 
 
 def _report_detached(
@@ -48,9 +74,15 @@ def _report_detached(
     from mesh.cli.reports import JsonReport
 
     order, name = planned.order, short(receipt.job)
-    waiting = client.job(receipt.job.hex()).status.waiting
+    status = client.job(receipt.job.hex()).status
+    waiting = status.waiting
+    command = collect_command(name, planned.output, flags.formats, flags.look, flags.existing)
+    if flags.deliver and not status.destination:
+        raise NodeCannotDeliver(name=order.name, command=command)
     if flags.as_json:
-        JsonReport().submitted(receipt.job, receipt.durable_on, name=order.name, waiting=waiting)
+        JsonReport().submitted(
+            receipt.job, receipt.durable_on, name=order.name, waiting=waiting, output=status.destination
+        )
         return
     if waiting:
         click.echo(f"Note: {waiting}.", err=True)
@@ -60,16 +92,12 @@ def _report_detached(
         ends = "The temporary node stops with the last command that uses it; resume the job then with `mesh join`. "
     elif for_commands():
         ends = "The other machines render it. This machine needs `mesh join` before it can fetch anything. "
-    command = collect_command(name, flags.output, flags.formats, flags.look, flags.existing)
-    click.echo(f"{order.name} is submitted as {name}{safe}. {ends}Fetch its frames with: {command}")
+    click.echo(f"{order.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
 
 
 def submit_and_follow(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> ExitCode:
     """Submit the frames that are needed, and wait until they are written. All jobs render at once, and are followed in turn."""
-    for planned in jobs:
-        if not planned.frames:
-            nothing_to_write(None, planned.pattern, flags.as_json)
-    jobs = [planned for planned in jobs if planned.frames]
+    jobs = _with_frames(jobs, flags)
     if not jobs:
         return ExitCode.DONE
     with any_node(Paths.locate()) as (client, temporary):
@@ -97,7 +125,7 @@ def submit_and_follow(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> ExitCod
 def _report_left(planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags) -> None:
     """Name a job that was submitted, but that the command ended before following."""
     name = short(receipt.job)
-    command = collect_command(name, flags.output, flags.formats, flags.look, flags.existing)
+    command = collect_command(name, planned.output, flags.formats, flags.look, flags.existing)
     click.echo(
         f"{planned.order.name} stays submitted. Stop it with `mesh cancel {name}`, or fetch its frames with: {command}",
         err=True,
@@ -132,7 +160,7 @@ def _follow(
             planned.frames,
             planned.pattern,
             choose_report(flags.as_json, str(planned.pattern), len(planned.frames)),
-            flags.output,
+            planned.output,
             flags.formats,
             flags.look,
             receipt,

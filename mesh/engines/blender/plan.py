@@ -111,6 +111,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         needs=tuple(_needs(facts, options)),
         beside=tuple(facts["beside"]),
         name=name,
+        output=facts["output"],
     )
 
 

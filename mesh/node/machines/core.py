@@ -134,6 +134,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sched.ReplaceScene,
             sched.ReportWarning,
             sched.GoOnWithout,
+            sched.WantFrames,
             sched.Watch,
             sched.PeerVanished,
             sched.Removed,

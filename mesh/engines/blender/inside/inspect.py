@@ -10,7 +10,7 @@ import bpy
 from .bakes import missing_bakes
 from .files import files, has_absolute, node_trees, strips
 from .machine import device_of, of_cycles
-from .outputs import compositing_nodes, main_files, node_files, redirect
+from .outputs import compositing_nodes, main_files, node_files, output_path, redirect
 from .overrides import contested
 from .pieces import about, kept_whole_by, scenes_of
 from .request_checks import against_layers, against_size, empty_layers
@@ -39,7 +39,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     if wishes.get("view_layers"):
         problems.append(against_layers(scene))
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
-    moved, beside = {}, []
+    moved, beside, output = {}, [], output_path(scene)
     try:
         check_camera(scene)
     except RuntimeError as error:
@@ -68,6 +68,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "corrected": corrected or generates_mipmaps() or len(getattr(scene, "compositor_effects", ())) > 1,
         "sound": any(strip.type == "SOUND" for strip in strips(scene))
         or any(thing.type == "SPEAKER" for thing in scene.objects),
+        "output": output,
         "moved": moved,
         "beside": beside,
         "problems": list(filter(None, problems)),

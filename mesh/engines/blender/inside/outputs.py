@@ -38,6 +38,17 @@ def main_files(scene: Any) -> list[str]:
     return [ending.format("")]
 
 
+def output_path(scene: Any) -> str:
+    """The scene's own output path, as `Plan.output` describes it. Blender expands `//` and any templates in it."""
+    one, two, widest = (scene.render.frame_path(frame=frame) for frame in (1, 2, 1_000_000))
+    if one == two:  # a movie, whose frames are written as images into its folder
+        return os.path.join(os.path.dirname(one), "")
+    end = 1 + next(at for at, letter in enumerate(one) if letter != two[at])
+    digits = len("1000000") - (len(widest) - len(one))
+    rest = one[end:]
+    return one[: end - digits] + "#" * digits + (rest.rpartition(".")[0] if "." in rest else rest)
+
+
 def redirect(scene: Any, folder: str) -> dict[str, str]:
     """Have everything written below `folder`. Gives the folders that nodes name and do not get, each with its place below the
     user's. Raises RuntimeError for a node whose names would leave it."""

@@ -1,0 +1,16 @@
+"""How a job's delivery is shown in tables. A check mark always means that every frame was written to the disk."""
+
+from __future__ import annotations
+
+from mesh.model.delivery import DeliveryState
+from mesh.model.status import JobStatus
+
+_MARKS = {DeliveryState.DELIVERED: " ✓", DeliveryState.HELD: " held", DeliveryState.REPLACED: " replaced"}
+STYLES = {DeliveryState.DELIVERED: "green", DeliveryState.HELD: "red"}
+
+
+def delivered_cell(job: JobStatus) -> str:
+    """`3/24` or `24/24 ✓`, and `-` if no frame was written and none is going to be."""
+    if job.delivery is DeliveryState.NONE:
+        return "-"
+    return f"{job.frames_delivered}/{job.frames_total}{_MARKS.get(job.delivery, '')}"
