@@ -20,18 +20,22 @@ class IdleRule:
     def __init__(self, idle_seconds: float, cores: float) -> None:
         self._idle_seconds = idle_seconds
         self._cores = cores
-        self._sampled = False
+        self._load_since: float | None = None
+        """When the period of the samples in `_load` began. None before the first sample."""
         self._input_at = self._loaded_at = self._freed_at = -math.inf
         self._load: deque[tuple[float, float]] = deque()
 
     def sample(self, sample: UsageSample, now: float) -> None:
-        self._sampled = True
+        if self._load_since is None:
+            self._load_since = now
         if sample.input_age is not None:
             self._input_at = max(self._input_at, now - sample.input_age)
         self._load.append((now, sample.other_cpu))
         while self._load[0][0] <= now - LOAD_SECONDS:
-            self._load.popleft()
-        if sum(seconds for _, seconds in self._load) > self._cores * LOAD_SECONDS:
+            self._load_since, _ = self._load.popleft()
+        if sum(seconds for _, seconds in self._load) > self._cores * max(
+            LOAD_SECONDS, now - self._load_since
+        ):
             self._loaded_at = now
 
     def free(self, now: float) -> None:
@@ -40,6 +44,6 @@ class IdleRule:
 
     def hold(self, now: float) -> Hold:
         since = now - self._idle_seconds
-        if not self._sampled or self._input_at > max(since, self._freed_at + LEAVING_SECONDS):
+        if self._load_since is None or self._input_at > max(since, self._freed_at + LEAVING_SECONDS):
             return Hold.IN_USE
         return Hold.LOADED if self._loaded_at > since else Hold.NONE

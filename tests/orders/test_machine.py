@@ -293,6 +293,13 @@ def test_lasting_or_heavy_load_holds_the_machine_and_a_short_task_does_not(cores
     assert desk.hold is hold
 
 
+def test_light_load_does_not_add_up_in_a_late_sample():
+    desk = Desk(only_when_idle=True)
+    desk.tell(ev.UsageSample(None, 0.0))
+    desk.tell(ev.UsageSample(None, 5.0), after=10)
+    assert desk.hold is Hold.NONE
+
+
 def test_free_skips_the_idle_time_until_the_owner_returns():
     desk = Desk(only_when_idle=True)
     desk.tell(ev.UsageSample(0.0, 0.0))

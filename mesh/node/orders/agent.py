@@ -30,7 +30,7 @@ logger = logging.getLogger(__name__)
 
 SAMPLE_SECONDS = 0.4
 """The interval between samples while the machine renders. It bounds how long the owner waits for the processor."""
-RESTING_SAMPLE_SECONDS = 1.0
+RESTING_SAMPLE_SECONDS = 3
 ADAPTER_SECONDS = 60
 
 
@@ -59,6 +59,7 @@ class OrderAgent:
         self._unsaved: ev.SaveOrders | None = None
         self._signed: tuple[MachineOrder, ...] = ()
         self._ended = trio.Event()
+        self._sample_due = trio.Event()
         self.restarts = False
         """Whether the program must start again after the node has stopped."""
 
@@ -157,6 +158,8 @@ class OrderAgent:
                 self._feed(ev.Whereabouts(me.meta.site if me else "", self._adapters(), engines))
                 if self._unsaved is not None:
                     self._save(self._unsaved)
+            if second % RESTING_SAMPLE_SECONDS == 0 or self._rendering.is_working():
+                self._sample_due.set()
             await trio.sleep(1)
 
     async def _watch_owner(self) -> None:
@@ -175,7 +178,11 @@ class OrderAgent:
                     self._event_log.say(
                         "input-sources", f"this machine detects input through {listed(sources)}"
                     )
-            await trio.sleep(SAMPLE_SECONDS if self._rendering.is_working() else RESTING_SAMPLE_SECONDS)
+            if meter is not None and self._rendering.is_working():
+                await trio.sleep(SAMPLE_SECONDS)
+            else:
+                self._sample_due = trio.Event()
+                await self._sample_due.wait()
 
 
 def _now_ms() -> int:
