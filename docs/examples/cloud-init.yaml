@@ -1,0 +1,34 @@
+#cloud-config
+# A render node on a Debian 12 machine. The start command fills in the placeholders with envsubst.
+package_update: true
+packages: [pipx, git, libgl1, libsm6, libxfixes3, libxi6, libxkbcommon0, libxrender1, libxt6]
+users:
+  - name: mesh
+write_files:
+  - path: /etc/mesh/settings.toml
+    encoding: b64
+    content: ${MESH_SETTINGS_BASE64}
+  - path: /etc/mesh/invite
+    permissions: "0600"
+    content: ${MESH_INVITE}
+  - path: /etc/systemd/system/mesh.service
+    content: |
+      [Unit]
+      Description=Render mesh node
+      Wants=network-online.target
+      After=network-online.target
+      # However the node ends, and also if it cannot be installed, the machine powers off.
+      SuccessAction=poweroff
+      FailureAction=poweroff
+
+      [Service]
+      User=mesh
+      StandardInput=file:/etc/mesh/invite
+      TimeoutStartSec=30min
+      ExecStartPre=pipx install git+${MESH_REPOSITORY}
+      ExecStartPre=/home/mesh/.local/bin/mesh engines install blender 4.5
+      ExecStart=/home/mesh/.local/bin/mesh join --headless --config /etc/mesh/settings.toml --code --at ${MESH_ADDRESS}
+      KillMode=mixed
+      OOMPolicy=continue
+runcmd:
+  - [systemctl, start, --no-block, mesh]
