@@ -29,7 +29,7 @@ pytest_plugins = ("tests.support.cli_fixtures",)
         ),
         (
             "logs still-life abc",
-            "FRAME: abc is not valid; specify a whole number, 0 or more. See `mesh logs --help`.",
+            "FRAME: abc is not valid; specify a whole number, -10000000 or more. See `mesh logs --help`.",
         ),
         (
             "submit triangle.gltf --exposure bright",

@@ -170,8 +170,8 @@ MUTANTS = (
     Mutant(
         "log-nowhere-else",
         "sched/consequences",
-        "core.out.append(Fetch(fact.log",
-        "(lambda *_: None)((fact.log",
+        "(Pin(job.id, log), Fetch(log, (author,)))",
+        "(Pin(job.id, log),)",
         _TELLING,
     ),
     Mutant(
