@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 
-from mesh.cloud.demand import Demand, more_machines
+from mesh.cloud.demand import JobDemand, more_machines
 from mesh.model.ids import JobId
 
 SETTLE_SECONDS = 5.0
@@ -34,7 +34,7 @@ class PoolSurvey:
     """The state of the farm. It is sent every few seconds, and takes the place of timers."""
 
     is_leader: bool
-    demands: tuple[Demand, ...] = ()
+    demands: tuple[JobDemand, ...] = ()
     local: int = 0
     """How many machines outside the pool are rendering."""
     seen: Mapping[str, Sighting] = field(default_factory=dict)

@@ -9,7 +9,7 @@ from mesh.model.ids import JobId
 
 
 @dataclass(frozen=True, slots=True)
-class Demand:
+class JobDemand:
     """What is left of a job that cloud machines may render."""
 
     job: JobId
@@ -20,7 +20,7 @@ class Demand:
     """No running node may render it."""
 
 
-def more_machines(demands: Sequence[Demand], *, local: int, cloud: int, period: float, boot: float) -> int:
+def more_machines(demands: Sequence[JobDemand], *, local: int, cloud: int, period: float, boot: float) -> int:
     """`local` machines are rendering, and `cloud` ones are running or starting. A new one needs `boot` seconds to join."""
     working = local + cloud
     measured = [one for one in demands if one.seconds is not None]

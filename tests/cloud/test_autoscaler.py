@@ -15,7 +15,7 @@ from mesh.cloud.autoscaler import (
     StartMachine,
     StopMachine,
 )
-from mesh.cloud.demand import Demand, more_machines
+from mesh.cloud.demand import JobDemand, more_machines
 from tests.support.soak import few
 
 HOUR, PATIENCE, BOOT, STEP = 3600.0, 600.0, 120.0, 20.0
@@ -26,14 +26,14 @@ JOB = b"j" * 32
 @pytest.mark.parametrize(
     ("demand", "local", "cloud", "expected"),
     [
-        (Demand(JOB, 100, 0.9 * HOUR), 0, 0, 0),
-        (Demand(JOB, 100, 1.1 * HOUR), 0, 0, 1),
-        (Demand(JOB, 100, 10.5 * HOUR), 4, 1, 5),
-        (Demand(JOB, 100, 5.1 * HOUR), 4, 0, 0),  # the four finish too much while a fifth boots
-        (Demand(JOB, 3, 100 * HOUR), 2, 0, 1),
-        (Demand(JOB, 100, None), 2, 0, 0),
-        (Demand(JOB, 100, None, is_stranded=True), 0, 0, 1),
-        (Demand(JOB, 100, None, is_stranded=True), 0, 1, 0),
+        (JobDemand(JOB, 100, 0.9 * HOUR), 0, 0, 0),
+        (JobDemand(JOB, 100, 1.1 * HOUR), 0, 0, 1),
+        (JobDemand(JOB, 100, 10.5 * HOUR), 4, 1, 5),
+        (JobDemand(JOB, 100, 5.1 * HOUR), 4, 0, 0),  # the four finish too much while a fifth boots
+        (JobDemand(JOB, 3, 100 * HOUR), 2, 0, 1),
+        (JobDemand(JOB, 100, None), 2, 0, 0),
+        (JobDemand(JOB, 100, None, is_stranded=True), 0, 0, 1),
+        (JobDemand(JOB, 100, None, is_stranded=True), 0, 1, 0),
     ],
 )
 def test_a_machine_is_wanted_if_its_share_of_the_work_fills_a_period(demand, local, cloud, expected):
@@ -67,7 +67,7 @@ class Provider:
             for name, started in self.started.items():
                 if self.joins and self.now - started >= BOOT and name not in self.gone:
                     seen[name] = self.step(name, started)
-            demands = (Demand(JOB, 1000, self.left),) if self.left > 0 else ()
+            demands = (JobDemand(JOB, 1000, self.left),) if self.left > 0 else ()
             productive = frozenset(self.started) if self.renders else frozenset()
             self.feed(PoolSurvey(True, demands, 0, seen, productive, frozenset(self.started)))
 
@@ -116,7 +116,7 @@ def test_a_node_that_takes_over_leaves_booting_machines_alone_and_stops_them_lat
 
 def test_a_node_that_is_not_the_leader_does_nothing():
     scaler = Autoscaler(NAMES, period=HOUR, patience=PATIENCE)
-    survey = PoolSurvey(False, (Demand(JOB, 100, 100 * HOUR),))
+    survey = PoolSurvey(False, (JobDemand(JOB, 100, 100 * HOUR),))
     assert [scaler.handle(survey, now) for now in (0.0, HOUR)] == [[], []]
 
 

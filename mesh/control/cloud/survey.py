@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from mesh.cloud.autoscaler import PoolSurvey, Sighting
-from mesh.cloud.demand import Demand
+from mesh.cloud.demand import JobDemand
 from mesh.config.cloud import CloudConfig
 from mesh.gossip.events import Member
 from mesh.model.frames import parse_ranges
@@ -72,7 +72,7 @@ def _may_use_cloud(job: JobView, config: CloudConfig) -> bool:
     )
 
 
-def _demand(job: JobView) -> Demand:
+def _demand(job: JobView) -> JobDemand:
     per_frame = job.manifest.grid.count
     left = job.buckets_total - job.buckets_done - job.buckets_failed
     if job.limit:
@@ -82,4 +82,4 @@ def _demand(job: JobView) -> Demand:
         seconds: float | None = left * sum(share.seconds for share in job.shares) / rendered
     else:
         seconds = None if job.eta is None else job.eta * len({one.node for one in job.activities})
-    return Demand(job.job, -(-left // per_frame), seconds, is_stranded=bool(job.waits.obstacles))
+    return JobDemand(job.job, -(-left // per_frame), seconds, is_stranded=bool(job.waits.obstacles))
