@@ -131,7 +131,8 @@ def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator
     problems = [one for engine in engines() for one in engine.problems(config.engines.get(engine.name, {}))]
     for problem in problems:
         message, _, advice = problem.partition(". ")
-        check = f"Then {RESTART}, and confirm with `mesh engines test`."
+        advice = advice and f"{advice.rstrip('.')}."
+        check = f"Once that is corrected, run `mesh engines test` and {RESTART}."
         yield warned("devices", f"{message.rstrip('.')}.", f"{advice} {check}".strip())
     if not problems:
         with_gpu = [f"{one.name} {one.build}" for one in builds if "gpu" in one.offers]

@@ -32,6 +32,8 @@ from mesh.wire.journal import Alert, EntryKind, JobHistoryRecord, JournalEntry
 
 _SETTLE_POLLS = 3
 """A job that has ended is checked for this many more polls, because the last ledger entries may still be on their way."""
+_STALL_MS = 2000
+"""A job can look stalled for a moment, such as before the news that its submitter holds the scene has arrived."""
 _COUNTER_BITS = 42
 _MAX_LEDGER_SIZE = 2**20 - 1
 
@@ -42,6 +44,7 @@ class JobWatch:
         self._changed: dict[JobId, None] = dict.fromkeys(self._views.jobs())
         self._polled: dict[JobId, int] = dict.fromkeys(self._changed, 1)
         """The jobs to check at the next poll, each with the number of polls that remain once it has ended."""
+        self._stalled_since: dict[JobId, int] = {}
         self._running: dict[JobId, JournalEntry] = {}
         """The latest history of unfinished jobs. It is written only if the job is deleted."""
 
@@ -144,13 +147,18 @@ class JobWatch:
     def _set_stall(self, job: JobId, view: JobView | None) -> None:
         """Raise the alert for the job's present stall, if there is one, and clear those for earlier ones."""
         event, key = AlertEvent.JOB_STALLED, None
+        since = self._stalled_since.pop(job, unix_ms())
         if view is not None and not view.unlisted and self._is_stalled(view):
+            self._stalled_since[job] = since
+            if abs(unix_ms() - since) < _STALL_MS:
+                self._polled[job] = _SETTLE_POLLS
+                return
             status = job_status(self._node, view)
             reason = status.delivery_waiting if view.state in ENDED else status.waiting
             again = self._newest_edit(job, EditName.RETRY, EditName.RERENDER)
             key = alert_key(event, job, view.buckets_done, again)
             text = f"{view.frames_done} of {plural(len(view.manifest.frames), 'frame')} rendered; {reason}"
-            self._writer.raise_alert(key, _alert(event, view, "is stalled", text), unix_ms())
+            self._writer.raise_alert(key, _alert(event, view, "is stalled", text), since)
         for entry, alert in self._writer.open_alerts(event):
             if alert.job == job and entry.key != key:
                 self._writer.clear(entry)
