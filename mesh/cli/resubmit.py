@@ -88,6 +88,7 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
         return
     _note_waiting(status)
     command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
+    command += f" --frames {receipt.frames}"
     click.echo(
         f"{status.name} ({status.short}) renders {receipt.frames} again. {where_frames_go(status, command)}"
     )

@@ -53,16 +53,34 @@ def test_a_resubmitted_job_takes_over_the_dependents_of_every_submitter(studio):
         assert "Only that node and admin nodes" in desk.types(f"mesh {command}").text
 
 
+def test_a_delivered_frame_is_replaced_by_a_rerender_and_outlasts_its_job(studio):
+    admin, desk = studio
+    desk.does(SUBMIT.replace("--detach", "--deliver --name night --frames 1-2 -o night"))
+    with admin.client() as client:
+        wait_for(client, lambda status: any(job.name == "night" and job.delivered_ms for job in status.jobs))
+        before = client.job("night").status.delivered_ms
+    good = desk.files("night")
+    (desk.folder / "night/night.0002.png").write_bytes(good["night.0001.png"] + b"spoiled")
+
+    admin.does("mesh rerender night --frames 2")
+    with desk.client() as client:
+        wait_for(client, lambda _status: client.job("night").status.delivered_ms > before)
+    assert desk.files("night") == good
+    desk.does("mesh delete night")
+    assert desk.files("night") == good
+
+
 def test_frames_are_rendered_again_and_a_deleted_job_leaves_a_machine_that_was_off(studio):
     admin, desk = studio
     desk.does(f"{SUBMIT} --name shot --frames 1-4")
-    desk.does("mesh collect shot -o shot --format png")
-    first = desk.files("shot")
+    until(admin, "shot", "done")
+    admin.does("mesh collect shot -o shot --format png")
+    first = admin.files("shot")
 
     assert "has no frame 5-7" in desk.types("mesh rerender shot --frames 3-7").text
     again = desk.types("mesh rerender shot --frames 2-3 --exclude desk")
     desk.does(f"{again.proposed('collect')} -o again --format png")
-    assert desk.files("again") == first
+    assert desk.files("again") == {name: first[name] for name in ("shot.0002.png", "shot.0003.png")}
     with desk.client() as client:
         assert [len(client.attempts("shot", frame).attempts) for frame in (1, 2, 3, 4)] == [1, 2, 2, 1]
         assert client.job("shot").status.excluded == ("desk",)
@@ -77,4 +95,4 @@ def test_frames_are_rendered_again_and_a_deleted_job_leaves_a_machine_that_was_o
         wait_for(client, lambda status: not {"shot", "late"} & {job.name for job in status.jobs})
     assert "was deleted on admin" in desk.types("mesh collect shot").text
     assert "admin deleted shot" in desk.does("mesh log")
-    assert desk.files("shot") == first
+    assert admin.files("shot") == first
