@@ -55,12 +55,19 @@ def resolve(words: list[str]) -> tuple[click.Context, list[str]]:
 
 def options_of(*words: str) -> set[str]:
     context, _ = resolve(list(words))
-    return {option for parameter in context.command.get_params(context) for option in parameter.opts}
+    return {
+        option
+        for parameter in context.command.get_params(context)
+        for option in (*parameter.opts, *parameter.secondary_opts)
+    }
 
 
 @cache
 def all_options() -> set[str]:
     commands = [(), *((name,) for name in COMMANDS), *(("submit", "--engine", one.name) for one in engines())]
+    commands += [
+        (name, sub) for name in COMMANDS for sub in getattr(resolve([name])[0].command, "commands", ())
+    ]
     return {option for words in commands for option in options_of(*words)}
 
 

@@ -171,7 +171,8 @@ class OrderAgent:
                     meter.input.close()
                 meter = None
             else:
-                meter = meter or await trio.to_thread.run_sync(UsageMeter, abandon_on_cancel=True)
+                if meter is None:
+                    meter = await _open_meter()
                 self._feed(await trio.to_thread.run_sync(meter.sample, abandon_on_cancel=True))
                 if meter.input.sources != sources:
                     sources = meter.input.sources
@@ -183,6 +184,10 @@ class OrderAgent:
             else:
                 self._sample_due = trio.Event()
                 await self._sample_due.wait()
+
+
+async def _open_meter() -> UsageMeter:
+    return await trio.to_thread.run_sync(UsageMeter, abandon_on_cancel=True)
 
 
 def _now_ms() -> int:
