@@ -1,8 +1,8 @@
-"""`python -m tools.bench NAME [--json]`: measure against a peer in the same run, and print a table.
+"""`python -m tools.bench NAME [--json]` measures the mesh against another program in the same run, and prints a table.
 
-A benchmark is a module tools/bench/<name>.py with `run() -> list[Case]`; it is imported only when asked
-for, since its peers may not be installed. Results name the processor: what is fast on one make need not be on another.
-With --json the last line printed is the result as one object.
+A benchmark is a module tools/bench/NAME.py with `run() -> list[Case]`. If it has options, it also defines
+`add_options(parser)`, and `run` gets the parsed options. Missing programs are reported before anything is measured. With
+--json, the last line is the result as one object.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from llvmlite.binding import get_host_cpu_name
 
 from mesh.config.paths import Paths
 from mesh.render.cachekey import kernel_environment
+from tools.bench.peers.installed import report_missing
 from tools.bench.report import as_json, as_table
 
 
@@ -39,17 +40,17 @@ def main(arguments: list[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.bench", description=__doc__)
     parser.add_argument("name", choices=names())
     parser.add_argument("--json", action="store_true", help="end with the result as one JSON object")
-    chosen = parser.parse_args(arguments)
+    words = sys.argv[1:] if arguments is None else arguments
+    name = next((word for word in words if word in names()), None) or parser.parse_args(words).name
+    if not report_missing(name):
+        return 2
     # Before a benchmark imports numba: measured is what the product runs, never a stale kernel.
     os.environ.update(kernel_environment(Paths.locate({}).kernels))
-    try:
-        module = importlib.import_module(f"tools.bench.{chosen.name}")
-    except ModuleNotFoundError as missing:
-        if missing.name is None or missing.name.startswith(("mesh", "tools")):
-            raise
-        print(f"{missing.name} is not installed; the peers are in the extra: pip install -e '.[bench]'")
-        return 2
-    cases = module.run()
+    module = importlib.import_module(f"tools.bench.{name}")
+    if has_options := hasattr(module, "add_options"):
+        module.add_options(parser)
+    chosen = parser.parse_args(words)
+    cases = module.run(chosen) if has_options else module.run()
     print(f"on {processor()}")
     print(as_table(cases))
     if chosen.json:

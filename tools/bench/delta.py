@@ -15,7 +15,6 @@ import re
 import shutil
 import struct
 import subprocess
-import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -62,9 +61,7 @@ def run() -> list[Case]:
             ours = _bytes_to_update(folder / "stores", edited.before, edited.after)
             peers = {"target": edited.target}
             for peer, measure in _PEERS.items():
-                if shutil.which(peer) is None:
-                    print(f"{peer} is not installed, and left out: apt install {peer}", file=sys.stderr)
-                else:
+                if shutil.which(peer) is not None:
                     peers[peer] = measure(folder / "peer", edited.before, edited.after)
             cases += [cost(edited.label, ours, theirs, peer, "bytes") for peer, theirs in peers.items()]
     return cases

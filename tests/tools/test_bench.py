@@ -1,0 +1,30 @@
+"""The benchmarks say which programs they lack before they start."""
+
+from __future__ import annotations
+
+import importlib
+
+import pytest
+
+from tools.bench.__main__ import main, names
+from tools.bench.peers.installed import PEERS, report_missing
+
+
+@pytest.fixture(autouse=True)
+def no_programs(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+
+def test_a_benchmark_that_lacks_a_program_does_not_start(monkeypatch, capsys) -> None:
+    monkeypatch.setattr(importlib, "import_module", pytest.fail)
+    assert main(["wan", "--json"]) == 2
+    assert (
+        "iperf3 is not installed, so this benchmark cannot run. Install it with: apt install iperf3"
+        in capsys.readouterr().err
+    )
+
+
+def test_a_benchmark_runs_without_optional_programs_and_names_them(capsys) -> None:
+    assert report_missing("project")
+    assert [line.split()[0] for line in capsys.readouterr().err.splitlines()][:2] == ["rsync", "restic"]
+    assert set(PEERS) <= set(names())
