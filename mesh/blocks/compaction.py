@@ -21,22 +21,19 @@ from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt
 from mesh.blocks.file_index import Extent, FileRow
 from mesh.blocks.tree import TreeEntry
-from mesh.blocks.walk import Run, leaves
+from mesh.blocks.walk import FileRun, leaves
 from mesh.model.ids import Digest
-
-_MIN_DISSOLVED = 64 << 10
-"""Files up to this size are usually one block, so their versions have nothing in common."""
 
 
 class Compactor:
     def __init__(self, cache: DiskCache) -> None:
         self._cache = cache
         self._files = cache.files
-        self._assembled: dict[Digest, tuple[int, Sequence[Run]]] = {}
+        self._assembled: dict[Digest, tuple[int, Sequence[FileRun]]] = {}
         self._suspects: set[Digest] = set()
         """Files that may be mostly redundant."""
 
-    def assembled(self, entry: TreeEntry, runs: Sequence[Run]) -> None:
+    def assembled(self, entry: TreeEntry, runs: Sequence[FileRun]) -> None:
         """Note that unpacking has completed a file. Any thread may call this."""
         self._assembled[entry.root] = entry.size, runs
 
@@ -53,7 +50,9 @@ class Compactor:
             if not self._files.is_linked(file.root) and self._dissolve(file):
                 self._suspects.discard(file.root)
 
-    def adopt(self, root: Digest, size: int, runs: Sequence[Run], check: Callable[[], None]) -> list[Digest]:
+    def adopt(
+        self, root: Digest, size: int, runs: Sequence[FileRun], check: Callable[[], None]
+    ) -> list[Digest]:
         """Record the leaves of a blob that its file contains, and return them. Raises as `leaves` does."""
         extents: dict[Digest, Extent] = {}
         whole = True
@@ -75,9 +74,8 @@ class Compactor:
     def _find_suspects(self, check: Callable[[], None]) -> list[FileRow]:
         for file in self._files.take_fresh():
             check()
-            if file.size > _MIN_DISSOLVED:
-                with self._files.index() as index:
-                    self._suspects.update((file.root, *index.sharing(file.root)))
+            with self._files.index() as index:
+                self._suspects.update((file.root, *index.sharing(file.root)))
         with self._files.index() as index:
             suspects = index.files(self._suspects)
         self._suspects = set(suspects)
@@ -97,7 +95,7 @@ class Compactor:
         return self._cache.drop_file(file.root)
 
 
-def _position(runs: Sequence[Run], offset: int, length: int) -> int | None:
+def _position(runs: Sequence[FileRun], offset: int, length: int) -> int | None:
     """Return where a range of the blob lies in the file, or None if the file does not have it in one piece."""
     index = bisect_right(runs, offset, key=attrgetter("in_blob")) - 1
     if index < 0 or offset + length > runs[index].in_blob + runs[index].length:

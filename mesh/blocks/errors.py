@@ -41,10 +41,10 @@ class NoRoomToStore(MeshError):
     kind = "NoRoomToStore"
 
 
-class SceneTooLarge(MeshError):
+class ProjectTooLarge(MeshError):
     """The scene has {files:,} files with {size}, and the limits are {max_files:,} files and {max_size}. Leave out the files that the shot does not use, or split it into several jobs."""
 
-    kind = "SceneTooLarge"
+    kind = "ProjectTooLarge"
     exit_code = ExitCode.USAGE
 
 

@@ -21,7 +21,7 @@ from mesh.blocks.marks import is_settled, mark_from
 from mesh.blocks.recipe import (
     BLOCK_MAX,
     INLINE_MAX,
-    Place,
+    FilePosition,
     RecipeEntry,
     build_recipes,
     digest_of,
@@ -32,6 +32,8 @@ from mesh.blocks.whole_files import Placed
 from mesh.model.ids import Digest
 
 _READ = 256 << 10
+_COPY_SHARE = 0.15
+"""The part of a Blender file's time that the first pass takes."""
 _BATCH_BYTES, _BATCH_FILES = 8 << 20, 512
 
 
@@ -92,18 +94,46 @@ class Importer:
         while left and (chunk := file.read(min(left, _READ))):
             left -= len(chunk)
             yield chunk
-            self._progress(len(chunk))
         if left or mark_from(os.fstat(file.fileno())) != mark_from(status):
             raise FileChanged(file=path)
 
     def _add(self, chunks: Iterator[bytes], size: int) -> Stored:
         if size <= INLINE_MAX:
-            return self._add_recipes([inline_recipe(b"".join(chunks))]), size
+            return self._add_recipes([inline_recipe(b"".join(self._counted(chunks)))]), size
         head = next(chunks)
         chunks = chain((head,), chunks)
         if is_blend(head):
-            return self._store.put_blob(chunks)
+            return self._add_blend(chunks, size)
+        chunks = self._counted(chunks)
         return (self._add_small(chunks, size) if size <= BLOCK_MAX else self._add_large(chunks)), size
+
+    def _counted(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
+        for chunk in chunks:
+            yield chunk
+            self._progress(len(chunk))
+
+    def _add_blend(self, chunks: Iterator[bytes], size: int) -> Stored:
+        """A Blender file is first copied and then cut. Its progress is divided between the two passes."""
+        reported = 0
+
+        def reach(done: float) -> None:
+            nonlocal reported
+            step = max(0, round(done) - reported)
+            reported += step
+            self._progress(step)
+
+        def copied() -> Iterator[bytes]:
+            done = 0
+            for chunk in chunks:
+                yield chunk
+                done += len(chunk)
+                reach(_COPY_SHARE * done)
+
+        stored = self._store.put_blob(
+            copied(), progress=lambda part: reach((_COPY_SHARE + (1 - _COPY_SHARE) * part) * size)
+        )
+        reach(size)
+        return stored
 
     def _add_small(self, chunks: Iterator[bytes], size: int) -> Digest:
         blocks = [(digest_of(data), data) for data in cut(chunks)]
@@ -113,7 +143,7 @@ class Importer:
         if not self._has(root):
             offset = 0
             for digest, data in blocks:
-                self._blocks.append((Place(root, size, offset), digest, data))
+                self._blocks.append((FilePosition(root, size, offset), digest, data))
                 offset += len(data)
         return root
 

@@ -64,7 +64,7 @@ class RecipeEntry:
     length: int
 
 
-class Place(NamedTuple):
+class FilePosition(NamedTuple):
     """A position in a file of a scene. The file is identified by its root and its size."""
 
     root: Digest
@@ -83,7 +83,7 @@ class Part:
     digest: Digest
     level: int | None = None
     length: int | None = None
-    place: Place | None = field(default=None, compare=False)
+    place: FilePosition | None = field(default=None, compare=False)
     """Where its bytes begin, if it is known to belong to a file of a scene."""
 
     @property
@@ -119,7 +119,7 @@ class Recipe:
         root, size, start = part.place
         offsets = accumulate((entry.length for entry in self.entries), initial=start)
         return tuple(
-            Part(entry.digest, self.level - 1, entry.length, Place(root, size, offset))
+            Part(entry.digest, self.level - 1, entry.length, FilePosition(root, size, offset))
             for entry, offset in zip(self.entries, offsets, strict=False)
         )
 

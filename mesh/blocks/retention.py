@@ -16,7 +16,7 @@ from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockForm
 
 
-class Victim(NamedTuple):
+class Evictable(NamedTuple):
     """A block or a whole file that may be evicted."""
 
     used: int
@@ -52,7 +52,7 @@ class Retention:
         """Return whether a whole file is being written, or is part of a scene folder."""
         return root in self._guarded or self._files.is_linked(root)
 
-    def victims(self) -> Iterator[Victim]:
+    def victims(self) -> Iterator[Evictable]:
         """Yield what is not pinned, held or guarded, least recently used first."""
         self._files.write_touches()
         with self._files.index() as index:
@@ -60,9 +60,9 @@ class Retention:
         roots = chain(self._index.pinned(), *map(tuple, self.held.values()))
         kept = present_blocks(self._source, roots, {file.root for file in files if file.whole})
         kept.update(self._guarded)
-        blocks = (Victim(*row) for row in self._index.uses() if row[1] not in kept)
+        blocks = (Evictable(*row) for row in self._index.uses() if row[1] not in kept)
         spare = (
-            Victim(file.used, file.root, file.size, is_whole_file=True)
+            Evictable(file.used, file.root, file.size, is_whole_file=True)
             for file in sorted(files, key=attrgetter("used"))
             if file.root not in kept
             and not self._files.is_linked(file.root)

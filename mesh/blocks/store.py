@@ -37,7 +37,7 @@ from mesh.blocks.recipe import (
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.unpacking import Unpacker
 from mesh.blocks.walk import (
-    Run,
+    FileRun,
     missing_parts,
     missing_under,
     present_blocks,
@@ -53,6 +53,7 @@ from mesh.wire.blocks import BlockData
 
 VERIFIED_SECONDS = 3600.0
 """A whole file is verified again before it is linked if its last check is one to two times this old."""
+_RECALLED_AT_ONCE = 1024
 _RESIDENT = 16 << 20
 """Bytes of a mapped file that are read before its pages are released."""
 
@@ -89,15 +90,21 @@ class BlockStore(DiskCache):
     def _recover(self, root: Digest, size: int) -> None:
         """Index a whole file that has lost its rows, or delete it if none of it is usable."""
         with suppress(BlockAbsent, BlockCorrupt, BadRecipe):
-            if self._compactor.adopt(root, size, [Run(0, 0, size)], lambda: None):
+            if self._compactor.adopt(root, size, [FileRun(0, 0, size)], lambda: None):
                 return
         self.files.remove([root])
 
-    def put_blob(self, chunks: Iterable[bytes], kind: BlobKind = BlobKind.BYTES) -> tuple[Digest, int]:
+    def put_blob(
+        self,
+        chunks: Iterable[bytes],
+        kind: BlobKind = BlobKind.BYTES,
+        progress: Callable[[float], None] = lambda _fraction: None,
+    ) -> tuple[Digest, int]:
         """Cut bytes into blocks, by their format where it is known, and store them durably, holding a few
         megabytes at a time; a Blender file is on the disk meanwhile. Returns (root, bytes). Raises DiskFault.
 
         A compressed Blender file is read back uncompressed: other versions of zstd than Blender's give other bytes.
+        A Blender file is cut only after all chunks were read. `progress` is called with the fraction of that work done.
         """
         source = iter(chunks)
         head = bytearray()
@@ -109,10 +116,10 @@ class BlockStore(DiskCache):
             return self.put(inline_recipe(bytes(head), kind)), len(head)
         whole = chain((bytes(head),), source)
         if kind is BlobKind.BYTES and is_blend(head):
-            return self._put_blend(self._spool(whole))
+            return self._put_blend(self._spool(whole), progress)
         return self._put_pieces(cut(whole, (REST,) if kind is BlobKind.TREE else None), kind)
 
-    def _put_blend(self, file: mmap) -> tuple[Digest, int]:
+    def _put_blend(self, file: mmap, progress: Callable[[float], None]) -> tuple[Digest, int]:
         from mesh.blocks.blend import take_apart  # here, as most nodes should not pay for numpy
 
         try:
@@ -120,9 +127,11 @@ class BlockStore(DiskCache):
             parts = take_apart(memoryview(plain))
         except ValueError:
             chunks = iter(partial(file.read, BLOCK_MAX), b"")
-            return self._put_pieces(cut(_releasing(chunks, file)), BlobKind.BYTES)
+            return self._put_pieces(cut(_releasing(chunks, file, progress)), BlobKind.BYTES)
         files.release_pages(file)
-        root, _ = self._put_pieces(cut(_releasing(parts.chunks, plain), parts.segments), BlobKind.BLEND)
+        root, _ = self._put_pieces(
+            cut(_releasing(parts.chunks, plain, progress), parts.segments), BlobKind.BLEND
+        )
         return root, len(plain)
 
     def _put_pieces(self, pieces: Iterable[bytes], kind: BlobKind) -> tuple[Digest, int]:
@@ -233,9 +242,12 @@ class BlockStore(DiskCache):
 
     def recall(self, marks: Sequence[str]) -> list[Stored | None]:
         """Return the blob that was remembered for each mark. It may have been evicted since. Raises DiskFault."""
-        keys = list(map(_key, marks))
-        with self.files.index() as index:
-            return list(map(index.recall(keys).get, keys))
+        found: list[Stored | None] = []
+        for start in range(0, len(marks), _RECALLED_AT_ONCE):
+            keys = list(map(_key, marks[start : start + _RECALLED_AT_ONCE]))
+            with self.files.index() as index:
+                found += map(index.recall(keys).get, keys)
+        return found
 
     def known_files(self, marks: Sequence[str]) -> tuple[Stored | None, ...]:
         """Like `recall`, but return only blobs that are complete, and mark those as just stored."""
@@ -313,15 +325,18 @@ def _no_tree(_root: Digest) -> Sequence[TreeEntry]:
     raise BadTree(reason="a file is itself a list of files")
 
 
-def _releasing(chunks: Iterable[bytes], file: mmap) -> Iterator[bytes]:
+def _releasing(
+    chunks: Iterable[bytes], file: mmap, progress: Callable[[float], None] = lambda _fraction: None
+) -> Iterator[bytes]:
     """Pass on chunks that are read from a mapped file, and keep the file from adding up in the process's memory."""
-    size = 0
+    done = released = 0
     for chunk in chunks:
         yield chunk
-        size += len(chunk)
-        if size >= _RESIDENT:
+        done += len(chunk)
+        progress(min(1.0, done / len(file)))
+        if done - released >= _RESIDENT:
             files.release_pages(file)
-            size = 0
+            released = done
 
 
 def _write_at(file: IO[bytes], start: int, data: bytes) -> None:

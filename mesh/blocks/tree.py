@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from operator import attrgetter
 
-from mesh.blocks.errors import BadTree, SceneTooLarge
+from mesh.blocks.errors import BadTree, ProjectTooLarge
 from mesh.blocks.recipe import SIZE_MAX
 from mesh.model.ids import DIGEST_SIZE, Digest
 from mesh.model.words import size as in_words
@@ -74,9 +74,9 @@ def _path_fault(path: str) -> str:
 
 
 def check_limits(files: int, size: int) -> None:
-    """Raises SceneTooLarge if a scene of so many files and bytes cannot be submitted."""
+    """Raises ProjectTooLarge if a scene of so many files and bytes cannot be submitted."""
     if files > FILES_MAX or size > BYTES_MAX:
-        raise SceneTooLarge(
+        raise ProjectTooLarge(
             files=files, size=in_words(size), max_files=FILES_MAX, max_size=in_words(BYTES_MAX)
         )
 
@@ -113,11 +113,11 @@ def check_tree(entries: Iterable[TreeEntry]) -> tuple[TreeEntry, ...]:
 def encode_tree(entries: Iterable[TreeEntry]) -> bytes:
     """Equal sets of files give equal bytes. Raises BadTree."""
     ordered = check_tree(entries)
-    pieces = [_HEADER.pack(_MAGIC, len(ordered))]
+    table = bytearray(_HEADER.pack(_MAGIC, len(ordered)))
     for entry in ordered:
         path = entry.path.encode()
-        pieces += [_LENGTH.pack(len(path)), path, _TAIL.pack(entry.root, entry.size)]
-    return b"".join(pieces)
+        table += _LENGTH.pack(len(path)) + path + _TAIL.pack(entry.root, entry.size)
+    return bytes(table)
 
 
 def decode_tree(data: bytes) -> tuple[TreeEntry, ...]:

@@ -18,7 +18,7 @@ from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack
 from mesh.blocks.recipe import INLINE_MAX
 from mesh.blocks.tree import TreeEntry
-from mesh.blocks.walk import Run, read_blob
+from mesh.blocks.walk import FileRun, read_blob
 from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
 
@@ -31,7 +31,7 @@ class Unpacker:
     def __init__(
         self,
         cache: DiskCache,
-        assembled: Callable[[TreeEntry, Sequence[Run]], None],
+        assembled: Callable[[TreeEntry, Sequence[FileRun]], None],
         progress: Callable[[int], None] = lambda _size: None,
     ) -> None:
         """`assembled(entry, runs)` is called when one of the store's files has been completed. `progress(size)` is called
@@ -120,7 +120,7 @@ class Unpacker:
             self._files.describe(entry.root, entry.size, whole=False)
         make_folder(self._files.folder)
         open(path, "ab").close()
-        runs: list[Run] = []
+        runs: list[FileRun] = []
         with open(path, "r+b") as file:
             length, offset = os.fstat(file.fileno()).st_size, 0
             for data in self._checked(entry, read_blob(self._cache, entry.root, runs.append)):

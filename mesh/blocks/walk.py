@@ -8,7 +8,7 @@ from typing import NamedTuple, Protocol
 
 from mesh.blocks.compression import from_form
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, WrongBytes
-from mesh.blocks.recipe import BlobKind, Part, Place, Recipe, decode_recipe, digest_of
+from mesh.blocks.recipe import BlobKind, FilePosition, Part, Recipe, decode_recipe, digest_of
 from mesh.blocks.tree import TABLE_MAX, TreeEntry, decode_tree
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
@@ -17,7 +17,7 @@ _TABLE_BLOCKS = TABLE_MAX // 8192
 """No table has more, unless it was cut to keep its readers busy."""
 
 
-class Run(NamedTuple):
+class FileRun(NamedTuple):
     """A range of a blob's leaves that appears in one piece in the blob's file."""
 
     in_blob: int
@@ -60,7 +60,7 @@ def missing_parts(
     absent = source.absent([entry.root for entry in unknown])
     seen: set[Part] = set()
     for entry in unknown:
-        top = Part(entry.root, place=Place(entry.root, entry.size))
+        top = Part(entry.root, place=FilePosition(entry.root, entry.size))
         below: dict[Part, None] = {}
         skipped: list[Part] = []
         if entry.root in absent:
@@ -165,7 +165,7 @@ def present_blocks(
 
 
 def read_blob(
-    source: BlockSource, root: Digest, found: Callable[[Run], None] = lambda _run: None
+    source: BlockSource, root: Digest, found: Callable[[FileRun], None] = lambda _run: None
 ) -> Iterator[bytes]:
     """Yield the bytes that were stored as this blob, from verified blocks. Raises BlockAbsent, BlockCorrupt, BadRecipe.
 
@@ -173,14 +173,14 @@ def read_blob(
     """
     recipe = open_recipe(source, Part(root))
     if recipe.kind is not BlobKind.BLEND:
-        found(Run(0, 0, recipe.size))
+        found(FileRun(0, 0, recipe.size))
         yield from _read_from(source, root, recipe, 0)
         return
     from mesh.blocks.blend import put_together  # here, as most nodes should not pay for numpy
 
     try:
         yield from put_together(
-            lambda start: _read_from(source, root, recipe, start), lambda *run: found(Run(*run))
+            lambda start: _read_from(source, root, recipe, start), lambda *run: found(FileRun(*run))
         )
     except ValueError as error:
         raise BadRecipe(digest=root.hex()[:16], reason="it is not a valid Blender file") from error

@@ -20,13 +20,15 @@ from pathlib import Path
 from mesh.blocks.disk import Disk
 from mesh.blocks.errors import DiskFault, WrongBytes
 from mesh.blocks.file_index import Extent, FileIndex, FileRow
-from mesh.blocks.recipe import Place, digest_of
+from mesh.blocks.recipe import FilePosition, digest_of
 from mesh.config.aside import make_folder
 from mesh.model.ids import DIGEST_SIZE, Digest
 
 _TOUCHES = 1000
+_ONE_BLOCK = 64 << 10
+"""Files up to this size are usually one block, so their versions have nothing in common."""
 
-Placed = tuple[Place, Digest, bytes]
+Placed = tuple[FilePosition, Digest, bytes]
 """A verified block and its position in a file."""
 
 
@@ -153,7 +155,7 @@ class WholeFiles:
         self._disk.sync(Path(self.path(root)))
 
     def take_fresh(self) -> list[FileRow]:
-        """Return the files that have changed since the previous call."""
+        """Return the files of several blocks that have changed since the previous call."""
         with self._lock:
             fresh, self._fresh = self._fresh, set()
             return list(self._index.files(fresh).values())
@@ -162,7 +164,7 @@ class WholeFiles:
         if rows:
             with self._lock:
                 self._index.add(rows, extents)
-                self._fresh.update(row.root for row in rows)
+                self._fresh.update(row.root for row in rows if row.size > _ONE_BLOCK)
             self._written(
                 [*dict.fromkeys(self.path(extent.root) for extent in extents), str(self._index.sync_path)]
             )
@@ -260,8 +262,9 @@ class WholeFiles:
     def _drop_vanished(self) -> set[str]:
         """Drop the rows of files that no longer exist, and return the names in the folder that have no row."""
         with self._lock:
-            known = {row.root.hex(): row.root for row in self._index.all_files()}
-            self._fresh.update(known.values())
+            rows = self._index.all_files()
+            self._fresh.update(row.root for row in rows if row.size > _ONE_BLOCK)
+        known = {row.root.hex(): row.root for row in rows}
         names = set(os.listdir(self.folder))
         self.remove([root for name, root in known.items() if name not in names])
         return names - known.keys()

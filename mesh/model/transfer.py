@@ -31,6 +31,8 @@ class TransferStatus:
     def text(self) -> str:
         """For example `1.2 GB of 2.0 GB, 110 MB/s, 7 s left`."""
         amount = f"{size(self.done_bytes)} of {size(self.total_bytes)}"
+        if self.done_bytes == self.total_bytes:
+            return f"{amount}, finishing"
         if self.seconds_left is None:
             return f"{amount}, waiting for data"
         return f"{amount}, {size(self.bytes_per_second)}/s, {duration(self.seconds_left)} left"

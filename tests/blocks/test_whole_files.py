@@ -16,6 +16,7 @@ from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, FileChanged
 from mesh.blocks.importing import Importer, NotTheSameFile
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
+from tests.support.blend_builder import Written, blend
 from tests.support.counting_disk import CountingDisk
 from tests.support.store_lab import ROOMY, Crash, FaultyDisk, HastyDisk, files_under, kill, noise
 
@@ -344,6 +345,16 @@ def test_a_file_that_changes_while_it_is_read_is_refused(store, tmp_path, head, 
     with pytest.raises(FileChanged, match=r"cache\.vdb changed while"):
         add(Importer(store, set(), lambda _size: os.truncate(file, after + len(head))), file)
     assert not files_under(store.folder)
+
+
+def test_progress_adds_up_to_the_size_of_each_file_and_a_blend_reports_both_passes(store, tmp_path) -> None:
+    files = {**FILES, "a.blend": blend([Written(b"DATA", noise(1_000_000))])}
+    write(tmp_path, files)
+    for name, data in files.items():
+        steps = []
+        add(Importer(store, set(), steps.append), tmp_path / name)
+        assert sum(steps) == len(data)
+    assert sum(steps[:4]) < len(data) / 4
 
 
 def test_a_file_is_read_only_for_a_caller_that_knows_its_mark(store, tmp_path) -> None:

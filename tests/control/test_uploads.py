@@ -13,7 +13,7 @@ import pytest
 import trio
 
 from mesh.blocks import marks
-from mesh.blocks.errors import BadTree, FileChanged, NoRoomToStore, SceneTooLarge
+from mesh.blocks.errors import BadTree, FileChanged, NoRoomToStore, ProjectTooLarge
 from mesh.blocks.importing import Importer
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
@@ -124,7 +124,7 @@ def test_what_cannot_be_stored_is_refused_before_anything_is_read(tmp_path, file
     async def test(uploads, _store):
         for error, words, wrong in (
             (
-                SceneTooLarge,
+                ProjectTooLarge,
                 r"5 files with 10\.0 TB, and the limits are 250,000 files and 2\.0 TB",
                 {"sizes": (BYTES_MAX,) * 5},
             ),
@@ -142,7 +142,7 @@ def test_what_cannot_be_stored_is_refused_before_anything_is_read(tmp_path, file
     on_node(tmp_path, test)
     assert read == []
     check_limits(FILES_MAX, BYTES_MAX)
-    with pytest.raises(SceneTooLarge, match="250,001 files"):
+    with pytest.raises(ProjectTooLarge, match="250,001 files"):
         check_limits(FILES_MAX + 1, 0)
 
 

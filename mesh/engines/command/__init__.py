@@ -7,8 +7,10 @@ member can make a machine run anything else.
 from __future__ import annotations
 
 import logging
+import os
 import shutil
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePath
 
@@ -162,8 +164,22 @@ def _like(scene: Path, pattern: str) -> list[Needed]:
     folder, inside = scene.absolute().parent, PurePath(pattern)
     if inside.is_absolute() or ".." in inside.parts or not pattern:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
-    below = f"{pattern}/**/*" if (folder / pattern).is_dir() else pattern
-    files = sorted(file for file in folder.glob(below) if file.is_file())
-    if not files:
+    if (folder / pattern).is_dir():
+        names = sorted(_files_below(folder, f"{inside.as_posix()}/" if inside.parts else ""))
+    else:
+        names = sorted(file.relative_to(folder).as_posix() for file in folder.glob(pattern) if file.is_file())
+    if not names:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
-    return [Needed(file.relative_to(folder).as_posix(), file) for file in files]
+    return [Needed(name, folder / name) for name in names]
+
+
+def _files_below(folder: Path, prefix: str) -> Iterator[str]:
+    """Yield the files under `prefix`, relative to `folder`. For large projects this is several times faster than a glob."""
+    waiting = [prefix]
+    for parent in waiting:
+        with suppress(PermissionError), os.scandir(folder / parent) as entries:
+            for entry in entries:
+                if entry.is_dir(follow_symlinks=False):
+                    waiting.append(f"{parent}{entry.name}/")
+                elif (folder / parent / entry.name if entry.is_symlink() else entry).is_file():
+                    yield parent + entry.name

@@ -262,6 +262,7 @@ class NodeDisk:
 
         with self.transfers.measuring(UNPACKING, 0, root) as meter:
             await trio.to_thread.run_sync(unpack, limiter=self._unpackers)
+        self.upkeep.tidy_soon()
 
     async def read_blob(self, root: Digest) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of a locally stored blob. Raises BlockAbsent, BlockCorrupt or BadRecipe."""

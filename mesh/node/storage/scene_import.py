@@ -57,7 +57,7 @@ class SceneImport:
     async def run(self) -> Digest:
         """Store the files and their table durably, and return the scene's root.
 
-        Raises SceneTooLarge, BadTree and NoRoomToStore before it reads anything, and then FileChanged, NotTheSameFile and
+        Raises ProjectTooLarge, BadTree and NoRoomToStore before it reads anything, and then FileChanged, NotTheSameFile and
         DiskFault. Files that were completely stored by then are not read again next time.
         """
         try:

@@ -12,6 +12,8 @@ from mesh.blocks.store import BlockStore
 
 SYNC_SECONDS = 0.5
 """The pause between syncs while a scene is written. The disk then works during the transfer, instead of after it."""
+TIDY_SECONDS = 1.0
+"""The delay before compaction, which lets a renderer open the scene that was just unpacked."""
 
 
 class Upkeep:
@@ -21,7 +23,7 @@ class Upkeep:
         self._refused = refused
         self._tasks: dict[str, tuple[Callable[[], None], float]] = {
             "sync": (store.flush, SYNC_SECONDS),
-            "tidy": (partial(store.tidy, trio.from_thread.check_cancelled), 0.0),
+            "tidy": (partial(store.tidy, trio.from_thread.check_cancelled), TIDY_SECONDS),
         }
         self._wanted = {name: trio.Event() for name in self._tasks}
 
