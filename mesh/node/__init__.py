@@ -17,7 +17,7 @@ it, and that component feeds the result back as a new event. The components make
     doctor                            checks this machine and the farm
     journal                           notifications and history
     status                            snapshots and diagnostics for the control API
-    runtime, dispatcher               creates the components, and routes events and effects between them
+    runtime, parts, dispatcher        creates the components, and routes events and effects between them
     orders                            applies machine orders, schedules and idle detection
     presence                          what this node announces about itself
     machines | network | rendering    the state machines and their timers | peers, routes and reachability | engines and units

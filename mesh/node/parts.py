@@ -1,0 +1,388 @@
+"""Creates the components of a node, and connects them to each other. `runtime.py` runs them."""
+
+from __future__ import annotations
+
+import random
+import secrets
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack
+
+import trio
+from cryptography import x509
+
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.engines.launch import node_environment
+from mesh.gossip import events as gossip
+from mesh.identity.certificates import is_signed
+from mesh.identity.identity import Identity
+from mesh.model.ids import Boot, NodeId
+from mesh.net.discovery.advertised import AdvertisedAddress
+from mesh.net.discovery.beacons import FINGERPRINT_SIZE, Beacon, Beacons, ReceivedBeacon
+from mesh.net.discovery.interfaces import subnet_of
+from mesh.net.links.acceptor import MemberCheck
+from mesh.net.services.admin_requests import AdminEndpoint
+from mesh.net.services.join_endpoint import JoinEndpoint
+from mesh.net.services.reachability import ReachabilityEndpoint
+from mesh.net.transport.endpoint import Endpoint
+from mesh.net.transport.websocket import WebSocket
+from mesh.node.dispatcher import EffectDispatcher
+from mesh.node.machines.factory import make_core
+from mesh.node.machines.timers import TimerQueue
+from mesh.node.membership.admission import Admission
+from mesh.node.membership.credentials import Credentials
+from mesh.node.membership.directory import Directory
+from mesh.node.membership.gossip_signer import GossipSigner
+from mesh.node.membership.local_member import LocalMember, is_void, kept_statements, root_of
+from mesh.node.membership.renewal import CertificateRenewer
+from mesh.node.membership.rights import NodeRights
+from mesh.node.membership.trust import Trust
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.event_messages import EventFormatter
+from mesh.node.monitoring.internal_errors import InternalErrors
+from mesh.node.monitoring.progress import ProgressSmoother
+from mesh.node.monitoring.revision import Revision
+from mesh.node.network.isolation import IsolationDetector
+from mesh.node.network.monitor import NetworkMonitor
+from mesh.node.network.reachability import ReachabilityProber
+from mesh.node.network.routing import Routing
+from mesh.node.network.transport import Transport
+from mesh.node.orders.agent import OrderAgent
+from mesh.node.presence.announcer import Announcer
+from mesh.node.presence.metadata import NodeMetadata
+from mesh.node.rendering.engine_discovery import EngineDiscovery
+from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.rendering.installed import Installed, withheld
+from mesh.node.storage.blob_waiters import BlobWaiters
+from mesh.node.storage.order_file import load_orders
+from mesh.node.storage.stores import Stores
+from mesh.roster import roster
+from mesh.sites import events as sites
+from mesh.wire.codec import BadMessage
+from mesh.wire.effects import (
+    Address,
+    MessageReceived,
+    TimerFired,
+    Together,
+)
+from mesh.wire.messages import decode
+from mesh.wire.roster import RosterNews, Statement
+
+
+class NodeParts(ABC):
+    """A node's components, connected to each other but not yet running."""
+
+    def __init__(
+        self,
+        config: NodeConfig,
+        paths: Paths,
+        identity: Identity,
+        boot: Boot,
+        endpoint: Endpoint,
+        known: Sequence[Address],
+        resources: ExitStack,
+    ) -> None:
+        """`known` lists addresses to contact until a member answers. `resources` closes the stores after
+        the node has stopped."""
+        self._rng = random.Random(secrets.randbits(64))
+        self.config = config
+        self.paths = paths
+        self.me = identity.node_id
+        self.boot = boot
+        self.stopping = trio.Event()
+        self.listeners: list[Callable[[object], None]] = []
+        """Called with every event that the node is fed, and with every notification of its state machines."""
+        self.before_leaving: list[Callable[[], Awaitable[None]]] = []
+        """Awaited before the node stops in order."""
+        self.revision = Revision()
+        self.blob_waiters = BlobWaiters(self.feed)
+        advertised_address = AdvertisedAddress(
+            listen=config.listen, bound=endpoint.hosts, port=endpoint.port, others=known
+        )
+        self._known = tuple(each for each in known if each != advertised_address.address)
+
+        # Each step uses the components that the earlier steps created.
+        self._create_presence()
+        self._create_trust(identity)
+        self._create_machines(boot, advertised_address.address)
+        self._create_monitoring()
+        self._create_rendering(resources)
+        self._create_network(endpoint)
+        self._create_membership()
+        self._create_discovery(endpoint.port, advertised_address)
+        self._dispatcher = EffectDispatcher(
+            self._transport, self._timers, self.disk, self.rendering, self.prober, self._notice
+        )
+
+    def _create_presence(self) -> None:
+        """Find the installed engines, and describe this node."""
+        self._withheld = withheld(unconfined=self.config.unconfined, settings=self.config.engines)
+        self._engine_discovery = EngineDiscovery(
+            settings=self.config.engines, without=self._withheld, offer=self._offer
+        )
+        self.presence = NodeMetadata(self.config, self._engine_discovery.installed)
+
+    def _create_trust(self, identity: Identity) -> None:
+        """Load the keys and the roster, which determine who is a member."""
+        self.credentials = Credentials(identity)
+        self.roster = roster.Roster(
+            roster.RosterConfig(),
+            root_of(identity),
+            kept_statements(identity),
+            self._others,
+            is_signed,
+            self._rng,
+            self._features,
+        )
+        self.trust = Trust(
+            root=root_of(identity),
+            standing=lambda: self.roster.standing,
+            format1_issuer=identity.format1_issuer,
+        )
+        self.rights = NodeRights(lambda: self.identity, self.trust)
+        self._keys = GossipSigner(identity, self.trust)
+
+    def _create_machines(self, boot: Boot, address: Address) -> None:
+        """Create the state machines, their timers, and the lookups that read their state."""
+        self.core = make_core(
+            self.config,
+            self.identity,
+            boot,
+            address=address,
+            meta=self.presence.meta(),
+            keys=self._keys,
+            rights=self.rights,
+            trust=self.trust,
+            roster=self.roster,
+            saved_orders=load_orders(self.paths.home, self.identity.fingerprint),
+            survive=self._survive,
+            rng=self._rng,
+        )
+        self.directory = Directory(
+            self.me,
+            name=self.config.name,
+            membership=self.core.membership,
+            jobs=self.core.scheduler.views,
+            trust=self.trust,
+        )
+        self.routing = Routing(site=self.config.site, membership=self.core.membership, reach=self.core.reach)
+        self._timers = TimerQueue(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
+
+    def _create_monitoring(self) -> None:
+        """Create the event log and the components that report to users."""
+        self.event_log = EventLog()
+        self._internal_errors = InternalErrors(self.event_log, self.directory.node_name)
+        self.progress = ProgressSmoother()
+        self.event_formatter = EventFormatter(
+            self.event_log,
+            node_name=self.directory.node_name,
+            author=self.directory.author,
+            job_name=self.directory.job_name,
+            buckets=self.directory.buckets,
+        )
+
+    def _create_rendering(self, resources: ExitStack) -> None:
+        """Open the stores, and create the executor and the announcer of its activity."""
+        self._stores = Stores(
+            self.paths,
+            cache=self.config.cache,
+            resources=resources,
+            event_log=self.event_log,
+            feed=self.feed,
+            room_changed=self._on_room,
+            fingerprint=self.identity.fingerprint,
+        )
+        self.disk = self._stores.disk
+        self.rendering = RenderExecutor(
+            self.disk,
+            spool=self.paths.spool,
+            threads=self.config.render_threads,
+            environment=node_environment(self.paths, self.config.engines),
+            engines=self._engine_discovery.installed,
+            answer=self.feed,
+            warn=self.event_formatter.warn,
+            rendered=self.presence.rendered,
+            cancelled=self.core.scheduler.views.cancelled,
+            room=self._stores.room,
+        )
+        self._announcer = Announcer(
+            self.presence,
+            self.core,
+            self._engine_discovery,
+            self.rendering,
+            self._stores,
+            self.credentials,
+            self.revision,
+            self.feed,
+            has_closed_link=self.routing.has_closed_link,
+        )
+        self.orders = OrderAgent(
+            self.core,
+            self.paths.home,
+            self.identity.fingerprint,
+            self._announcer,
+            self.rendering,
+            self.event_log,
+            self.directory.node_name,
+            self.feed,
+        )
+
+    def _create_network(self, endpoint: Endpoint) -> None:
+        """Create the connections to other nodes, and the endpoints that serve their requests."""
+        admission = Admission(
+            identity=lambda: self.identity,
+            roster=self.roster,
+            say=self.say,
+            admins=self.directory.admins,
+            talk=self._talk,
+            peers=self.directory.peers_for_joiner,
+        )
+        self.prober = ReachabilityProber(
+            identity=lambda: self.identity,
+            port=endpoint.port,
+            advertised=self.config.listen.advertise,
+            directions=self.routing.to,
+            talk=self._talk,
+            proxies=self.config.site.proxies_to,
+            feed=self.feed,
+            event_log=self.event_log,
+            name=self.directory.node_name,
+        )
+        self._transport = Transport(
+            self.identity,
+            endpoint,
+            self.credentials,
+            join_endpoint=JoinEndpoint(lambda: self.identity, admission.ask),
+            admin_endpoint=AdminEndpoint(
+                identity=lambda: self.identity, admit=admission.admit, is_admitted=admission.may_renew
+            ),
+            reachability_endpoint=ReachabilityEndpoint(
+                identity=lambda: self.identity, reached=self.prober.reached, directions=self.routing.to
+            ),
+            gate=MemberCheck(
+                belongs=self.trust.belongs, dismissal=self.trust.dismissal, dismissed=self._dismissed
+            ),
+            disk=self.disk,
+            routing=self.routing,
+            withheld=self.core.scheduler.views.withheld,
+            feed=self.feed,
+        )
+
+    def _create_membership(self) -> None:
+        """Create the components that keep this node's own membership current."""
+        self._renewer = CertificateRenewer(
+            identity=lambda: self.identity,
+            is_void=lambda: is_void(self.identity, self.roster.standing),
+            admins=self.directory.admins,
+            talk=self._talk,
+            adopt=self._adopt,
+            event_log=self.event_log,
+            rng=self._rng,
+        )
+        self.local_member = LocalMember(
+            self.credentials,
+            self.event_log,
+            cut=self._transport.drop_all,
+            renew=self._renewer.look_now,
+            out=self.stopping.set,
+        )
+
+    def _create_discovery(self, port: int, advertised_address: AdvertisedAddress) -> None:
+        """Create the components that find peers and follow network changes."""
+        self._beacons = Beacons(config=self.config.discovery, beacon=self._beacon(port), on_heard=self._hear)
+        self.network_monitor = NetworkMonitor(
+            identity=self.paths.identity,
+            known=self._known,
+            membership=self.core.membership,
+            advertised_address=advertised_address,
+            isolation=IsolationDetector(self.config, port=port, known=self._known),
+            event_log=self.event_log,
+            revision=self.revision,
+            waiting=self.core.scheduler.views.leaves_to_others,
+            moved=self._move,
+            found_at=self.core.reach.found_at,
+        )
+
+    @property
+    def identity(self) -> Identity:
+        """The current identity. It changes when keys or certificates are renewed."""
+        return self.credentials.identity
+
+    @property
+    def transport(self) -> Transport:
+        return self._transport
+
+    @abstractmethod
+    def feed(self, event: object) -> None:
+        """Pass an event to the state machines."""
+
+    @abstractmethod
+    def _notice(self, news: object) -> None:
+        """Pass a notification of the state machines to the components that it concerns."""
+
+    # --- callbacks by which one component reaches another that is created later -----------------------
+
+    def _beacon(self, port: int) -> Beacon:
+        identity = self.identity
+        return Beacon(
+            identity.fingerprint[:FINGERPRINT_SIZE],
+            self.me,
+            port,
+            identity.mesh_name,
+            self.config.name,
+            admits=identity.can_issue,
+        )
+
+    async def _hear(self, news: ReceivedBeacon) -> None:
+        self.feed(gossip.Heard((news.address,), news.beacon.node))
+
+    def _move(self, address: Address) -> None:
+        """Handle a change of network. Peers now reach this node at `address`."""
+        self._transport.redial()
+        self.feed(gossip.Moved(address))
+        self.feed(sites.Moved(address, subnet_of(address[0])))
+        self._beacons.again()
+
+    def _talk(self, node: NodeId, path: str) -> AbstractAsyncContextManager[WebSocket]:
+        return self._transport.talk(node, path)
+
+    def _features(self, node: NodeId) -> int:
+        return self.core.membership.features(node)
+
+    def _others(self) -> tuple[NodeId, ...]:
+        return self.core.membership.others()
+
+    def say(self, statement: Statement, *rest: Statement) -> None:
+        """Add statements signed by an admin to the roster, which replicates them to every node."""
+        self.feed(roster.Say(statement, rest))
+
+    def _dismissed(self, by: NodeId, proof: bytes) -> None:
+        """Handle a peer's claim that this node was removed. The roster accepts it only if an admin signed
+        it."""
+        try:
+            message = decode(proof, len(proof))
+        except BadMessage:
+            return
+        if isinstance(message, RosterNews):
+            self.feed(MessageReceived(by, message))
+
+    def _adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
+        """Save and use a renewed certificate. Raises OSError if it cannot be saved."""
+        self.credentials.renew(certificate, issuer)
+        self._keys.use(self.identity)
+        self._transport.use(self.identity)
+        self.feed(gossip.Vouched())
+
+    def survived(self, of: object) -> AbstractContextManager[None]:
+        """Report an exception in the block as an internal error, and continue."""
+        return self._internal_errors.survived(of)
+
+    def _survive(self, error: Exception, of: object) -> None:
+        self._internal_errors.survive(error, of)
+
+    def _on_room(self) -> None:
+        self._announcer.room_changed()
+
+    def _offer(self, engines: Sequence[Installed]) -> None:
+        self._announcer.offer(engines)
