@@ -130,6 +130,10 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
             [(share.name, *share.cells) for share in job.shares],
             right=("frames", "buckets", "render time", "redone"),
         )
+    if job.warnings:
+        click.echo()
+        for warning in job.warnings:
+            click.echo(f"  Warning from {warning}")
     if detail.failures:
         click.echo()
         for failure in detail.failures:

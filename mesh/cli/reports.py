@@ -171,6 +171,7 @@ def _named(job: JobStatus) -> dict[str, object]:
         "frames_done": job.frames_done,
         "frames_failed": job.frames_failed,
         "failures": job.failures,
+        "warnings": job.warnings,
     }
 
 
@@ -347,6 +348,10 @@ def print_closing(console: Console, closing: Closing) -> None:
         markup=False,
         soft_wrap=True,
     )
+    for warning in job.warnings:
+        console.print(
+            f"  Warning from {warning}", style="yellow", highlight=False, markup=False, soft_wrap=True
+        )
     for failure in job.failures:
         console.print(f"  {failure}", style="red", highlight=False, markup=False, soft_wrap=True)
     if job.shares:

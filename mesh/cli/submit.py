@@ -48,6 +48,14 @@ from mesh.cli.terms import terms_options
     help="Start the job once SCENE and all files that it refers to exist and have stopped changing.",
 )
 @click.option(
+    "--with",
+    "extra",
+    metavar="PATH",
+    multiple=True,
+    type=click.Path(readable=False),
+    help="Also upload this file, folder or pattern, such as the data of a script. Can be repeated.",
+)
+@click.option(
     "--allow-missing",
     is_flag=True,
     help="Render even if textures or other files are missing or damaged.",

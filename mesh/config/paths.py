@@ -66,6 +66,11 @@ class Paths:
         return self.home / "deliveries"
 
     @property
+    def sources(self) -> Path:
+        """Folder that records which jobs were submitted from this machine's files."""
+        return self.home / "sources"
+
+    @property
     def logs(self) -> Path:
         return self.home / "logs"
 

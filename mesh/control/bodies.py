@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from mesh.control.missing.bodies import Source
 from mesh.control.terms import JobTerms
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId
@@ -55,6 +56,8 @@ class SubmitRequest:
     terms: JobTerms = JobTerms()  # noqa: RUF009 - frozen
     scene: Digest | None = None
     """The `scene` that an upload returned. If it is given, `files` is ignored."""
+    source: Source | None = None
+    """Set if the files were read on the node's machine and include a file map."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +86,8 @@ class PendingRequest:
     """Continue without images that cannot be read."""
     allow_outside: bool = False
     """Upload every file that the scene refers to, even from outside its project."""
+    extra: tuple[str, ...] = ()
+    """Further files, folders and patterns to upload, as `--with` takes them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -236,6 +241,8 @@ class JobPlan:
     """The options and image size, if the engine is the built-in renderer."""
 
     LEGACY_FIELDS = ("name", "entry", "frames", "engine", "engine_build")
+    file_map: SceneFile | None = None
+    """A further file that relates `files` to the submitter's disk. Include it to submit the scene again."""
 
     @property
     def name(self) -> str:

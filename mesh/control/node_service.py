@@ -33,6 +33,7 @@ from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
 from mesh.control.machines.service import MachineService
 from mesh.control.monitoring.service import NodeMonitoring
+from mesh.control.missing.supplier import Supplier
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs
@@ -80,7 +81,8 @@ class NodeService:
             node.me, partial(find_member, node), self._find_begun, node.core.scheduler.views.after
         )
         self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
-        self._opening = Opening(node, self._steering, self.deliveries)
+        self.supplier: Supplier = Supplier(node, self._view)
+        self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
         self._payloads = Payloads(node)
         self.uploads = Uploads(node.disk)
         self.machines = MachineService(node)

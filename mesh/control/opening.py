@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 from mesh.blocks.tree import FILES_MAX_RELEASED, TreeEntry, check_limits
 from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.delivery.service import Deliveries
+from mesh.control.missing.bodies import Source
 from mesh.control.steering import BadTerms, Steering
 from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
 from mesh.engines.registry import engines
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
-from mesh.model.ids import JobId
+from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.traits import Picture
@@ -26,10 +28,18 @@ from mesh.wire.jobs import EditName
 
 
 class Opening:
-    def __init__(self, node: Node, steering: Steering, deliveries: Deliveries) -> None:
+    def __init__(
+        self,
+        node: Node,
+        steering: Steering,
+        deliveries: Deliveries,
+        remember: Callable[[Digest, Source], None] = lambda _root, _source: None,
+    ) -> None:
+        """`remember` is called with the tree of each job whose files were read on this machine."""
         self._node = node
         self._steering = steering
         self._deliveries = deliveries
+        self._remember = remember
 
     def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
         """Its terms. Raises what `Steering.policy` raises."""
@@ -79,6 +89,8 @@ class Opening:
         if not node.core.scheduler.views.takes(manifest):
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         async with self._deliveries.opening(job, manifest, request.terms.destination):
+            if request.source is not None:
+                self._remember(scene_root, request.source)
             node.feed(sched.SubmitJob(job, manifest, node.me, node.rights.sign_job(job, policy), policy))
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))

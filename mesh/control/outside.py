@@ -70,6 +70,12 @@ def _inside(places: Sequence[Path]) -> Callable[[str | Path], bool]:
     return is_inside
 
 
+def files_outside(files: Iterable[str], project: Path, libraries: Iterable[str]) -> list[str]:
+    """Return those of `files` that are uploaded only with the user's permission."""
+    is_inside = _inside([_real(project), *map(_real, (*locations.SHARED_FOLDERS, *libraries))])
+    return [file for file in files if not is_inside(file)]
+
+
 def _real(path: str | Path) -> Path:
     return Path(os.path.realpath(Path(path).expanduser()))
 

@@ -10,6 +10,7 @@ from mesh.blocks.errors import BlockAbsent, BlockCorrupt
 from mesh.blocks.tree import TreeEntry
 from mesh.control.bodies import JobPlan, SceneFile
 from mesh.control.frame_files import FrameNotRendered, FramesArePixels, file_in
+from mesh.engines.file_map import MAP_FILE
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.words import listed
@@ -32,11 +33,11 @@ class Payloads:
         reason = await self._node.blob_waiters.fetch(manifest.scene_root, others)
         if reason is not None:
             raise BlobUnavailable(f"The scene of {manifest.name}", self._where(others) or reason)
-        return JobPlan(
-            view.job,
-            manifest,
-            tuple(SceneFile(one.path, one.root, one.size) for one in await self._scene_files(manifest)),
-        )
+        files = {
+            one.path: SceneFile(one.path, one.root, one.size) for one in await self._scene_files(manifest)
+        }
+        file_map = files.pop(MAP_FILE, None)
+        return JobPlan(view.job, manifest, tuple(files.values()), file_map=file_map)
 
     async def read(self, root: Digest, view: JobView, seconds: float) -> AsyncGenerator[bytes, None]:
         """The bytes of a result or a log, fetched from its holders first where not here, or of a scene's file after

@@ -317,7 +317,9 @@ def _wish(request: PendingRequest, config: NodeConfig) -> JobWish:
         request.allow_missing,
         config.engines.get(renderer.name, {}),
     )
-    return JobWish(renderer, wish, request.name, request.terms, request.allow_outside, config.libraries)
+    return JobWish(
+        renderer, wish, request.name, request.terms, request.allow_outside, config.libraries, request.extra
+    )
 
 
 def _names(job: JobWish) -> SceneNames:

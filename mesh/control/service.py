@@ -35,6 +35,7 @@ from mesh.control.jobs.bodies import (
 )
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.monitoring.interface import Monitoring
+from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
@@ -77,6 +78,16 @@ class Administration(Protocol):
 
     def rotate_key(self) -> RotatedKey:
         """Replaces the key that seals gossip."""
+        ...
+
+
+class FileSupplier(Protocol):
+    """Deals with files that frames wait for because they were not uploaded."""
+
+    def missing(self, job: JobId) -> MissingList: ...
+
+    async def decide(self, job: JobId, decision: FileDecision) -> FilesDecided:
+        """Raises NotYourJob, NotWaitedFor, BadDecision, UploadOutside or CannotUpload."""
         ...
 
 
@@ -189,6 +200,9 @@ class MeshService(Protocol):
 
     @property
     def monitoring(self) -> Monitoring: ...
+
+    @property
+    def supplier(self) -> FileSupplier: ...
 
     @property
     def job_operations(self) -> JobOperations: ...

@@ -24,11 +24,14 @@ from mesh.control.legacy.wishes import (
     accepts_wish,
     extra_files,  # noqa: F401 - public in b57ee70
 )
+from mesh.control.missing.bodies import Source
+from mesh.control.missing.extra import find_extra, with_extra
 from mesh.control.outside import check_outside
 from mesh.control.terms import JobTerms
 from mesh.control.uploads.sending import Progress, StoredScene, store_scene
 from mesh.engines import contract
 from mesh.engines.contract import Engine, NoBuild, Plan
+from mesh.engines.file_map import MAP_FILE, as_file
 from mesh.engines.options import pack
 from mesh.engines.registry import engine_for
 from mesh.errors import ExitCode, MeshError, Mistakes
@@ -73,6 +76,8 @@ class JobWish:
     """Upload every file that the scene refers to, even from outside its project."""
     libraries: tuple[str, ...] = ()
     """Folders whose files any scene may upload without `allow_outside`."""
+    extra: tuple[str, ...] = ()
+    """Further files, folders and patterns to upload, as `--with` takes them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +90,7 @@ class Prepared:
     files: tuple[LocalFile, ...]
     warnings: tuple[str, ...]
     terms: JobTerms = field(default_factory=JobTerms)
+    source: Source | None = None
 
     @property
     def frames(self) -> tuple[int, ...]:
@@ -112,6 +118,7 @@ class Prepared:
             traits=self.engine.traits(plan.options),
             needs=plan.needs,
             terms=self.terms,
+            source=self.source,
         )
 
     def warnings_of(self, build: str, mesh: MeshStatus | None = None) -> tuple[str, ...]:
@@ -172,7 +179,9 @@ def prepare(job: JobWish) -> Prepared:
     plan: Plan[Any] | None = None
     files: tuple[LocalFile, ...] = ()
     with mistakes:
-        plan = job.engine.plan(wish)
+        wish = replace(wish, extra=(*wish.extra, *find_extra(job.extra, wish)))
+    with mistakes:
+        plan = with_extra(job.engine.plan(wish), wish.extra)
         for problem in plan.problems:
             mistakes.add(problem)
         found = gather(scene, names_of(plan))
@@ -194,7 +203,13 @@ def prepare(job: JobWish) -> Prepared:
             *notes,
             f"it needs at least {gigabytes} of memory, so only nodes with that much will render it",
         )
-    return Prepared(name, job.engine, plan, files, notes, terms)
+    if plan.file_map is None:
+        return Prepared(name, job.engine, plan, files, notes, terms)
+    written = as_file(plan.file_map)
+    files = (*files, LocalFile(MAP_FILE, written, written.stat().st_size))
+    return Prepared(
+        name, job.engine, plan, files, notes, terms, Source(plan.file_map.project, job.allow_outside)
+    )
 
 
 def _check_scene_file(scene: Path) -> None:
@@ -323,6 +338,7 @@ def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
             terms=job.terms,
             allow_missing=wish.allow_missing,
             allow_outside=job.allow_outside,
+            extra=job.extra,
         )
     )
 

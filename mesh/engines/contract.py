@@ -27,6 +27,7 @@ from mesh.model.units import Unit
 
 if TYPE_CHECKING:  # brings numpy
     from mesh.engines.device_check import DeviceResult
+    from mesh.engines.file_map import FileMap
     from mesh.engines.protocol import Story
     from mesh.render.pixels import Payload
 
@@ -79,6 +80,8 @@ class Wish(Generic[Options]):
     """Continue without missing files that the scene can be rendered without."""
     settings: Mapping[str, object] = field(default_factory=dict)
     """The table `[engines.NAME]` of mesh.toml on the machine that submits."""
+    extra: tuple[Path, ...] = ()
+    """The absolute paths of the files that `--with` names. Those that the plan omits are added beside the scene."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,6 +129,8 @@ class Plan(Generic[Options]):
     """Where the scene itself says to write its frames, as `-o` would: a folder with a trailing slash, or a pattern without an
     extension. It is used only if the user asks for it, and is not part of the job.
     """
+    file_map: FileMap | None = None
+    """Uploaded with the files, if the engine notices files that were not uploaded and raises FilesNotUploaded."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -379,6 +384,10 @@ class Engine(ABC, Generic[Options]):
         empty.
         """
         return ""
+
+    def for_rehearsal(self, options: Options) -> Options | None:  # noqa: ARG002 - most have no file map
+        """Options with which the submitter's machine can cheaply see which files a frame needs, or None if there are none."""
+        return None
 
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
         """The remedy to suggest if no node has everything that a job `needs`."""

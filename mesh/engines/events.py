@@ -46,6 +46,8 @@ class EngineFailed:
     """The minimum memory in bytes that the scene needs, if opening it ran out of memory."""
     unit_needs: int = 0
     """The minimum memory in bytes that the unit needs, if rendering it ran out of memory."""
+    missing: tuple[str, ...] = ()
+    """Files that the scene needs and that were not uploaded, if that is why."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +56,8 @@ class EngineWarned:
 
     attempt: Attempt
     sentence: str
+    of_unit: bool = False
+    """It arose while rendering, so the submitter cannot know of it yet."""
 
 
 EngineEvent = EngineProgress | EnginePreparing | EngineDone | EngineFailed | EngineWarned

@@ -300,14 +300,16 @@ class EngineHost:
                     return
                 task = self._tasks.get(Attempt(number))
                 if task is not None:
-                    self._fail(task, message.reason, message.retryable, unit_needs=needs)
+                    self._fail(
+                        task, message.reason, message.retryable, unit_needs=needs, missing=message.missing
+                    )
             case Stopped(attempt=number):
                 task = self._tasks.get(Attempt(number))
                 if task is not None:
                     self._close(task)
             case Warned(attempt=number, sentence=sentence):
                 if number in self._tasks:
-                    self._news.append(EngineWarned(Attempt(number), sentence))
+                    self._news.append(EngineWarned(Attempt(number), sentence, of_unit=True))
             case Compiling():
                 job.compiling = True
             case OpenRefused() if job.earlier:  # which may be to blame: a new process has the last word
@@ -367,12 +369,21 @@ class EngineHost:
         self._waiting.extendleft(reversed(given))
 
     def _fail(
-        self, task: Task, reason: str, retryable: bool, *, scene_needs: int = 0, unit_needs: int = 0
+        self,
+        task: Task,
+        reason: str,
+        retryable: bool,
+        *,
+        scene_needs: int = 0,
+        unit_needs: int = 0,
+        missing: tuple[str, ...] = (),
     ) -> None:
         self._close(task)
         if not task.stopping:
             log = task.job.renderer.log if task.job is not None else ""
-            self._news.append(EngineFailed(task.attempt, reason, log, retryable, scene_needs, unit_needs))
+            self._news.append(
+                EngineFailed(task.attempt, reason, log, retryable, scene_needs, unit_needs, missing)
+            )
 
     def _close(self, task: Task) -> None:
         """Nobody is to hear of it any more."""

@@ -27,6 +27,7 @@ from mesh.model.units import Unit
 from mesh.scenes.findings import Findings
 from mesh.wire.base import Message
 from mesh.wire.codec import BadMessage, decode_record, encode_record
+from mesh.wire.ledger import MissingPath
 
 MAX_FRAME = 16 << 20
 """Bytes in one framed message; pixels travel as files, so nothing comes near it."""
@@ -136,6 +137,8 @@ class Failed(Message):
     retryable: bool = True
     needs: Bytes = 0
     """Bytes of memory that the unit takes at least, with its scene, where this machine has not so many."""
+    missing: Annotated[tuple[MissingPath, ...], AtMost(1024)] = ()
+    """Files that the scene needs and that were not uploaded, if that is why."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,6 +41,7 @@ PARTS: Mapping[str, Part] = {
     "join": Part(2, ("join.json",)),
     "pending": Part(2, ("pending/*",)),
     "deliveries": Part(2, ("deliveries/*",)),
+    "sources": Part(2, ("sources/*",)),
     "records": Part(2, ("records.sqlite*",)),
     "blocks": Part(2, ("blocks/**/*",)),
     "orders": Part(2, ("orders",)),

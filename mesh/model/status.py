@@ -269,6 +269,12 @@ class JobStatus:
     """Until the first result: the progress of the node that will have the scene first, in words."""
 
     LEGACY_FIELDS = ("relieved",)
+    missing: tuple[str, ...] = ()
+    """The first few files that frames wait for because they were not uploaded."""
+    has_added_files: bool = False
+    """Files were uploaded after the job had started."""
+    warnings: tuple[str, ...] = ()
+    """What renderers reported about frames that they rendered all the same, such as a script that failed."""
 
     @property
     def hidden(self) -> bool:

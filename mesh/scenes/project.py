@@ -18,6 +18,12 @@ def project_of(scene: Path, above: int = 0) -> Path:
     return project
 
 
+def is_inside(folder: Path, path: str) -> bool:
+    """Return whether `path` is below `folder` and not hidden. Links count as what they lead to."""
+    place, real = os.path.realpath(folder).rstrip("/"), os.path.realpath(path)
+    return f"{real}/".startswith(f"{place}/") and "/." not in real[len(place) :]
+
+
 def holds_anything(folder: Path) -> bool:
     """Whether things of all kinds come together there, as in the user's home, his downloads, or on a whole disk. Links count as
     what they lead to."""

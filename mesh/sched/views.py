@@ -69,6 +69,14 @@ class Views:
         """Those of jobs that have not ended."""
         return {job.scene_root for job in self._core.jobs.values() if not job.ended}
 
+    def scene_roots(self) -> set[Digest]:
+        """The current trees of all jobs."""
+        return {job.scene_root for job in self._core.jobs.values()}
+
+    def own_jobs_waiting_for_files(self) -> set[JobId]:
+        own = (job for job in self._core.jobs.values() if job.submitter == self._core.me and not job.ended)
+        return {job.id for job in own if next(job.facts.waiting_for_files(), None)}
+
     def takes(self, manifest: Manifest) -> bool:
         """Whether this node may submit it, beside all that it has submitted."""
         return self._core.allowance.has_room(self._core.me, manifest)
@@ -294,6 +302,7 @@ class Views:
             failures=tuple(
                 FailureView(node, fact.unit, fact.reason, fact.log)
                 for node, fact in facts.failures.all[-_FAILURES:]
+                if not fact.missing
             ),
             complete_view=follows,
             scene_here=job.stored.scene is SceneState.HERE,

@@ -9,6 +9,7 @@ Import an area and call it, without knowing the platform:
 
     clocks       a clock that counts during suspend
     commands     the shell, and the commands that `mesh doctor` proposes
+    file_access  noticing the files that a child program looks for
     files        private files and folders, syncing, unbuffered reads and writes
     forking      the fork server that starts renderer processes
     keyboard     single key presses on a terminal
@@ -38,6 +39,7 @@ from typing import TYPE_CHECKING
 __all__ = [
     "clocks",
     "commands",
+    "file_access",
     "files",
     "forking",
     "keyboard",
@@ -59,6 +61,7 @@ if TYPE_CHECKING:
     # These assignments make mypy check each Linux module against its protocol.
     import mesh.system.linux.clocks
     import mesh.system.linux.commands
+    import mesh.system.linux.file_access
     import mesh.system.linux.files
     import mesh.system.linux.forking
     import mesh.system.linux.keyboard
@@ -76,6 +79,7 @@ if TYPE_CHECKING:
 
     clocks: interface.Clocks = mesh.system.linux.clocks
     commands: interface.Commands = mesh.system.linux.commands
+    file_access: interface.FileAccess = mesh.system.linux.file_access
     files: interface.FileSystem = mesh.system.linux.files
     forking: interface.Forking = mesh.system.linux.forking
     keyboard: interface.Keyboard = mesh.system.linux.keyboard

@@ -42,6 +42,39 @@ class Commands(Protocol):
         """Return the command with which a user opens a `tcp` or `udp` port in this machine's firewall. This may block."""
 
 
+class FileObserver(Protocol):
+    """Its methods are called on another thread, while the watched program waits."""
+
+    def accessed(self, path: str, *, named: str, opens: bool) -> str | None:
+        """The program is about to open or examine `named`, whose absolute form is `path`.
+
+        Return another path to serve in its place, or None.
+        """
+
+    def may_serve(self, real_path: str) -> bool:
+        """Return whether the program may have the file that a substitute turned out to be."""
+
+
+class FileWatch(Protocol):
+    """Watches one child program and its descendants until they have exited."""
+
+    calls: int
+    """The number of system calls that were intercepted."""
+    problem: str
+    """Why the program is not being watched, as a continuation of `because `. Empty if it is."""
+
+    def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
+        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields."""
+
+
+class FileAccess(Protocol):
+    SYSTEM_PREFIXES: tuple[str, ...]
+    """The beginnings of the paths where programs look for libraries, drivers and settings."""
+
+    def watch(self, observer: FileObserver) -> FileWatch:
+        """Prepare to watch a program. If the system does not allow that, the program runs unwatched."""
+
+
 class FileSystem(Protocol):
     PRIVATE_FILE: int
     """The mode of a file that only its owner can use."""

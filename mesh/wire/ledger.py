@@ -35,7 +35,7 @@ _MOST_NAMES = 640
 MAX_MISSING = 64
 MAX_MISSING_BYTES = 4 << 10
 """Of all paths in one failure, which has to fit into an entry."""
-MissingPath = Annotated[str, AtMost(1024, r"/[^\x00-\x1f\x7f-\x9f]*")]
+MissingPath = Annotated[str, AtMost(1024, r"[^\x00-\x1f\x7f-\x9f]*")]
 """An absolute path on the submitter's machine, without control characters."""
 
 PieceNames = Annotated[bytes, AtMost(_NAME * _MOST_NAMES)]

@@ -225,6 +225,12 @@ FACTS = {
     "size": [640, 360],
     "pictures": ["*.exr"],
     "files": ["HOME/wood.png"],
+    "scan": {
+        **dict.fromkeys(("unused", "bundled", "absent", "probed", "sequences"), ()),
+        "aliases": {},
+        "computes_paths": False,
+        "needs_file_map": False,
+    },
     **dict.fromkeys(("problems", "undefined", "scripts", "simulated", "missing_bakes", "whole"), ()),
     "empty_layers": (),
     "beside": (),

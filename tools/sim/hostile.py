@@ -216,6 +216,8 @@ class HostileNode(WholeNode):
         if edit.name is EditName.RERENDER:
             frames = self._rng.choice(("1", "1-1000000", "2-9x3", *edit.words[:1]))
             edit = replace(edit, subject=rerender_subject(frames), number=0, words=(frames,), nodes=())
+        if edit.name is EditName.SCENE:
+            edit = replace(edit, subject=b"", nodes=(), words=(self._rng.randbytes(32).hex(),))
         for _ in range(20):
             if makes_sense(edit):
                 break

@@ -57,7 +57,7 @@ class Resolution(click.ParamType[tuple[int, int]]):
 
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
-_YIELDING = ("deliver", "unlisted", "scene_output")
+_YIELDING = ("extra", "deliver", "unlisted", "scene_output")
 """Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 

@@ -30,6 +30,7 @@ class SubmitFlags:
     wait_for_files: bool
     allow_missing: bool
     allow_outside: bool
+    extra: tuple[str, ...]
     detach: bool
     """The command exits once the jobs are submitted. --deliver implies this."""
     deliver: bool
@@ -73,6 +74,7 @@ def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
         deliver=bool(given.get("deliver")),
         scene_output=bool(given.get("scene_output")),
         terms=replace(read_terms(given), unlisted=bool(given.get("unlisted"))),
+        extra=given.get("extra", ()),
         output=given["output"],
         formats=given["formats"],
         look=look,

@@ -133,7 +133,7 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
         flags.allow_missing,
         config.engines.get(renderer.name, {}),
     )
-    return JobWish(renderer, wish, name, flags.terms, flags.allow_outside, config.libraries)
+    return JobWish(renderer, wish, name, flags.terms, flags.allow_outside, config.libraries, flags.extra)
 
 
 def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:

@@ -126,6 +126,9 @@ class Blender(Engine[Options]):
         )
         return f"`mesh engines` lists what each node supports. {how_to_get(options)}{plain}"
 
+    def for_rehearsal(self, options: Options) -> Options:
+        return replace(options, device=Device.CPU, samples=1)
+
     def traits(self, options: Options) -> Traits:
         # What a script has done to its Blender, nobody can know or undo.
         series = "" if options.allow_scripts else options.origin

@@ -17,17 +17,17 @@ from pathlib import Path
 from typing import Any
 
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
-from mesh.engines.blender.colors import config_files
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
+from mesh.engines.blender.uploads import uploads
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
-from mesh.engines.contract import Build, Needed, Plan, Wish
+from mesh.engines.contract import Build, Plan, Wish
 from mesh.engines.job_names import default_job_name
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
-from mesh.scenes.pack import counted, listed
+from mesh.scenes.pack import listed
 from mesh.scenes.project import project_of
 
 ABOVE = 2
@@ -64,19 +64,12 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     options = replace(options, looked_by=numbers(build.name)[:2])
-    there = {Path(file): Path(file).is_file() for file in facts["files"]}
-    missing = [str(file) for file, is_there in there.items() if not is_there]
-    colors = config_files()
-    sent = [scene, *(file for file in there if there[file] or not wish.allow_missing), *colors]
-    home = Path(os.path.commonpath([file.parent for file in sent]))
-    if facts["absolute"]:
-        options = replace(options, home=str(home))
-    if colors:
-        options = replace(options, colors=str(colors[0].relative_to(home)))
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
-    notes = list(_notes(facts, missing))
     name = default_job_name(scene.stem, options.scene, facts["scenes"])
+    project = project_of(scene, ABOVE)
+    sent = uploads(facts, scene, project, frames, wish, options)
+    options, notes = sent.options, [*sent.notes, *_notes(facts)]
     notes += _output_notes(facts, name or scene.stem, (first, last, min(frames), max(frames)))
     if older := older_than_file(options):
         notes.append(older)
@@ -91,27 +84,20 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not is_small:
         notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
-    problems = [*_problems(facts, options), *(() if wish.allow_missing else _lacking(missing))]
+    problems = [*_problems(facts, options), *sent.problems]
     return Plan(
-        files=tuple(
-            Needed(
-                str(file.relative_to(home)),
-                file,
-                optional=file != scene,  # `problems` has what is missing
-                by_hand=file in (scene, *colors),
-            )
-            for file in dict.fromkeys(sent)
-        ),
+        files=sent.files,
         frames=frames,
         picture=picture,
         options=options,
-        project=project_of(scene, ABOVE),
+        project=project,
         notes=tuple(notes),
         problems=tuple(NotAsItIs(file=scene.name, reason=problem) for problem in problems),
         needs=tuple(_needs(facts, options)),
         beside=tuple(facts["beside"]),
         name=name,
         output=facts["output"],
+        file_map=sent.file_map,
     )
 
 
@@ -211,18 +197,7 @@ def _problems(facts: Any, options: Options) -> Iterator[str]:
         )
 
 
-def _lacking(missing: list[str]) -> Iterator[str]:
-    if missing:
-        verb, them = ("is", "it") if len(missing) == 1 else ("are", "them")
-        yield (
-            f"{counted(missing, 'file').capitalize()} {verb} missing: {listed(missing)}. "
-            f"Restore {them}, or use --allow-missing to render without {them}."
-        )
-
-
-def _notes(facts: Any, missing: list[str]) -> Iterator[str]:
-    if missing:  # and allowed to be, or nobody reads this
-        yield f"rendering without these missing files: {listed(missing)}"
+def _notes(facts: Any) -> Iterator[str]:
     if facts["missing_bakes"]:
         yield (
             f"the geometry nodes bake is missing for {listed(facts['missing_bakes'])}, so the nodes are "

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
+from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.frame_log import FrameLog
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
@@ -74,11 +75,13 @@ class BlenderSession(Session):
         self._about: dict[str, Any] | None = None
         """What it says of how its frames are cut; None where they are not."""
         self._open_pieces: PieceRenderer | None = None
+        self._monitor = FileMonitor(scene.work)
         self._open()
 
     def turn_to(self, scene: Scene[Options]) -> None:
         before, self._scene, self._open_pieces = self._scene, scene, None
-        if not _one_blender_does(before, scene):
+        self._monitor.begin_job()
+        if self._monitor.has_unknown or not _one_blender_does(before, scene):
             self.close()
         if self._blender is not None:
             try:
@@ -113,6 +116,7 @@ class BlenderSession(Session):
             colors=colors,
             threads=scene.threads,
             hear_log=self._log.write,
+            watch=self._monitor.new_watch(),
         )
 
     def _open(self) -> Program:
@@ -121,16 +125,18 @@ class BlenderSession(Session):
 
     def _load(self) -> Program:
         scene, options = self._scene, self._scene.options
+        view = self._monitor.open(scene)
         blender, self._blender = self._blender or self._start(), None
         picture = scene.picture
         try:
             opened = blender.ask(
                 "load",
+                hear=self._monitor.hear,
                 look=_Watch(blender).look,
-                file=str(scene.folder / scene.entry),
+                file=view.place(view.map.scene),
                 folder=str(scene.work / _FRAME),
-                home=options.home,
-                here=str(scene.folder),
+                root=view.root,
+                absolute=bool(options.home),
                 wishes=options.wishes((picture.width, picture.height)),
                 device=options.device and options.device.value,
                 allowed=self._place.devices,
@@ -157,13 +163,17 @@ class BlenderSession(Session):
         if self._devices:
             self._log.write(f"Cycles renders on {' and '.join(self._devices)}")
         if unit.size < self._scene.picture.positions:
-            return self._pieces().render(unit, control)
-        return self._finished(unit, control, "render")
+            self._monitor.check()
+            with self._monitor.judging(control):
+                return self._pieces().render(unit, control)
+        with self._monitor.judging(control):
+            return self._finished(unit, control, "render", draft=self._monitor.has_unknown)
 
     def finish(self, frame: int, pieces: Sequence[Payload], control: Control) -> Files:
         count = self._scene.picture.grid.count
         file = self._pieces().put_together(pieces)
-        return self._finished(Unit(frame, count, count + 1), control, "finish", file=str(file))
+        with self._monitor.judging(control):
+            return self._finished(Unit(frame, count, count + 1), control, "finish", file=str(file))
 
     def _pieces(self) -> PieceRenderer:
         """Raises NotInPieces."""
@@ -222,7 +232,7 @@ class BlenderSession(Session):
             watch.heard()
             if about == "begun":  # whatever it said before was of something else
                 self._headway.begin(time.monotonic())
-            else:
+            elif not self._monitor.hear(about, status):
                 self._headway.hear(status)
 
         try:

@@ -98,6 +98,8 @@ class Options:
     """The same for all versions of one file: a digest of its path on that machine."""
     corrected: bool = added(False, Feature.BLENDER_CORRECTIONS)
     """Release 0.1.0 would fail this job or render it wrongly, so its nodes must not take part."""
+    needs_file_map: bool = added(False, Feature.ADDED_FILES)
+    """Some paths resolve only through the job's file map, so a node of release 0.1.0 would render without those files."""
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

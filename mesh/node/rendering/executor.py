@@ -35,7 +35,7 @@ from mesh.node.rendering.scene_folders import SceneFolders
 from mesh.node.storage.blob_writer import BlobNotStored, Outcome
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
-from mesh.sched.events import DiskDamaged
+from mesh.sched.events import DiskDamaged, ReportWarning
 from mesh.system import files
 from mesh.wire.effects import (
     Attempt,
@@ -244,6 +244,9 @@ class RenderExecutor:
                 return RenderProgress(running.job, running.unit, attempt, fraction)
             case EnginePreparing(attempt=attempt):
                 return RenderPreparing(running.job, running.unit, attempt)
+            case EngineWarned(sentence=sentence, of_unit=True):
+                self._answer(ReportWarning(running.job, sentence))
+                self._warn(running.job, sentence)
             case EngineWarned(sentence=sentence):
                 self._warn(running.job, sentence)
             case EngineDone(payload=bytes(payload)):
@@ -327,6 +330,8 @@ class RenderExecutor:
                     news.retryable,
                     scene_needs=news.scene_needs,
                     unit_needs=news.unit_needs,
+                    missing=news.missing,
+                    scene=running.scene,
                 )
             )
 

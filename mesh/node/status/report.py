@@ -33,7 +33,7 @@ from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status import transfers
 from mesh.node.status.offline import offline_candidates, offline_renderers
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.wait_reasons import WaitReasons, missing_paths
 from mesh.sched.trust.convictions import case
 from mesh.sched.view_types import ActivityView, JobView
 from mesh.sites.events import NOWHERE
@@ -52,6 +52,7 @@ _PREPARING: dict[int, str] = {
     Stage.EXPLORING: "looking for renderers",
 }
 SHOWN_FAILURES = 5
+SHOWN_MISSING = 20
 
 
 def mesh_status(node: Node) -> MeshStatus:
@@ -304,6 +305,9 @@ def job_status(
         delivery_waiting=told.why_undelivered(view),
         unlisted=view.unlisted,
         preparing=preparing,
+        missing=missing_paths(view)[:SHOWN_MISSING],
+        has_added_files=view.has_added_files,
+        warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
     )
 
 

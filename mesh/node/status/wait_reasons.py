@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from mesh.engines.file_map import first_few
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.features import Feature, feature_names
+from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.sites import is_in
 from mesh.model.status import JobState
@@ -53,6 +55,8 @@ class WaitReasons:
             return ""
         if waits.forgotten:
             return f"it ended while this node was offline, and the other nodes have forgotten it; render it again with: {self.command(view, 'retry')}"
+        if view.missing:
+            return self._missing(view)
         if waits.away_frames:
             return self._away(view)
         if waits.elsewhere:
@@ -137,6 +141,12 @@ class WaitReasons:
     def _members(self, nodes: Iterable[NodeId]) -> list[str]:
         """The names of those nodes that have not been removed."""
         return [self.node_name(node) for node in nodes if not self.removed(node)]
+
+    def _missing(self, view: JobView) -> str:
+        frames, paths = sorted({report.frame for report in view.missing}), missing_paths(view)
+        waits = f"{frames_in_words(frames)} {'needs' if len(frames) == 1 else 'need'}"
+        files = "a file that was" if len(paths) == 1 else "files that were"
+        return f"{waits} {files} not uploaded: {first_few(paths)}; see: {self.command(view, 'files')}"
 
     def _off_hours(self, view: JobView) -> str:
         if self.stays_here(view):
@@ -314,6 +324,7 @@ def _name(view: JobView) -> str:
 def _features(view: JobView) -> str:
     """The features that the job needs. The basic one is named only if there is no other."""
     features = view.manifest.features | (Feature.RERENDER if view.rerendered else 0)
+    features |= Feature.ADDED_FILES if view.has_added_files else 0
     names = feature_names(features & ~Feature.EXTENSIBLE_RECORDS or Feature.EXTENSIBLE_RECORDS)
     return f"the feature{'s' * (len(names) > 1)} {listed(names)}"
 
@@ -342,3 +353,8 @@ def _memory(view: JobView, count: int) -> str:
 def _gigabytes(amount: int) -> str:
     size = amount / 1e9
     return f"{size:.0f}" if size >= 100 else f"{size:.3g}"
+
+
+def missing_paths(view: JobView) -> tuple[str, ...]:
+    """Return the files that frames of a job wait for, in the order of their first report."""
+    return tuple(dict.fromkeys(path for report in view.missing for path in report.paths))

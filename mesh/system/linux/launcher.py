@@ -6,14 +6,15 @@ program's `/proc/PID` cannot be made when the renderer confines itself. The sand
 1. The outer layer applies to the whole renderer. It has all of the sandbox's rules, and also allows /proc.
 2. The inner layer has the same rules, but allows only the process's own entry in /proc.
 
-Landlock applies to single threads. The launcher is the only thread without the inner layer. It handles no
-scene data, and each program that it starts gets an inner layer of its own before it is executed.
+Landlock applies to single threads. Only the launcher and the thread of `file_access.py` lack the inner layer.
+Neither runs a scene's code, and each program gets an inner layer of its own before it is executed.
 """
 
 from __future__ import annotations
 
 import os
 import subprocess
+import threading
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -45,6 +46,10 @@ class Launcher:
         with closing(Ruleset(allowed, isolate=False)) as inner:
             allow_own_process(inner, 0)
             inner.enforce()
+
+    def start_thread(self, thread: threading.Thread) -> None:
+        """Start a thread with only the outer layer. It can inspect the programs, and must pass nothing from /proc to them."""
+        self._thread.submit(thread.start).result()
 
     def start(
         self, popen: Callable[..., subprocess.Popen[Any]], inherit: Sequence[int]

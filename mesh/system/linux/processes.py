@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -26,6 +27,14 @@ _launchers: list[Launcher] = []
 
 def start_through(launcher: Launcher) -> None:
     _launchers.append(launcher)
+
+
+def start_with_access_to_children(thread: threading.Thread) -> None:
+    """Start a thread that the sandbox allows to inspect the programs that `start` has started."""
+    if _launchers:
+        _launchers[-1].start_thread(thread)
+    else:
+        thread.start()
 
 
 def start(

@@ -58,7 +58,7 @@ def confine(
             write.append(namespaces.SHARED_MEMORY)
     if able.seccomp:
         _drop_capabilities()
-        refuse_calls(signals_kept=able.keeps_signals, gpu=gpu)
+        refuse_calls(signals_kept=able.keeps_signals, gpu=gpu, inspects_children=programs and able.whole)
     if able.landlock:
         # CUDA names its threads by writing to /proc/self/task/TID/comm.
         _restrict_files(read, write, landlock.OVERWRITE if gpu else 0, programs=programs)

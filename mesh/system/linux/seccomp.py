@@ -29,8 +29,6 @@ _REFUSED = {
     "io_uring_setup": 425,
     # Access to the memory, files and limits of other processes.
     "ptrace": 101,
-    "process_vm_readv": 310,
-    "process_vm_writev": 311,
     "pidfd_getfd": 438,
     "pidfd_send_signal": 424,
     "tkill": 200,
@@ -78,6 +76,9 @@ _REFUSED = {
     "syslog": 103,
 }
 """Calls that fail with EPERM, by their x86-64 numbers."""
+
+_MEMORY = {"process_vm_readv": 310, "process_vm_writev": 311}
+"""Also refused, unless `file_access.py` needs them and Landlock limits them to the caller's own sandbox."""
 
 _IGNORED = {
     "chmod": 90,
@@ -145,7 +146,7 @@ socket."""
 _KILL, _TGKILL = 62, 234
 
 
-def refuse_calls(*, signals_kept: bool, gpu: bool = False) -> None:
+def refuse_calls(*, signals_kept: bool, gpu: bool = False, inspects_children: bool = False) -> None:
     """Install the filter for this process and its descendants. Raises OSError.
 
     `signals_kept` means that Landlock already restricts signals. Otherwise `kill` is limited to this
@@ -172,7 +173,8 @@ def refuse_calls(*, signals_kept: bool, gpu: bool = False) -> None:
             steps.extend([(equal, 0, 1, value & _INT), (answer, 0, 0, among)])
         steps.append((answer, 0, 0, other))
 
-    for calls, result in ((_REFUSED, refused), (_IGNORED, ignored), (_UNKNOWN, unknown)):
+    denied = _REFUSED if inspects_children else _REFUSED | _MEMORY
+    for calls, result in ((denied, refused), (_IGNORED, ignored), (_UNKNOWN, unknown)):
         for call in calls.values():
             steps += [(equal, 0, 1, call), (answer, 0, 0, result)]
     if not signals_kept:

@@ -12,7 +12,8 @@ from typing import Any
 
 import bpy
 
-from .files import Name, seen_modifiers
+from .datablocks import seen_modifiers
+from .names import Name
 
 _PACKED_AT = 48
 """Where a `NodesModifierBake` points to what is packed into the file, of which Python is told nothing."""

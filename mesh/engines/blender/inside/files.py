@@ -1,277 +1,151 @@
-"""Which files the open .blend reads, and has it find them on another machine.
+"""The scan at submit: lists the files that the open .blend may read at any frame.
 
-There they lie as they did at home, seen from each other, so that `//textures/wood.png` holds everywhere, within libraries too.
-Absolute paths alone have to be changed: see `move`.
+It errs on the side of uploading. `uploads.py` makes a job's files from the result.
 """
 
 from __future__ import annotations
 
 import os
-import re
-import shutil
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import Any
 
 import bpy
 
+from .datablocks import all_point_caches, node_trees, point_caches
+from .disk import Spellings, cached_in, numbered_like
+from .names import Name, computes_paths, names
 from .usd import ENDINGS, with_parts
 
-_CACHED = (".bphys", ".vdb", ".uni", ".gz", ".json", ".blob", ".exr")
-"""The endings of what Blender writes into folders of caches: of others there nothing is taken."""
 
+class Scan:
+    def __init__(self) -> None:
+        """Load the libraries whose paths are misspelled. Create the scan before anything else inspects the file."""
+        self._spellings = Spellings()
+        self._files: dict[str, None] = {}
+        self._absent: dict[str, None] = {}
+        self._probed: dict[str, None] = {}
+        self._sequences: dict[str, dict[str, Any]] = {}
+        while any(self._respell(library) for library in bpy.data.libraries):
+            pass  # a library that is found now may link to others
 
-@dataclass(frozen=True)
-class Name:
-    """A property that names a file, or several by one name."""
+    def _respell(self, library: Any) -> bool:
+        name = Name(library, "filepath")
+        found = self._spellings.resolve(name.path)
+        if library.packed_file or found == name.path or not os.path.isfile(found):
+            return False
+        library.filepath = bpy.path.relpath(found) if name.text.startswith("//") else found
+        library.reload()
+        return True
 
-    holder: Any
-    field: str
-    owner: Any = None
-    """The data-block that it belongs to: `//` begins where its library lies."""
-    kind: str = "file"
-    """Or `sequence`, `tiles`, `strip` of pictures, or a `folder` of caches."""
-    baked: bool = False
-    """It is a folder in which there must be something."""
+    def facts(self) -> dict[str, object]:
+        """Return the paths, which are all absolute. `files` includes required files that are missing."""
+        named = list(names())
+        self._probed.update(dict.fromkeys(name.path for name in names(of_brushes=True)))
+        for name in named:
+            self._add_name(name)
+        seen = [cache for _, cache in point_caches()]
+        for owner, cache in all_point_caches():
+            if cache.use_disk_cache and not cache.use_external:
+                self._add_cache(_cache_folder(owner), required=cache.is_baked and cache in seen)
+        rooted = [name for name in named if not name.text.startswith("//")]
+        listed = dict.fromkeys(_listed_by_blender())
+        bundled = os.path.join(os.path.realpath(bpy.utils.system_resource("DATAFILES")), "")
+        return {
+            "files": list(self._files),
+            "absolute": bool(rooted),
+            "scan": {
+                "unused": [file for file in listed if file not in self._files and file not in self._probed],
+                "bundled": [
+                    file
+                    for file in self._files
+                    if os.path.realpath(file).startswith(bundled) and os.path.isfile(file)
+                ],
+                "absent": list(self._absent),
+                "probed": list(self._probed),
+                "aliases": self._spellings.aliases,
+                "sequences": list(self._sequences.values()),
+                "computes_paths": computes_paths(),
+                "needs_file_map": any(map(_needs_file_map, named)),
+            },
+        }
 
-    @property
-    def path(self) -> str:
-        """Absolute, as Blender reads it on this system."""
-        said = _slashes(getattr(self.holder, self.field))
-        library = getattr(self.owner, "library", None)
-        start = os.path.dirname(_absolute(library.filepath) if library else bpy.data.filepath)
-        return os.path.normpath(os.path.join(start, said.removeprefix("//")))
-
-
-def files() -> list[str]:
-    """All of them, there or not, by their absolute paths."""
-    found: dict[str, None] = {}
-    for name in _names():
-        found.update(dict.fromkeys(_files_of(name)))
-    for owner, cache in point_caches():
-        if cache.use_disk_cache and not cache.use_external:
-            blend = _absolute(owner.library.filepath) if owner.library else bpy.data.filepath
-            found.update(dict.fromkeys(_cached_in(_cache_folder(blend), baked=cache.is_baked)))
-    return list(found)
-
-
-def has_absolute() -> bool:
-    """Whether a path in it holds on one machine alone."""
-    return any(not getattr(name.holder, name.field).startswith("//") for name in _names())
-
-
-def move(home: str, here: str) -> bool:
-    """Have the file find below `here` what it names below `home`, an absolute path of the machine it comes from. Whether some
-    folder of caches has moved: Blender has looked for them by now, and does not look again before the file is opened anew."""
-    while any(_move(Name(library, "filepath"), home, here) for library in bpy.data.libraries):
-        pass  # a library that is there now may name others
-    moved = [name for name in _names() if _move(name, home, here)]
-    return any(name.kind == "folder" for name in moved)
-
-
-def _move(name: Name, home: str, here: str) -> bool:
-    """Whether it had to."""
-    if _slashes(getattr(name.holder, name.field)).startswith("//"):
-        return False
-    path = name.path
-    if os.path.commonpath((path, home)) != home or os.path.commonpath((path, here)) == here:
-        return False
-    setattr(name.holder, name.field, os.path.join(here, os.path.relpath(path, home)))
-    if isinstance(name.holder, bpy.types.Library) and os.path.exists(name.holder.filepath):
-        name.holder.reload()
-    return True
-
-
-def save_again(folder: str) -> str:
-    """The file as it is now, as another one that finds the same files; its path."""
-    for name in _names():
-        setattr(name.holder, name.field, name.path)
-    copy = os.path.join(folder, os.path.basename(bpy.data.filepath))
-    os.symlink(_cache_folder(bpy.data.filepath), _cache_folder(copy))
-    bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True, relative_remap=False)
-    return copy
-
-
-def copy_written(folder: str) -> bool:
-    """Some files are written to where they are only to be read, which nobody may do here: Cycles puts what it compiles of a
-    shader beside it, and baked nodes are opened as if they were to be changed. Those get copies in `folder`. Whether the
-    file has to be opened anew for that, as after `move`."""
-    baked = False
-    for number, name in enumerate(_names()):
-        copy = os.path.join(folder, f"{number}-{os.path.basename(name.path)}")
-        if getattr(name.holder, "type", "") == "SCRIPT" and os.path.isfile(name.path):
-            shutil.copyfile(name.path, copy)
-        elif hasattr(name.holder, "bake_target") and os.path.isdir(name.path):
-            shutil.copytree(name.path, copy, copy_function=_copy_baked)
-            baked = True
+    def _add_name(self, name: Name) -> None:
+        path = name.path
+        if name.kind == "sequence":
+            self._add_sequence(name)
+        elif name.kind == "folder":
+            self._add_cache(path, required=name.required)
+        elif name.kind == "tiles":
+            for tile in name.holder.tiles:
+                self._add(_tile(path, tile.number))
+        elif name.kind == "strip":
+            for picture in name.holder.elements:
+                self._add(os.path.join(path, picture.filename))
+        elif path.lower().endswith(ENDINGS):
+            for part in with_parts(path, self._spellings.resolve):
+                self._add(part)
         else:
-            continue
-        setattr(name.holder, name.field, copy)
-    return baked
+            self._add(path, required=name.required)
+
+    def _add(self, path: str, *, required: bool = True) -> None:
+        found = self._spellings.resolve(path)
+        if required or os.path.isfile(found):
+            self._files[found] = None
+        if not os.path.isfile(found):
+            self._absent[path] = None
+
+    def _add_cache(self, folder: str, *, required: bool) -> None:
+        """If a required cache is empty, its folder is what is missing."""
+        found = self._spellings.resolve(folder)
+        self._files.update(dict.fromkeys(cached_in(found) or ([found] if required else [])))
+        self._probed[folder] = None
+
+    def _add_sequence(self, name: Name) -> None:
+        sequence = numbered_like(name.path, self._spellings)
+        if sequence is None or not sequence.files:
+            self._add(name.path)
+        if sequence is None:
+            return
+        self._files.update(dict.fromkeys(file for _, file in sequence.files))
+        is_image = isinstance(name.holder, bpy.types.Image)
+        # Blender finds the length of other sequences by looking for the next file.
+        as_named = os.path.join(os.path.dirname(name.path), os.path.basename(sequence.pattern))
+        (self._absent if is_image else self._probed)[as_named] = None
+        if gaps := sequence.gaps():
+            about = {key: getattr(sequence, key) for key in ("pattern", "prefix", "suffix", "digits")}
+            entry = self._sequences.setdefault(sequence.pattern, {**about, "gaps": gaps, "users": []})
+            entry["users"] += _users_of(name.holder) if is_image else []
 
 
-def _copy_baked(source: str, target: str) -> None:
-    """Only its tables: the large files are not opened so."""
-    (shutil.copyfile if source.endswith(".json") else os.symlink)(source, target)
+def _needs_file_map(name: Name) -> bool:
+    """Return whether nodes of release 0.1.0 would fail to find a file that is uploaded."""
+    is_bare = not name.text.startswith("/")
+    climbs_above_root = os.path.normpath(name.unresolved[1:]).startswith("../")
+    is_new = is_bare or climbs_above_root or (name.is_absolute and name.moved_since_0_2)
+    return is_new and os.path.exists(name.path)
 
 
-def refresh_pictures() -> None:
-    """Have films and sequences go on with the frames, as they do where a scene is opened for each."""
-    for _, tree in node_trees():
-        for node in tree.nodes:
-            user = getattr(node, "image_user", None) or (node if hasattr(node, "use_auto_refresh") else None)
-            if user:
-                user.use_auto_refresh = True
-    for texture in bpy.data.textures:
-        if texture.type == "IMAGE":
-            texture.image_user.use_auto_refresh = True
+def _users_of(image: Any) -> list[tuple[int, int, int, bool]]:
+    """Return the start, duration, offset and repetition with which each node or texture shows an image sequence."""
+    holders = (*(node for _, tree in node_trees() for node in tree.nodes), *bpy.data.textures)
+    users = [getattr(one, "image_user", one) for one in holders if getattr(one, "image", None) == image]
+    return [
+        (user.frame_start, user.frame_duration, user.frame_offset, user.use_cyclic)
+        for user in users
+        if hasattr(user, "frame_duration")
+    ]
 
 
-# --- where files are named ------------------------------------------------------------------------------------
-
-
-def _names() -> Iterator[Name]:
-    data = bpy.data
-    for library in data.libraries:
-        if not library.packed_file:
-            yield Name(library, "filepath")
-    for image in data.images:
-        if image.source in _IMAGES and image.users and image.filepath and not image.packed_file:
-            yield Name(image, "filepath", image, _IMAGES[image.source])
-    for thing in (*data.fonts, *data.sounds):
-        if thing.filepath not in ("", "<builtin>") and not thing.packed_file:
-            yield Name(thing, "filepath", thing)
-    for clip in data.movieclips:
-        yield Name(clip, "filepath", clip, _IMAGES[clip.source])
-    for thing in (*data.volumes, *data.cache_files):
-        if thing.filepath and not getattr(thing, "packed_file", None):
-            yield Name(thing, "filepath", thing, "sequence" if thing.is_sequence else "file")
-        for layer in getattr(thing, "layers", ()):
-            yield Name(layer, "filepath", thing)
-    for owner, tree in node_trees():
-        yield from _in_nodes(owner, tree)
-    for thing in data.objects:
-        for modifier in thing.modifiers:
-            yield from _in_modifier(thing, modifier)
-    for scene in data.scenes:
-        yield from _in_strips(scene)
-    for owner, cache in point_caches():
-        if cache.use_external and cache.filepath:
-            yield Name(cache, "filepath", owner, "folder", baked=True)
-
-
-_IMAGES = {"FILE": "file", "MOVIE": "file", "SEQUENCE": "sequence", "TILED": "tiles"}
-
-
-def node_trees() -> Iterator[tuple[Any, Any]]:
-    """All node trees, each with the data-block that it belongs to."""
-    data = bpy.data
-    yield from ((group, group) for group in data.node_groups)
-    for owner in (*data.materials, *data.lights, *data.worlds, *data.scenes, *data.linestyles):
-        if getattr(owner, "node_tree", None):
-            yield owner, owner.node_tree
-
-
-def _in_nodes(owner: Any, tree: Any) -> Iterator[Name]:
-    for node in tree.nodes:
-        if node.type in ("TEX_IES", "SCRIPT") and node.mode == "EXTERNAL" and node.filepath:
-            yield Name(node, "filepath", owner)
-        elif node.bl_idname.startswith("GeometryNodeImport"):
-            for socket in node.inputs:
-                if socket.identifier == "Path" and not socket.is_linked and socket.default_value:
-                    yield Name(socket, "default_value", owner)
-
-
-def _in_modifier(owner: Any, modifier: Any) -> Iterator[Name]:
-    if modifier.type == "MESH_CACHE" and modifier.filepath:
-        yield Name(modifier, "filepath", owner)
-    elif modifier.type == "OCEAN" and modifier.is_cached:
-        yield Name(modifier, "filepath", owner, "folder", baked=True)
-    elif modifier.type == "FLUID" and modifier.fluid_type == "DOMAIN":
-        domain = modifier.domain_settings
-        yield Name(domain, "cache_directory", owner, "folder", baked=domain.has_cache_baked_data)
-    elif modifier.type == "NODES":
-        for holder, field in (
-            (modifier, "bake_directory"),
-            *((bake, "directory") for bake in getattr(modifier, "bakes", ())),
-        ):
-            if getattr(holder, field, ""):
-                yield Name(holder, field, owner, "folder")
-
-
-def _in_strips(scene: Any) -> Iterator[Name]:
-    for strip in strips(scene):
-        if strip.type == "IMAGE":
-            yield Name(strip, "directory", scene, "strip")
-        elif strip.type == "MOVIE":
-            yield Name(strip, "filepath", scene)
-
-
-def strips(scene: Any) -> list[Any]:
-    """Those that are pictures in the scene's own, also within others."""
-    return [strip for strip in all_strips(scene) if not strip.mute]
-
-
-def all_strips(scene: Any) -> list[Any]:
-    """And those that are muted. Their name has changed with 4.4."""
-    editor = scene.sequence_editor
-    if not editor or not scene.render.use_sequencer:
-        return []
-    return list(editor.strips_all if hasattr(editor, "strips_all") else editor.sequences_all)
-
-
-def seen_modifiers() -> Iterator[tuple[Any, Any]]:
-    """Those that may show in a picture, each with its object."""
-    for thing in bpy.data.objects:
-        if thing.users and not (thing.hide_render and thing.animation_data is None):
-            yield from ((thing, modifier) for modifier in thing.modifiers if modifier.show_render)
-
-
-def point_caches() -> Iterator[tuple[Any, Any]]:
-    """Those of cloth, soft bodies, particles, dynamic paint and rigid bodies that may be seen, each with its data-block."""
-    for thing, modifier in seen_modifiers():
-        yield from ((thing, cache) for cache in _caches_of(modifier))
-    for scene in bpy.data.scenes:
-        world = scene.rigidbody_world
-        if world and world.enabled and world.point_cache:
-            yield scene, world.point_cache
-
-
-def _caches_of(modifier: Any) -> Iterator[Any]:
-    if modifier.type in ("CLOTH", "SOFT_BODY"):
-        yield modifier.point_cache
-    elif modifier.type == "DYNAMIC_PAINT" and modifier.canvas_settings:
-        yield from (surface.point_cache for surface in modifier.canvas_settings.canvas_surfaces)
-    elif modifier.type == "PARTICLE_SYSTEM":
-        system = modifier.particle_system
-        if system.settings.type == "EMITTER" or system.use_hair_dynamics:
-            yield system.point_cache
-
-
-# --- the files behind a name ----------------------------------------------------------------------------------
-
-
-def _files_of(name: Name) -> list[str]:
-    path = name.path
-    if name.kind == "sequence":
-        return _numbered(path) or [path]
-    if name.kind == "tiles":
-        return [_tile(path, tile.number) for tile in name.holder.tiles]
-    if name.kind == "strip":
-        return [os.path.join(path, picture.filename) for picture in name.holder.elements]
-    if name.kind == "folder":
-        return _cached_in(path, baked=name.baked)
-    return with_parts(path) if path.lower().endswith(ENDINGS) else [path]
-
-
-def _numbered(path: str) -> list[str]:
-    """All that are called like `path` but for the last number in it."""
-    folder, file = os.path.split(path)
-    parts = re.fullmatch(r"(.*?)\d+(\D*)", file)
-    if not parts or not os.path.isdir(folder):
-        return []
-    alike = re.compile(rf"{re.escape(parts[1])}\d+{re.escape(parts[2])}")
-    return [os.path.join(folder, one) for one in sorted(os.listdir(folder)) if alike.fullmatch(one)]
+def _listed_by_blender() -> Iterator[str]:
+    """Yield the existing files in Blender's own list of paths, except those that data was merely appended from."""
+    folder, data = os.path.dirname(bpy.data.filepath), bpy.data
+    kinds = (getattr(data, one.identifier) for one in data.bl_rna.properties if one.type == "COLLECTION")
+    origins = (getattr(block, "library_weak_reference", None) for kind in kinds for block in kind)
+    appended = {Name(origin, "filepath").path for origin in origins if origin}
+    for text in bpy.utils.blend_paths(absolute=True, packed=False):
+        path = os.path.normpath(os.path.join(folder, text))
+        if path not in appended and os.path.isfile(path):
+            yield path
 
 
 def _tile(path: str, number: int) -> str:
@@ -279,30 +153,7 @@ def _tile(path: str, number: int) -> str:
     return path.replace("<UDIM>", str(number)).replace("<UVTILE>", f"u{right + 1}_v{down + 1}")
 
 
-def _cache_folder(blend: str) -> str:
-    """The one that Blender calls after a file, for point caches that are kept on the disk."""
-    folder, file = os.path.split(blend)
+def _cache_folder(owner: Any) -> str:
+    """Return the folder in which Blender keeps the disk caches of a data-block. It is named after the .blend."""
+    folder, file = os.path.split(Name(owner.library, "filepath").path if owner.library else bpy.data.filepath)
     return os.path.join(folder, f"blendcache_{os.path.splitext(file)[0]}")
-
-
-def _cached_in(folder: str, *, baked: bool) -> list[str]:
-    """Where nothing is left of what was `baked`, the folder itself is what is missing."""
-    found = [
-        os.path.join(place, file)
-        for place, _, there in os.walk(folder)
-        for file in sorted(there)
-        if file.endswith(_CACHED)
-    ]
-    return [folder] if baked and not found else found
-
-
-def _absolute(path: str) -> str:
-    """Of a library: `//` begins where the open file lies."""
-    said = _slashes(path)
-    start = os.path.dirname(bpy.data.filepath)
-    return os.path.normpath(os.path.join(start, said.removeprefix("//")))
-
-
-def _slashes(path: str) -> str:
-    """As Blender reads on this system what was written on Windows."""
-    return re.sub(r"^[A-Za-z]:(?=/)", "", path.replace("\\", "/"))

@@ -8,7 +8,8 @@ from typing import Any
 import bpy
 
 from .bakes import missing_bakes
-from .files import files, has_absolute, node_trees, strips
+from .datablocks import node_trees, strips
+from .files import Scan
 from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, node_files, output_path, redirect
 from .overrides import contested
@@ -33,6 +34,7 @@ from .styles import style_modules
 def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
     """All that has to be known of it. Raises RuntimeError where it cannot be opened, or has not what is wished for."""
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
+    scan = Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
     scene = settle(**wishes)
@@ -84,8 +86,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "scripts": sorted(set(_blocked(scene))),
         "simulated": sorted(set(unbaked())),
         "missing_bakes": sorted(set(missing_bakes())),
-        "files": files(),
-        "absolute": has_absolute(),
+        **scan.facts(),
     }
 
 

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from .files import strips
+from .datablocks import strips
 from .overrides import curves
 
 _PICTURE, _NODES = "picture", "nodes"

@@ -13,7 +13,7 @@ from typing import Any
 
 import bpy
 
-from .files import node_trees, strips
+from .datablocks import node_trees, strips
 from .inspect import drivers
 from .pieces import scenes_of
 

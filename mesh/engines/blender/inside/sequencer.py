@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from .files import all_strips, strips
+from .datablocks import all_strips, strips
 from .settle import size_of
 
 

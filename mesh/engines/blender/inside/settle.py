@@ -59,7 +59,7 @@ def settle(
     if renderer:
         chosen.render.engine = _RENDERERS.get(renderer) or eevee()
     if samples:
-        _set_samples(chosen, samples)
+        set_samples(chosen, samples)
     if size and tuple(size) != size_of(chosen):
         _resize(chosen, size)
     add_passes(chosen, passes)
@@ -73,7 +73,7 @@ def settle(
     return chosen
 
 
-def _set_samples(scene: Any, samples: int) -> None:
+def set_samples(scene: Any, samples: int) -> None:
     override(scene.cycles, "samples", samples)
     override(scene.eevee, "taa_render_samples", samples)
     for layer in scene.view_layers:

@@ -17,7 +17,7 @@ from typing import Any
 import bpy
 
 from .bakes import unbaked_zones
-from .files import point_caches
+from .datablocks import point_caches
 from .rpc import tell
 
 

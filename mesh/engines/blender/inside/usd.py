@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 import struct
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 ENDINGS = (".usd", ".usda", ".usdc")
 """A .usdz has everything in it."""
@@ -19,12 +19,12 @@ _LARGEST = 256 << 20
 """Bytes of texts that are looked through: files that have more hold geometry in them."""
 
 
-def with_parts(path: str) -> list[str]:
-    """The file, and all that it is put together from."""
+def with_parts(path: str, resolve: Callable[[str], str]) -> list[str]:
+    """Return the file and all files that it is composed of. `resolve` returns a path as it is spelled on disk."""
     found = {path: None}
     todo = [path]
     while todo:
-        layer = todo.pop()
+        layer = resolve(todo.pop())
         for name in _named_in(layer):
             part = os.path.normpath(os.path.join(os.path.dirname(layer), name))
             if part not in found:

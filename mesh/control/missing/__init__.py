@@ -1,0 +1,10 @@
+"""Files that a job needs although the scan at submit did not find them (docs/design/missing-files.md).
+
+extra       `--with`: files that the user adds at submit
+supplier    answers the reports of renderers, on the submitter's node
+lookup      finds a reported path on this machine
+rehearsal   renders a frame in this machine's sandbox, to see whether it really needs a reported file
+trees       builds a job's tree with more files
+sources     remembers which trees were made from this machine's files
+bodies, routes, client   the control API
+"""

@@ -1,0 +1,36 @@
+"""The endpoints for files that a job's frames wait for."""
+
+from __future__ import annotations
+
+from mesh.control.handlers import Call
+from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
+from mesh.control.route import Route
+
+
+async def missing_files(call: Call) -> MissingList:
+    return call.service.supplier.missing(call.service.find_job(call.path["id"]))
+
+
+async def decide_files(call: Call) -> FilesDecided:
+    return await call.service.supplier.decide(call.service.find_job(call.path["id"]), call.body)
+
+
+MISSING_FILE_ROUTES: tuple[Route, ...] = (
+    Route(
+        "missing_files",
+        "GET",
+        "/v1/jobs/{id}/missing-files",
+        "List the files that frames of a job wait for because they were not uploaded.",
+        missing_files,
+        MissingList,
+    ),
+    Route(
+        "decide_files",
+        "POST",
+        "/v1/jobs/{id}/missing-files",
+        "Upload such files from the node's machine, or have the frames rendered without them.",
+        decide_files,
+        FilesDecided,
+        body=FileDecision,
+    ),
+)

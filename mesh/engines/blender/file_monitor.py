@@ -1,0 +1,242 @@
+"""Notices the files that a rendering Blender looks for and does not find, and decides whether they matter.
+
+A path is one of four things: harmless, because Blender or a driver merely probes it; uploaded, in which case it is served
+even if the scene names it by its absolute path; known to be absent on the submitter's machine, which is reported; or
+unknown. No frame is returned after Blender has looked for an unknown path.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from mesh.engines.blender.inside.disk import CACHE_EXTENSIONS
+from mesh.engines.blender.scene_view import SceneView, default_map, read_map
+from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Control, FailedHere, Scene
+from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
+from mesh.system import file_access, files
+
+if TYPE_CHECKING:
+    from mesh.system.interface import FileWatch
+
+MAX_MISSES = 1024
+"""The most paths that one failure reports."""
+_MAX_REMEMBERED = 100_000
+_MAX_PATH = 1000
+_MAX_REPORTS = 5
+"""Of absent files in one job. Each report names those that are new since the last."""
+
+_PROBES = re.compile(
+    r"""
+      /(__pycache__|BL_proxy|blender_tx|glibc-hwcaps)(/|$)  # caches that only save time, and the dynamic loader
+    | /\.blender_project$                                   # looked for in every folder above the .blend
+    | ^/home/blender/git/                                   # where the official builds were compiled
+    | \.so(\.\d+)*$
+    | /<[^/]*>$                                             # the source of Python code that has no file
+    | \.blend/                                              # the source of a text inside the .blend
+    """,
+    re.VERBOSE,
+)
+_FORMAT_NAME = re.compile(r"[a-z0-9]+(://.*)?")
+"""OpenImageIO checks whether names such as `png` and `ocio://default` are files in the current folder."""
+
+
+class FileMonitor:
+    """Follows one Blender from one scene to the next. `accessed` and `may_serve` are called on another thread."""
+
+    def __init__(self, work: Path) -> None:
+        self._work = work
+        self._scratch = (f"{work}/", f"{os.path.realpath(work)}/")
+        self._view: SceneView | None = None
+        self._watch: FileWatch | None = None
+        self._is_loading = False
+        """Whether Blender has begun to open the scene. What it looks for earlier is no part of the scene."""
+        self._may_wait = False
+        """Whether the submitter's release answers reports of missing files."""
+        self._runs_scripts = False
+        self._installed: tuple[str, ...] = ()
+        self._unjudged: list[tuple[str, bool]] = []
+        """Paths that were not found, each with whether the scene named it relative to itself."""
+        self._seen: set[str] = set()
+        self._unknown: list[str] = []
+        self._absent: list[str] = []
+        self._warnings: dict[str, None] = {}
+        self._reported: set[str] = set()
+        self._absences_reported = 0
+
+    def open(self, scene: Scene[Options]) -> SceneView:
+        """Forget the previous scene, and return the view in which Blender is to open this one. Raises BadFileMap."""
+        if self._view is not None:
+            files.remove_tree(Path(self._view.root).parent)
+        self._view, self._is_loading = None, False
+        file_map = read_map(scene.folder)
+        if file_map is None and scene.options.needs_file_map:
+            raise BadFileMap(reason="it is missing")
+        self._may_wait, self._runs_scripts = file_map is not None, scene.options.allow_scripts
+        self._unjudged, self._seen, self._unknown, self._absent, self._warnings = [], set(), [], [], {}
+        self._view = SceneView(
+            scene.folder,
+            file_map or default_map(scene.options.home or str(scene.folder), scene.entry),
+            self._work,
+        )
+        return self._view
+
+    def new_watch(self) -> FileWatch:
+        """Return the watch for a Blender that is about to start."""
+        self._watch = file_access.watch(self)
+        return self._watch
+
+    def begin_job(self) -> None:
+        """Report again what was reported for an earlier job."""
+        self._reported, self._absences_reported = set(), 0
+
+    # --- what Blender does ----------------------------------------------------------------------------
+
+    def accessed(self, path: str, *, named: str, opens: bool) -> str | None:
+        view, plain = self._view, normalized(path)
+        if view is None or self._is_stray(named, opens=opens):
+            return None
+        original = view.original(plain)
+        self._is_loading |= original is not None
+        if not self._is_loading or (original is not None and os.access(path, os.F_OK)):
+            return None
+        if original is None and f"{plain}/".startswith(self._scratch):
+            return None
+        place = view.place(original or plain)
+        if os.path.isfile(place):
+            return place
+        if original is None and (
+            self._belongs_to_machine(plain, view.map.project) or _is_available(path, opens=opens)
+        ):
+            return None
+        if os.path.isdir(place):
+            return place
+        if (original or plain) not in self._seen and len(self._seen) < _MAX_REMEMBERED:
+            self._seen.add(original or plain)
+            self._unjudged.append((original or plain, original is not None))
+        return None
+
+    def _is_stray(self, named: str, *, opens: bool) -> bool:
+        """Libraries probe odd names in the current folder. The scan has found the scene's own paths of that form."""
+        if named.startswith("/"):
+            return False
+        return (
+            not self._runs_scripts
+            or named.startswith(":")
+            or (not opens and bool(_FORMAT_NAME.fullmatch(named)))
+        )
+
+    def may_serve(self, real_path: str) -> bool:
+        return self._view is not None and self._view.original(real_path) is not None
+
+    def hear(self, about: str, what: Any) -> bool:
+        """Handle a notification from `inside/watching.py`. Returns False for any other."""
+        if about == "installed":
+            self._installed = tuple(f"{normalized(folder)}/" for folder in what)
+        elif about == "raised":
+            self._warnings[f"a script failed, and the frames are rendered without its effect: {what}"] = None
+        elif about == "listed":
+            self._check_listing(normalized(what))
+        else:
+            return False
+        return True
+
+    def _check_listing(self, path: str) -> None:
+        view = self._view
+        if view is None:
+            return
+        folder = view.original(path) or path
+        place = view.place(folder)
+        if os.path.isdir(place) and view.map.has_more_in(folder, os.listdir(place)):
+            self._warnings[
+                f"a script lists the folder {folder}, but only some of its files were uploaded. "
+                "If it needs the others, add the folder with --with"
+            ] = None
+
+    # --- what follows from it -------------------------------------------------------------------------
+
+    @property
+    def has_unknown(self) -> bool:
+        """Whether Blender has looked for a file that the submitter may have. It does not look again for later frames."""
+        while self._unjudged:
+            self._judge(*self._unjudged.pop(0))
+        return bool(self._unknown)
+
+    def check(self) -> None:
+        """Raises FilesNotUploaded, with the newest paths first."""
+        if self.has_unknown:
+            raise FilesNotUploaded(self._unknown[::-1][:MAX_MISSES])
+
+    @contextmanager
+    def judging(self, control: Control) -> Iterator[None]:
+        """Render within this block. Raises FilesNotUploaded, also in place of a failure that a missing file may explain."""
+        try:
+            yield
+        except FailedHere:
+            self.check()
+            raise
+        self.check()
+        self._report(control.warn)
+
+    def _report(self, warn: Callable[[str], None]) -> None:
+        warnings = list(self._warnings)
+        if self._watch and (problem := self._watch.problem):
+            warnings.append(f"files that were not uploaded go unnoticed on this node, because {problem}")
+        absent = [path for path in self._absent if path not in self._reported]
+        if absent and self._absences_reported < _MAX_REPORTS:
+            self._absences_reported += 1
+            warnings.append(f"Blender looked for these files and rendered without them: {first_few(absent)}")
+        for warning in warnings:
+            if warning not in self._reported:
+                warn(_printable(warning))
+        self._reported.update(warnings, absent)
+
+    def _judge(self, path: str, is_relative: bool) -> None:
+        assert self._view is not None
+        file_map = self._view.map
+        if _PROBES.search(path) or _is_probed(path, file_map.probed):
+            return
+        if path.endswith(".mtl") and not self._runs_scripts:  # Import nodes look for it, and use no materials
+            return
+        if not is_relative and self._belongs_to_machine(path, file_map.project):
+            return
+        reported = _printable(path)
+        is_absent = not self._may_wait or file_map.lacks(path) or file_map.lacks(reported)
+        (self._absent if is_absent else self._unknown).append(reported)
+
+    def _belongs_to_machine(self, path: str, project: str) -> bool:
+        """Return whether an absolute path is one of those where programs look for libraries, drivers and settings."""
+        prefixes = (*file_access.SYSTEM_PREFIXES, *self._installed)
+        longest = max((len(prefix) for prefix in prefixes if f"{path}/".startswith(prefix)), default=0)
+        if path.startswith(f"{project}/") and len(project) + 1 >= longest:
+            return False
+        return longest > 0 or "/." in path
+
+
+def _is_available(path: str, *, opens: bool) -> bool:
+    """Return whether this machine has the path. The sandbox lets programs examine files that they cannot open."""
+    if not opens or not (os.path.isfile(path) or os.path.isdir(path)):
+        return os.access(path, os.F_OK)
+    try:
+        with os.scandir(path) if os.path.isdir(path) else open(path, "rb"):
+            return True
+    except OSError:
+        return False
+
+
+def _is_probed(path: str, probed: list[str]) -> bool:
+    if matches(path, probed):
+        return True
+    may_be_cache = path.endswith(CACHE_EXTENSIONS) or "." not in os.path.basename(path)
+    return may_be_cache and any(path.startswith(f"{folder}/") for folder in probed)
+
+
+def _printable(text: str) -> str:
+    """Return text that is safe in a terminal and fits into a message."""
+    safe = re.sub(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]", "?", text)
+    return safe.encode()[:_MAX_PATH].decode(errors="ignore")

@@ -1,0 +1,93 @@
+"""Finds the files on disk behind a path in a .blend: other spellings, numbered sequences and the content of caches."""
+
+from __future__ import annotations
+
+import os
+import re
+import unicodedata
+from dataclasses import dataclass
+from itertools import pairwise
+
+CACHE_EXTENSIONS = (".bphys", ".vdb", ".uni", ".gz", ".json", ".blob", ".exr")
+"""The files that Blender writes into cache folders. Other files in them are not uploaded."""
+
+
+class Spellings:
+    """Resolves paths as Windows and macOS do, which ignore letter case and Unicode form."""
+
+    def __init__(self) -> None:
+        self.aliases: dict[str, str] = {}
+        """Each path whose last part had to be respelled, with that part as it is on disk."""
+        self._listings: dict[str, dict[str, list[str]]] = {}
+
+    def resolve(self, path: str) -> str:
+        """Return the path as it is spelled on disk. A part with no match, or with several, stays as it is."""
+        folder, name = os.path.split(path)
+        if not name or os.path.lexists(path):
+            return path
+        folder = self.resolve(folder)
+        path = os.path.join(folder, name)
+        alike = self._listing(folder).get(_fold(name), [])
+        if len(alike) != 1 or alike[0] == name:
+            return path
+        self.aliases[path] = alike[0]
+        return os.path.join(folder, alike[0])
+
+    def names_in(self, folder: str) -> list[str]:
+        return sorted(name for alike in self._listing(folder).values() for name in alike)
+
+    def _listing(self, folder: str) -> dict[str, list[str]]:
+        if folder not in self._listings:
+            listing = self._listings[folder] = {}
+            for name in os.listdir(folder) if os.access(f"{folder}/.", os.R_OK) else ():
+                listing.setdefault(_fold(name), []).append(name)
+        return self._listings[folder]
+
+
+@dataclass(frozen=True)
+class NumberedFiles:
+    """The files whose paths differ only in a number."""
+
+    prefix: str
+    suffix: str
+    digits: int
+    files: list[tuple[int, str]]
+
+    @property
+    def pattern(self) -> str:
+        return f"{self.prefix}#{self.suffix}"
+
+    def gaps(self) -> list[tuple[int, int]]:
+        """Return the first and last number of each gap."""
+        numbers = sorted(number for number, _ in self.files)
+        return [(before + 1, after - 1) for before, after in pairwise(numbers) if after > before + 1]
+
+
+def numbered_like(path: str, spellings: Spellings) -> NumberedFiles | None:
+    """Return the sequence that `path` belongs to. As in Blender, the number is the last one before the file extension."""
+    folder, name = os.path.split(path)
+    stem, extension = os.path.splitext(name)
+    parts = re.fullmatch(r"(.*?)([0-9]+)([^0-9]*)", stem, re.DOTALL)
+    if not parts:
+        return None
+    folder, before, after = spellings.resolve(folder), parts[1], parts[3] + extension
+    alike = re.compile(f"{re.escape(_fold(before))}([0-9]+){re.escape(_fold(after))}")
+    numbers = dict.fromkeys(
+        match[1] for one in spellings.names_in(folder) if (match := alike.fullmatch(_fold(one)))
+    )
+    prefix = os.path.join(folder, before)
+    files = [(int(number), spellings.resolve(f"{prefix}{number}{after}")) for number in numbers]
+    return NumberedFiles(prefix, after, len(parts[2]), [one for one in files if os.path.isfile(one[1])])
+
+
+def cached_in(folder: str) -> list[str]:
+    return [
+        os.path.join(place, name)
+        for place, _, names in os.walk(folder)
+        for name in sorted(names)
+        if name.endswith(CACHE_EXTENSIONS)
+    ]
+
+
+def _fold(name: str) -> str:
+    return unicodedata.normalize("NFC", name).casefold()

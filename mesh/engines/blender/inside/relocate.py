@@ -1,0 +1,82 @@
+"""Adapts the open .blend to a render node, where its files are below another root folder and read-only."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from itertools import takewhile
+
+import bpy
+
+from .datablocks import node_trees
+from .names import Name, names
+
+
+def move(root: str, *, absolute: bool) -> bool:
+    """Put `root` before the paths that lead outside it: relative ones with too many `..`, and optionally `absolute` ones.
+
+    Returns whether a cache folder has moved. Blender looks for those only once, so the file must then be opened again.
+    """
+    while any(_move(name, root, absolute) for name in takewhile(_is_library, names())):
+        pass  # a library that is found now may link to others
+    moved = [name for name in names() if _move(name, root, absolute)]
+    return any(name.kind == "folder" for name in moved)
+
+
+def _is_library(name: Name) -> bool:
+    return isinstance(name.holder, bpy.types.Library)
+
+
+def _move(name: Name, root: str, absolute: bool) -> bool:
+    if name.path.startswith((f"{root}/", bpy.app.tempdir)) or (name.is_absolute and not absolute):
+        return False
+    setattr(name.holder, name.field, root + os.path.normpath(name.unresolved.removeprefix(root)))
+    if _is_library(name) and os.path.exists(name.holder.filepath):
+        name.holder.reload()
+    return True
+
+
+def save_again(folder: str) -> None:
+    """Save the file into `folder`, and make the link through which it was opened lead to that copy."""
+    link = bpy.data.filepath
+    copy = os.path.join(folder, os.path.basename(link))
+    bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True, relative_remap=False)
+    os.unlink(link)
+    os.symlink(copy, link)
+
+
+def copy_written(folder: str) -> bool:
+    """Copy into `folder` the files that Blender needs write access to.
+
+    Cycles writes a compiled shader beside its source, and geometry nodes open their bakes for writing. Returns whether the
+    file must be opened again, as `move` does.
+    """
+    baked = False
+    for number, name in enumerate(names()):
+        copy = os.path.join(folder, f"{number}-{os.path.basename(name.path)}")
+        if getattr(name.holder, "type", "") == "SCRIPT" and os.path.isfile(name.path):
+            shutil.copyfile(name.path, copy)
+        elif hasattr(name.holder, "bake_target") and os.path.isdir(name.path):
+            shutil.copytree(name.path, copy, copy_function=_copy_baked)
+            baked = True
+        else:
+            continue
+        setattr(name.holder, name.field, copy)
+    return baked
+
+
+def _copy_baked(source: str, target: str) -> None:
+    """Only the metadata is opened for writing, so the large files can be links."""
+    (shutil.copyfile if source.endswith(".json") else os.symlink)(source, target)
+
+
+def refresh_pictures() -> None:
+    """Make movies and image sequences follow the frame, as they do if the scene is opened for each frame."""
+    for _, tree in node_trees():
+        for node in tree.nodes:
+            user = getattr(node, "image_user", None) or (node if hasattr(node, "use_auto_refresh") else None)
+            if user:
+                user.use_auto_refresh = True
+    for texture in bpy.data.textures:
+        if texture.type == "IMAGE":
+            texture.image_user.use_auto_refresh = True

@@ -1,0 +1,118 @@
+"""Turns the result of the scan (`inside/files.py`) into the files that a job uploads, and its file map."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from mesh.engines.blender.colors import config_files
+from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Needed, Wish
+from mesh.engines.file_map import FileMap, TreeNames, take_inventory
+from mesh.scenes.pack import counted, listed
+from mesh.scenes.project import is_inside
+
+_NAMED_GAPS = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Uploads:
+    files: tuple[Needed, ...]
+    file_map: FileMap
+    options: Options
+    notes: tuple[str, ...]
+    problems: tuple[str, ...]
+
+
+def uploads(
+    facts: Any, scene: Path, project: Path, frames: Sequence[int], wish: Wish[Options], options: Options
+) -> Uploads:
+    """Choose the files of a job. `facts` is what Blender found in `scene`."""
+    scan = facts["scan"]
+    shown = {one["pattern"]: list(_gaps_shown(one, frames)) for one in scan["sequences"]}
+    wanted = dict.fromkeys((*facts["files"], *(gap for gaps in shown.values() for gap in gaps)))
+    missing = dict.fromkeys(file for file in wanted if not os.path.isfile(file))
+    colors = [str(file) for file in config_files()]
+    by_hand = dict.fromkeys((str(scene), *colors, *map(str, wish.extra), *scan["bundled"]))
+    # A file that no frame is known to use is no reason to ask for permission. A renderer notices if one does use it.
+    unused = [file for file in scan["unused"] if is_inside(project, file)]
+    named = [file for file in wanted if file not in missing or not wish.allow_missing]
+    sent = dict.fromkeys((str(scene), *named, *unused, *by_hand))
+    home = os.path.commonpath({os.path.dirname(file) for file in sent})
+    tree = TreeNames(home)
+    names = {file: tree.add(file) for file in sent}
+    computes_paths = options.allow_scripts or scan["computes_paths"]
+    folders = () if project == scene else (str(scene.parent), str(project))
+    file_map = FileMap(
+        home,
+        str(scene),
+        str(project),
+        stored=tree.stored,
+        aliases=scan["aliases"],
+        absent=[*missing, *scan["absent"]],
+        probed=scan["probed"],
+        inventory=take_inventory(folders) if computes_paths else {},
+    )
+    options = replace(
+        options,
+        home=home if facts["absolute"] else "",
+        colors=names[colors[0]] if colors else "",
+        needs_file_map=bool(tree.stored or scan["aliases"] or scan["needs_file_map"]),
+    )
+    return Uploads(
+        # `problems` reports the missing files.
+        tuple(
+            Needed(names[file], Path(file), optional=file in missing, by_hand=file in by_hand)
+            for file in sent
+        ),
+        file_map,
+        options,
+        tuple(_notes(scan, list(missing), shown)),
+        () if wish.allow_missing or not missing else (_missing_problem(list(missing)),),
+    )
+
+
+def _missing_problem(missing: list[str]) -> str:
+    verb, them = ("is", "it") if len(missing) == 1 else ("are", "them")
+    return (
+        f"{counted(missing, 'file').capitalize()} {verb} missing: {listed(missing)}. "
+        f"Restore {them}, or use --allow-missing to render without {them}."
+    )
+
+
+def _notes(scan: Any, missing: list[str], shown: dict[str, list[str]]) -> Iterator[str]:
+    if missing:  # notes are shown only if that is allowed
+        yield f"rendering without these missing files: {listed(missing)}"
+    if scan["aliases"]:
+        pairs = [f"{name} for {path}" for path, name in scan["aliases"].items()]
+        yield f"some names differ from those on disk in letter case or Unicode form; using {listed(pairs)}"
+    for sequence in scan["sequences"]:
+        if not shown[sequence["pattern"]]:
+            gaps = [f"{first}-{last}" if first < last else str(first) for first, last in sequence["gaps"]]
+            more = " and more" if len(gaps) > _NAMED_GAPS else ""
+            yield f"the sequence {sequence['pattern']} lacks the numbers {', '.join(gaps[:_NAMED_GAPS])}{more}"
+
+
+def _gaps_shown(sequence: Any, frames: Sequence[int]) -> Iterator[str]:
+    """Yield the files in the gaps of an image sequence that these frames show."""
+    numbers = {image_number(frame, *user) for user in sequence["users"] for frame in frames}
+    for first, last in sequence["gaps"]:
+        inside = range(first, last + 1)
+        found = (
+            numbers.intersection(inside)
+            if len(inside) < len(numbers)
+            else filter(inside.__contains__, numbers)
+        )
+        for number in sorted(found):
+            yield f"{sequence['prefix']}{number:0{sequence['digits']}d}{sequence['suffix']}"
+
+
+def image_number(frame: int, start: int, duration: int, offset: int, cyclic: bool) -> int:
+    """Return the number of the image that a user of a sequence shows at a frame, as Blender computes it."""
+    if duration <= 0:
+        return 0
+    position = frame - start + 1
+    return offset + ((position - 1) % duration + 1 if cyclic else min(max(position, 0), duration))
