@@ -12,7 +12,7 @@ from mesh.control.missing.lookup import look_up
 from mesh.control.missing.sources import Sources
 from mesh.control.submission import JobWish, prepare
 from mesh.engines.contract import Wish
-from mesh.engines.registry import engine
+from mesh.engines.sleep import Sleep
 
 
 @pytest.fixture
@@ -68,7 +68,7 @@ def test_sources_are_kept_for_known_trees_only(tmp_path: Path) -> None:
 
 
 def prepared_with(film: Path, *extra: str) -> list[str]:
-    sleep = engine("sleep")
+    sleep = Sleep()
     wish = Wish(film / "shot.any", sleep.options(), folder=film.parent)
     return [file.tree_path for file in prepare(JobWish(sleep, wish, extra=extra)).files]
 

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 from contextlib import nullcontext
+from itertools import pairwise
 from pathlib import Path
 
 from mesh.engines.blender.file_monitor import FileMonitor
@@ -74,7 +75,7 @@ def _calls_per_frame(blender: str, scene: Scene[Options]) -> int:
             totals.append(watch.calls)
     if watch.problem:
         raise SystemExit(f"File access cannot be watched here, because {watch.problem}.")
-    return max(after - before for before, after in zip(totals, totals[1:], strict=False))
+    return max(after - before for before, after in pairwise(totals))
 
 
 def _cost_of_one(scene: Scene[Options]) -> float:
