@@ -56,8 +56,8 @@ from mesh.control.convert import Json
 from mesh.control.delivery.client import DeliveryClient
 from mesh.control.jobs.client import JobsClient
 from mesh.control.machines.client import MachineClient
-from mesh.control.monitoring.client import MonitoringClient
 from mesh.control.missing.client import MissingFilesClient
+from mesh.control.monitoring.client import MonitoringClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
 from mesh.identity.roles import Role
@@ -68,7 +68,9 @@ from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
 
-class Client(MissingFilesClient, MonitoringClient, DeliveryClient, MachineClient, JobsClient, UploadClient, BaseClient):
+class Client(
+    MissingFilesClient, MonitoringClient, DeliveryClient, MachineClient, JobsClient, UploadClient, BaseClient
+):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 
     def program(self) -> ProgramInfo:

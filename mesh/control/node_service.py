@@ -32,8 +32,8 @@ from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
 from mesh.control.machines.service import MachineService
-from mesh.control.monitoring.service import NodeMonitoring
 from mesh.control.missing.supplier import Supplier
+from mesh.control.monitoring.service import NodeMonitoring
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs

@@ -39,8 +39,8 @@ from mesh.control.delivery.routes import DELIVERY_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.control.machines.routes import MACHINE_ROUTES
-from mesh.control.monitoring.routes import MONITORING_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
+from mesh.control.monitoring.routes import MONITORING_ROUTES
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES

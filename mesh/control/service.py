@@ -34,8 +34,8 @@ from mesh.control.jobs.bodies import (
     ResubmitRequest,
 )
 from mesh.control.machines.protocol import MachineControl
-from mesh.control.monitoring.interface import Monitoring
 from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
+from mesh.control.monitoring.interface import Monitoring
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
