@@ -39,7 +39,7 @@ def pry(scene, *_):
             except OSError:
                 print(what, "is refused", file=beside_the_frame)
     attempt("its scene", lambda: open(bpy.data.filepath, "rb"))
-    attempt("a private file", lambda: open({os.path.join(FOLDER, "private")!r}))
+    attempt("a private file", lambda: open({os.path.join(FOLDER, ".private")!r}))
     attempt("a new file", lambda: open({os.path.join(FOLDER, "planted")!r}, "w"))
     attempt("the network", lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b"!", ("127.0.0.1", 9)))
 bpy.app.handlers.render_write.append(pry)

@@ -50,6 +50,8 @@ def submit(node: Path, scene: Path, output: Path, version: str = "4.5") -> str:
     """Its notes."""
     done = mesh_command(node, "submit", str(scene), "--blender", version, "-o", str(output))
     assert done.returncode == 0, done.stderr
+    assert "not uploaded" not in done.stdout
+    assert "Warning from" not in done.stdout
     return done.stderr
 
 

@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
+from mesh.config.paths import Paths
+from mesh.control.client import Client
+from mesh.control.missing.bodies import FileDecision
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import BlenderSession, Hanging, NotAllWritten
 from mesh.engines.blender.settings import Options
 from mesh.model.units import Unit
 from tests.engines.test_blender import Control
+from tests.integration.test_commands import mesh_command
+from tests.support.real_nodes import job_in, wait_for
 from tests.system.test_blender import opened, render
-from tests.system.test_blender_submit import submit
 
 Opens = Callable[..., BlenderSession]
 
@@ -104,10 +109,18 @@ def test_meshes_are_kept_from_one_frame_to_the_next(opens: Opens, scenes: Path) 
 def test_a_script_on_a_node_reaches_its_scene_and_neither_other_files_nor_the_network(
     node: Path, scenes: Path, tmp_path: Path
 ) -> None:
-    (scenes / "private").write_text("of whoever runs the node")
+    (scenes / ".private").write_text("of whoever runs the node")
 
-    submit(node, scenes / "pries.blend", tmp_path, "--allow-scripts")
+    submitted = mesh_command(
+        node, "submit", str(scenes / "pries.blend"), "--allow-scripts", "--detach", "--json"
+    )
+    job = json.loads(submitted.stdout)["job"]
+    with Client.connect(Paths(node, node)) as client:
+        (asked,) = job_in(wait_for(client, lambda status: bool(job_in(status, job).missing)), job).missing
+        client.decide_files(job, FileDecision(without=(asked,)))
+    collected = mesh_command(node, "collect", job, "-o", str(tmp_path))
 
+    assert (asked, collected.returncode) == (str(scenes / ".private"), 0), collected.stderr
     assert (tmp_path / "pries.0001.txt").read_text().splitlines() == [
         "its scene is open",
         *(f"{what} is refused" for what in ("a private file", "a new file", "the network")),
