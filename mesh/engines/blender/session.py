@@ -166,8 +166,10 @@ class BlenderSession(Session):
             self._monitor.check()
             with self._monitor.judging(control):
                 return self._pieces().render(unit, control)
+        # A Blender that has missed a file cannot return a frame any more. A new one starts afresh.
+        is_draft = self._blender is not None and self._monitor.has_unknown
         with self._monitor.judging(control):
-            return self._finished(unit, control, "render", draft=self._monitor.has_unknown)
+            return self._finished(unit, control, "render", draft=is_draft)
 
     def finish(self, frame: int, pieces: Sequence[Payload], control: Control) -> Files:
         count = self._scene.picture.grid.count
