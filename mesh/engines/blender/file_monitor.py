@@ -101,11 +101,11 @@ class FileMonitor:
         view, plain = self._view, normalized(path)
         if view is None or self._is_stray(named, opens=opens):
             return None
+        if f"{plain}/".startswith(self._scratch) and not f"{plain}/".startswith(f"{view.root}/"):
+            return None
         original = view.original(plain)
         self._is_loading |= original is not None
         if not self._is_loading or (original is not None and os.access(path, os.F_OK)):
-            return None
-        if original is None and f"{plain}/".startswith(self._scratch):
             return None
         place = view.place(original or plain)
         if os.path.isfile(place):
