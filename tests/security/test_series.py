@@ -11,7 +11,7 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.settings import Options
-from mesh.engines.events import EngineDone
+from mesh.engines.events import EngineDone, EngineWarned
 from mesh.engines.hosts import EngineHosts
 from mesh.engines.launch import launch
 from mesh.engines.open_jobs import SERIES_SCENES
@@ -60,6 +60,8 @@ def rendered(tmp_path: Path, *jobs: Sent) -> list[tuple[int | None, str]]:
             (tmp_path / f"job{number}").symlink_to(folder / "shot.blend")
             hosts.render(Attempt(number), manifest, Unit(1, 0, 1), folder)
             done = await listener.next()
+            if isinstance(done, EngineWarned):  # about the files that it was denied
+                done = await listener.next()
             assert isinstance(done, EngineDone), done
             found.append((hosts._hosts[0].pid, str(done.payload)))
 

@@ -7,7 +7,9 @@ import json
 import os
 import sys
 import time
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import bpy
 from addon_hands import ARCHIVE, FOLDER
@@ -16,7 +18,7 @@ from blender_compositor import compositor, write_files
 bpy.ops.wm.read_factory_settings()
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
-from render_mesh import session, words  # noqa: E402  # it is there only now
+from render_mesh import missing_files, session, words  # noqa: E402  # it is there only now
 
 BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
 
@@ -124,6 +126,39 @@ def two_movies() -> dict[str, Any]:
             sending = sent_by(bpy.ops.render_mesh.animation)
         assert not sending.trouble, sending.trouble
     return {"files": sorted(os.listdir(BLEND.parent / "movie"))}
+
+
+def missing() -> dict[str, Any]:
+    """A script reads a file outside the project. The panel shows its path, and its button uploads it."""
+    small_scene()
+    path = FOLDER / "track.csv"
+    path.write_text("1")
+    text = bpy.data.texts.new("track.py")
+    text.write(f"open({str(path)!r}).read()")
+    text.use_module = bpy.context.window_manager.render_mesh.allow_scripts = True
+    bpy.ops.render_mesh.frame()
+    mesh = session.session
+    sending = mesh.sent[0]
+
+    def wait_until(is_so: Any) -> None:
+        deadline = time.monotonic() + 120
+        while not is_so():
+            assert time.monotonic() < deadline, (sending.trouble, mesh.word)
+            time.sleep(0.05)
+            mesh.look()
+
+    wait_until(lambda: (mesh.farm.job(sending.job) or {}).get("missing"))
+    lines, layout = [], Mock()
+    buttons = layout.row.return_value.operator.side_effect = [SimpleNamespace(), SimpleNamespace()]
+    missing_files.draw_missing(layout, mesh.farm.job(sending.job), lambda line, _icon: lines.append(line))
+    bpy.ops.render_mesh.missing_file(**vars(buttons[0]))
+    wait_until(lambda: mesh.word)
+    refusal = mesh.word
+    bpy.context.window_manager.render_mesh.allow_outside = True
+    bpy.ops.render_mesh.missing_file(**vars(buttons[0]))
+    wait_until(lambda: sending.is_over)
+    warnings = mesh.farm.node.get(f"/v1/jobs/{sending.job}")["status"]["warnings"]
+    return {"lines": lines, "refusal": refusal, "end": [sending.trouble, bool(sending.picture), warnings]}
 
 
 sys.stdout.write(json.dumps(globals()[sys.argv[1]]()) + "\n")

@@ -124,6 +124,16 @@ def test_a_file_allows_itself_neither_scripts_nor_files_from_outside(
     assert troubles["allow_outside"] == ""
 
 
+def test_the_panel_shows_a_file_that_was_not_uploaded_and_uploads_it(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("missing", tmp_path, blender, ada)
+
+    assert said["lines"] == [f"Not uploaded: {tmp_path}/track.csv"]
+    assert "“Allow Outside Files”" in said["refusal"]
+    assert said["end"] == ["", True, []]
+
+
 def test_images_that_are_painted_on_are_named_and_not_written(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:

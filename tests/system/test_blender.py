@@ -277,7 +277,7 @@ def test_all_files_go_along_and_are_found_elsewhere(blender: Path, tmp_path: Pat
     home, there = tmp_path / "zu Hause", tmp_path / "there"
     home.mkdir()
     run(blender, "scatter", str(home))
-    at_home = opened(blender, home / "shot" / "shot.blend", tmp_path / "one")
+    at_home = opened(blender, home / "shot" / "shot.blend", tmp_path / "one", folder=home)
     expected = pixels(render(at_home, 1)["*.png"])
     at_home.close()
     plan = planned(blender, home / "shot" / "shot.blend")

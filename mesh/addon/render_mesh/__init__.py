@@ -19,9 +19,31 @@ bl_info = {
 
 def _parts():
     """In the order in which they need each other."""
-    from . import autostart_switch, busy_switch, caption, edits, operators, panel, session, settings, window
+    from . import (
+        autostart_switch,
+        busy_switch,
+        caption,
+        edits,
+        missing_files,
+        operators,
+        panel,
+        session,
+        settings,
+        window,
+    )
 
-    return edits, settings, window, caption, session, operators, autostart_switch, busy_switch, panel
+    return (
+        edits,
+        settings,
+        window,
+        caption,
+        session,
+        operators,
+        autostart_switch,
+        busy_switch,
+        missing_files,
+        panel,
+    )
 
 
 def register():

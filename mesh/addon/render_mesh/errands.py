@@ -138,6 +138,8 @@ class Sending(Errand):
         manifest = self._farm.node.get(f"/v1/jobs/{self.job}/plan")["manifest"]
         self.content = {**manifest, "submitted_ms": 0}
         for other in self._earlier:
+            if self._farm.has_added_files(other.job):
+                continue
             if other.content == self.content and os.path.isfile(other.picture):
                 with suppress(Refused):  # it has ended already
                     self._farm.node.post(f"/v1/jobs/{self.job}/cancel")

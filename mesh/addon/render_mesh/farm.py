@@ -63,6 +63,10 @@ class Farm:
         jobs = self.status["jobs"] if self.status else ()
         return next((job for job in jobs if job["job"] == name), None)
 
+    def has_added_files(self, name):
+        """Whether a job uses files that its plan did not list. They may have changed since, so its frames are not reused."""
+        return (self.job(name) or {}).get("has_added_files", False)
+
     def _watch(self):
         seen = 0
         while not self._left.is_set():

@@ -4,11 +4,13 @@ Render, too."""
 
 import os
 import time
+from functools import partial
 from itertools import zip_longest
 
 import bpy
 
 from . import autostart_switch, busy_switch, edits, session
+from .missing_files import draw_missing
 from .settings import checkbox
 from .words import (
     SETTINGS,
@@ -72,6 +74,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
             _write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
         if sending.trouble and not (job and job["state"] == "failed"):
             _tell(context, self.layout, sending.trouble, "ERROR")
+        if job and not listed_jobs([job]):
+            _draw_warnings(context, self.layout, job)
         for note in sending.notes:
             _tell(context, self.layout, f"{sending.name}: {note}", "INFO", sending.folder)
         if sending.folder and sending.is_over:
@@ -118,6 +122,8 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
                 _write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
                 _tell(context, column, failure, "ERROR")
+        draw_missing(column, job, partial(_write, context, column))
+        _draw_warnings(context, column, job)
         if words := delivery_words(job):
             _write(context, column, words, icon="BLANK1")
         if job.get("delivery_waiting"):
@@ -159,6 +165,11 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
             column = self.layout.column(align=True)
             column.operator("render_mesh.invite", icon="ADD")
             column.operator("render_mesh.leave", icon="QUIT")
+
+
+def _draw_warnings(context, layout, job):
+    for warning in job.get("warnings", ())[:3]:
+        _tell(context, layout, f"Warning from {warning}", "ERROR")
 
 
 def _draw_folders(context, layout, sending):

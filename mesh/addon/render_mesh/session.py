@@ -124,6 +124,8 @@ class Session:
         Raises RuntimeError where Blender refuses."""
         now = edits.state(scene)
         for sending in self.sent:
+            if self.farm.has_added_files(sending.job):
+                continue
             if self._states.get(sending) == now and (picture := sending.arrived.picture(scene.frame_current)):
                 self._followed = None  # else the next frame that comes would take its place
                 self.in_window = None
@@ -140,7 +142,8 @@ class Session:
 
     def find_earlier(self, name, scene):
         """The same for jobs that were sent before the file was opened, and are of the scene as it is; None where there are none."""
-        jobs = list(filter(self.farm.job, _history(scene).jobs_as_of(edits.as_opened(scene))))
+        known = filter(self.farm.job, _history(scene).jobs_as_of(edits.as_opened(scene)))
+        jobs = [job for job in known if not self.farm.has_added_files(job)]
         if not jobs:
             return None
         return Finding(

@@ -95,6 +95,8 @@ def farm_words(status):
 
 def at_words(job):
     """What a job is at, and how long it takes."""
+    if job.get("missing") and job["state"] != "paused":
+        return "waiting for a file, see the Render Mesh panel"
     if job["waiting"] and job["state"] != "paused":  # that sentence names a command, and here is a button
         return job["waiting"]
     if job.get("preparing"):  # nodes of 0.1.0 do not report it
