@@ -255,10 +255,14 @@ def test_scripts_run_in_renderers_where_they_are_allowed_and_never_at_submit(
     assert not troubles.with_name("ran").exists()
 
     session = opened(blender, troubles, tmp_path / "allowed", plan.options)
-    red, green, *_ = pixels(render(session, 1)["*.png"])[0][0, 0]
+    control, warnings = Control(), []
+    control.warn = warnings.append
+    red, green, *_ = pixels(session.render(Unit(1, 0, 1), control).files[0].content)[0][0, 0]
     session.close()
 
-    assert troubles.with_name("ran").exists()
+    # What a script writes beside the .blend stays in the renderer's work folder.
+    assert [file.relative_to(tmp_path).parts[0] for file in tmp_path.rglob("ran")] == ["allowed"]
+    assert ["'thickness' is not defined" in warning for warning in warnings] == [True]
     assert red / 2 > green
 
 
