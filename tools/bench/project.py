@@ -133,7 +133,7 @@ def _beside_peers(folder: Path, name: str, ours: Figures) -> Iterator[Case]:
     project, first, again = folder / "project", f"{name}: first submit", f"{name}: one file changed"
     if RESTIC.is_installed():
         os.sync()
-        factor, peer = (2, "2 x restic") if name == "small" else (1, "restic")
+        factor, peer = (2.0, "2 x restic") if name == "small" else (1.0, "restic")
         yield cost(first, ours.first, factor * restic(project, folder / "restic"), peer, "s")
     if RSYNC.is_installed():
         with rsync_daemon(folder / "rsync") as url:
