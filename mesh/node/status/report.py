@@ -143,7 +143,7 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
 
 def _preparing(stage: int, transfer: TransferStatus | None, *, busy: bool) -> str:
     if transfer and (stage in (Stage.FETCHING, Stage.OPENING) or (stage == Stage.READY and not busy)):
-        return transfers.describe(transfer)
+        return f"{transfer.stage} {transfer.text}"  # short enough for a column of the status view
     return _PREPARING.get(stage, "getting ready")
 
 

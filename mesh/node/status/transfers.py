@@ -17,10 +17,6 @@ def status_of(transfer: Transfer | None) -> TransferStatus | None:
     return TransferStatus.of(TRANSFER_STAGES[transfer.stage], transfer.done, transfer.total, transfer.rate)
 
 
-def describe(transfer: TransferStatus) -> str:
-    return f"{transfer.stage} the scene: {transfer.text}"
-
-
 class SceneTransfers:
     """Finds, for each scene, the node that will have it first."""
 
@@ -30,7 +26,7 @@ class SceneTransfers:
             transfer = member.meta.transfer
             if transfer and member.state is NodeState.ALIVE and (status := status_of(transfer)):
                 left = float("inf") if status.seconds_left is None else status.seconds_left
-                found = left, f"{member.name} is {describe(status)}"
+                found = left, f"{member.name} is {status.stage} the scene: {status.text}"
                 self._first[transfer.scene] = min(found, self._first.get(transfer.scene, found))
 
     def text(self, scene: bytes) -> str:
