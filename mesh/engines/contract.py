@@ -82,6 +82,8 @@ class Wish(Generic[Options]):
     """The table `[engines.NAME]` of mesh.toml on the machine that submits."""
     extra: tuple[Path, ...] = ()
     """The absolute paths of the files that `--with` names. Those that the plan omits are added beside the scene."""
+    name_after_scene: bool = False
+    """If the options choose one of a file's scenes, include that scene in `Plan.name`."""
 
 
 @dataclass(frozen=True, slots=True)

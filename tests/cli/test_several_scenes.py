@@ -35,11 +35,23 @@ def test_each_file_becomes_a_job_and_all_are_written(mesh, node, two):
     assert frames() == ["triangle.0001.png", "two.0001.png"]
 
 
-@pytest.mark.parametrize("commands", [[("Day", "Night")], [("Day",), ("Night",)]], ids=["together", "apart"])
-def test_scenes_of_one_file_get_their_own_names(mesh, node, two, commands):
-    for scenes in commands:
-        outcome = mesh("submit", "two.gltf", "--format", "png", *(f"--scene={scene}" for scene in scenes))
+def test_a_single_scene_keeps_the_released_names_and_another_scene_does_not_replace_it(mesh, node, two):
+    assert mesh("submit", "two.gltf", "--format", "png", "--scene=Day").code == ExitCode.DONE
+    refused = mesh("submit", "two.gltf", "--format", "png", "--scene=Night")
+    assert "--overwrite" in refused.err
+    assert (frames(), len(node.requests)) == (["two.0001.png"], 1)
+
+
+def test_delivered_scenes_are_named_after_their_scene(mesh, node, two):
+    for scene in ("Day", "Night"):
+        outcome = mesh("submit", "two.gltf", "--deliver", "--scene", scene)
         assert outcome.code == ExitCode.DONE, outcome.err
+    assert [request.name for request in node.requests] == ["two-Day", "two-Night"]
+
+
+def test_scenes_of_one_file_get_their_own_names(mesh, node, two):
+    outcome = mesh("submit", "two.gltf", "--format", "png", "--scene=Day", "--scene=Night")
+    assert outcome.code == ExitCode.DONE, outcome.err
     assert frames() == ["two-Day.0001.png", "two-Night.0001.png"]
     assert node.requests[0].options != node.requests[1].options
 

@@ -117,11 +117,12 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
 def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
     scene, name = target.file, target.name
     renderer = chosen_engine(click.get_current_context())
+    # Scripts written for 0.1.0 expect a single --scene to write frames with the name of the file.
+    by_scene = flags.deliver or flags.scene_output or len(set(chosen_scenes(renderer, flags.given))) > 1
     if not flags.engine and (own := engine_of(scene)).name != renderer.name:
         raise MixedEngines(file=scene, engine=own.name, other=renderer.name)
-    if (
-        flags.wait_for_files and target.scene and not name
-    ):  # the file cannot be asked whether it has other scenes
+    if flags.wait_for_files and by_scene and target.scene and not name:
+        # The file cannot be asked yet whether it has other scenes.
         name = scene_job_name(scene.stem, target.scene)
     config = load_config(Paths.locate().config_file)
     wish = Wish(
@@ -132,6 +133,7 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
         Path.cwd(),
         flags.allow_missing,
         config.engines.get(renderer.name, {}),
+        name_after_scene=by_scene,
     )
     return JobWish(renderer, wish, name, flags.terms, flags.allow_outside, config.libraries, flags.extra)
 

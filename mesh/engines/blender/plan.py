@@ -66,7 +66,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, looked_by=numbers(build.name)[:2])
     first, last, step = facts["frames"]
     frames = wish.frames or tuple(range(first, last + 1, step))
-    name = default_job_name(scene.stem, options.scene, facts["scenes"])
+    name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
     project = project_of(scene, ABOVE)
     sent = uploads(facts, scene, project, frames, wish, options)
     options, notes = sent.options, [*sent.notes, *_notes(facts)]

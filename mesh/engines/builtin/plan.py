@@ -58,7 +58,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes=(*info.warnings, *advice(info, frames, RenderSettings.of(settled, picture))),
         problems=tuple(_problems(options, info)),
         memory=info.least_memory if info.least_memory > _EVERYBODY_HAS else 0,
-        name=default_job_name(wish.scene.stem, options.scene, info.scenes),
+        name=default_job_name(wish.scene.stem, options.scene, info.scenes) if wish.name_after_scene else "",
     )
 
 

@@ -119,10 +119,12 @@ class WaitReasons:
         alike: dict[str, list[str]] = {}
         for node in nodes:
             alike.setdefault(self.hold(node) or "not rendering", []).append(self.node_name(node))
-        parts = [
-            f"{listed(sorted(names)) if len(names) <= _NAMED else f'{len(names)} nodes'} {'is' if len(names) == 1 else 'are'} {text}"
-            for text, names in sorted(alike.items())
-        ]
+        parts = []
+        for text, names in sorted(alike.items()):
+            who = listed(sorted(names)) if len(names) <= _NAMED else f"{len(names)} nodes"
+            parts.append(
+                f"{who} is {text}" if len(names) == 1 else f"{who} are {text.replace(' its ', ' their ')}"
+            )
         return f"{', '.join(parts)}; the job continues when a node is available (see `mesh machine list`)"
 
     def why_undelivered(self, view: JobView) -> str:
