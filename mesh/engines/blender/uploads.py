@@ -19,7 +19,7 @@ _NAMED_GAPS = 10
 
 
 @dataclass(frozen=True, slots=True)
-class Uploads:
+class ChosenFiles:
     files: tuple[Needed, ...]
     file_map: FileMap
     options: Options
@@ -29,7 +29,7 @@ class Uploads:
 
 def uploads(
     facts: Any, scene: Path, project: Path, frames: Sequence[int], wish: Wish[Options], options: Options
-) -> Uploads:
+) -> ChosenFiles:
     """Choose the files of a job. `facts` is what Blender found in `scene`."""
     scan = facts["scan"]
     shown = {one["pattern"]: list(_gaps_shown(one, frames)) for one in scan["sequences"]}
@@ -62,7 +62,7 @@ def uploads(
         colors=names[colors[0]] if colors else "",
         needs_file_map=bool(tree.stored or scan["aliases"] or scan["needs_file_map"]),
     )
-    return Uploads(
+    return ChosenFiles(
         # `problems` reports the missing files.
         tuple(
             Needed(names[file], Path(file), optional=file in missing, by_hand=file in by_hand)
