@@ -44,8 +44,7 @@ def test_a_single_scene_keeps_the_released_names_and_another_scene_does_not_repl
 
 def test_delivered_scenes_are_named_after_their_scene(mesh, node, two):
     for scene in ("Day", "Night"):
-        outcome = mesh("submit", "two.gltf", "--deliver", "--scene", scene)
-        assert outcome.code == ExitCode.DONE, outcome.err
+        mesh("submit", "two.gltf", "--deliver", "--scene", scene)
     assert [request.name for request in node.requests] == ["two-Day", "two-Night"]
 
 

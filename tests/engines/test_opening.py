@@ -51,7 +51,7 @@ class FakeRenderer:
     busy = True
     memory = 0
 
-    def __init__(self, _folder: Path, _starter: Starter) -> None:
+    def __init__(self, _folder: Path, _starter: Starter, memory_limit: int) -> None:
         self.said: list[Message] = []
         self.ended = trio.Event()
 

@@ -55,6 +55,7 @@ class DeskNode:
         self.disk = SimpleNamespace(store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)))
         self.core = SimpleNamespace(
             scheduler=bench.machine,
+            orders=SimpleNamespace(book=SimpleNamespace(profiles=tuple)),
             membership=SimpleNamespace(members=lambda: (me,), view=lambda _node: me),
         )
         nobody = judge(b"", {})
