@@ -28,6 +28,8 @@ SYSTEM = TESTS / "system"
 SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_submit", "test_blender_upgrade")
 END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
+WITH_SYSTEM = ("releases/test_scripts.py", "sim/test_hostile.py", "sim/test_determinism.py")
+"""These files also run with the system tests, because they would take `make test` past its time limit."""
 LONGEST = ("migration", "releases", "engines")
 """The run with a network starts with these folders, so that its workers finish at about the same time."""
 COMPUTE = (
@@ -66,12 +68,15 @@ def groups() -> tuple[list[str], list[str]]:
     """pytest's arguments for the tests that use the network and for those that compute. Every file is in one group."""
     everything = {path.relative_to(TESTS).parts[0] for path in TESTS.rglob("test_*.py")}
     others = sorted(everything - {*END_TO_END, *LONGEST, *COMPUTE, SYSTEM.name})
-    return [str(TESTS / name) for name in (*LONGEST, *others)], [str(TESTS / name) for name in COMPUTE]
+    ignored = [f"--ignore={TESTS / name}" for name in WITH_SYSTEM]
+    talking, computing = ([str(TESTS / name) for name in names] for names in ((*LONGEST, *others), COMPUTE))
+    return talking + ignored, computing + ignored
 
 
 def system_files() -> list[str]:
     """The files of the system tests, the slowest first, so that the workers finish at about the same time."""
     files = [file for name in (SYSTEM.name, *END_TO_END) for file in sorted((TESTS / name).glob("test_*.py"))]
+    files += [TESTS / name for name in WITH_SYSTEM]
     return [str(file) for file in sorted(files, key=lambda file: file.stem not in SLOWEST)]
 
 
