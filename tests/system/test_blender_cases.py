@@ -134,7 +134,7 @@ def case(request, scenes, node, tmp_path):
     return Case(node, scenes(version) / name, version, tmp_path / "take#2")
 
 
-@cases("effect_stack", "texture_cache")
+@cases("sculpt_mode", "effect_stack", "texture_cache")
 def test_the_files_are_those_of_blender_alone(case):
     notes = case.submit()
 
