@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from mesh.engines.builtin.settings import Options
 from mesh.model.bounds import AtMost, Range
-from mesh.model.frames import MAX_FRAME, MAX_FRAMES
+from mesh.model.frames import MAX_FRAME, MAX_FRAMES, MIN_FRAME
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture
@@ -414,7 +414,9 @@ def test_options_are_held_to_their_ranges_whoever_writes_them() -> None:
         a_manifest(samples=0)
 
 
-@pytest.mark.parametrize("frames", [(), (-1,), (MAX_FRAME + 1,), tuple(range(MAX_FRAMES + 1))], ids=len)
+@pytest.mark.parametrize(
+    "frames", [(), (MIN_FRAME - 1,), (MAX_FRAME + 1,), tuple(range(MAX_FRAMES + 1))], ids=len
+)
 def test_a_job_without_frames_or_with_too_many_is_none(frames: tuple[int, ...]) -> None:
     with pytest.raises(Unencodable, match="frames"):
         codec.encode_record(a_manifest(frames=frames))

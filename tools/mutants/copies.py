@@ -221,7 +221,11 @@ MUTANTS = (
         _story("two-killed"),
     ),
     Mutant(
-        "back-again-unnoticed", "sched/scheduler", "self._components.availability.on_back()", "pass", _REACH
+        "back-again-unnoticed",
+        "sched/scheduler",
+        "if core.vanished.pop(sender, None) is not None:",
+        "if core.vanished.pop(sender, None) and False:",
+        _REACH,
     ),
     Mutant(
         "word-of-before-an-absence",

@@ -36,7 +36,7 @@ MUTANTS = (
     Mutant(
         "collects-without-a-word",
         "control/collection",
-        "self._outstanding.words(left)",
+        "self.outstanding.words(left)",
         '""',
         "tests/control/test_collection.py",
     ),

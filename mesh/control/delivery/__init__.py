@@ -1,7 +1,7 @@
 """Writes the frames of jobs to their destinations on this machine, with no command waiting.
 
     service.py    the deliveries of this node: what the control API asks of them, and when each one runs
-    courier.py    one job's delivery: writes what is rendered, and reports to the other nodes
+    deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     record.py     what is stored of a delivery, and the rules for which frames are due
     place.py      the destination on the disk: its file names, its mount and its work folder
     writers.py    the writer processes that all deliveries share

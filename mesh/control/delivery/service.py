@@ -18,7 +18,7 @@ import trio
 
 from mesh.control.collection import FrameWritten, select_frames
 from mesh.control.delivery.bodies import DeliveredFrame, DeliveryDetail, WrittenFrames
-from mesh.control.delivery.courier import Courier, Depot
+from mesh.control.delivery.deliverer import Deliverer, Depot
 from mesh.control.delivery.host import DeliveryHost
 from mesh.control.delivery.place import existing_of, locate
 from mesh.control.delivery.record import DeliveryRecord, frames_in
@@ -62,7 +62,7 @@ class Deliveries:
         self._host = host
         shelf = Shelf(DeliveryRecord, folder, partial(host.warn, "disk-damaged"), _LOSS)
         self._depot = Depot(host.views, host.feed, host.connect, host.writers, shelf, self._arrived)
-        self._couriers: dict[JobId, Courier] = {}
+        self._deliverers: dict[JobId, Deliverer] = {}
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()
         """The folders that are being written. Jobs that share one take turns."""
@@ -72,30 +72,30 @@ class Deliveries:
         for record in shelf.stored():
             manifest = host.views.manifest(record.job)
             frames = () if manifest is None else manifest.frames
-            self._couriers[record.job] = Courier(self._depot, record.after_restart(), frames, saved=True)
+            self._deliverers[record.job] = Deliverer(self._depot, record.after_restart(), frames, saved=True)
 
     # --- reading --------------------------------------------------------------------------------------
 
     def describe(self, status: JobStatus) -> JobStatus:
         """Adds what only this machine knows to a job's status."""
-        courier = self._couriers.get(JobId(bytes.fromhex(status.job)))
-        if courier is None:
+        deliverer = self._deliverers.get(JobId(bytes.fromhex(status.job)))
+        if deliverer is None:
             return status
-        written = len(frames_in(courier.record.written))
+        written = len(frames_in(deliverer.record.written))
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
         return replace(
             status,
-            destination=str(courier.record.place.pattern),
+            destination=str(deliverer.record.place.pattern),
             frames_delivered=written,
-            delivery_waiting=courier.problem or courier.waiting,
+            delivery_waiting=deliverer.problem or deliverer.waiting,
         )
 
     def detail(self, job: JobId, after: int) -> DeliveryDetail:
-        courier = self._couriers.get(job)
-        if courier is None:
+        deliverer = self._deliverers.get(job)
+        if deliverer is None:
             return DeliveryDetail()
-        record, place = courier.record, courier.record.place
+        record, place = deliverer.record, deliverer.record.place
         return DeliveryDetail(
             record.destination,
             place.folder,
@@ -115,12 +115,12 @@ class Deliveries:
     ) -> AsyncIterator[None]:
         """Stores the destination of a job that the caller submits inside the block, so that the job never exists without it.
         Raises what `deliver` raises."""
-        if destination is None or job in self._couriers:
+        if destination is None or job in self._deliverers:
             yield
             return
-        courier = await self._prepare(await self._locate(job, manifest, destination), manifest)
+        deliverer = await self._prepare(await self._locate(job, manifest, destination), manifest)
         yield
-        await self._install(courier)
+        await self._install(deliverer)
 
     async def deliver(self, job: JobId, destination: Destination) -> None:
         """Sets or changes a job's destination. Frames whose files are missing there are written again.
@@ -131,7 +131,7 @@ class Deliveries:
         if view.submitter != self._host.me:
             raise NotSubmittedHere(name=view.manifest.name, job=short(job))
         record = await self._locate(job, view.manifest, destination)
-        if (old := self._couriers.get(job)) is not None:
+        if (old := self._deliverers.get(job)) is not None:
             old.follow_results()
             if record.writes_like(old.record):
                 place = await _in_thread(partial(record.place.instead_of, old.record.place))
@@ -145,7 +145,7 @@ class Deliveries:
     async def inherit(self, job: JobId, source: JobId) -> None:
         """Gives `job` the destination of `source`, which it succeeds, if this machine has one. It may replace the files that
         `source` wrote."""
-        old = self._couriers.get(source)
+        old = self._deliverers.get(source)
         if old is None:
             return
         frames = self._host.view(job).manifest.frames
@@ -156,7 +156,7 @@ class Deliveries:
         record = DeliveryRecord(job, replace(before.destination, deliver=deliver, frames=""), before.place)
         record = record.with_outdated(before.own().intersection(frames))
         record = record.ceding(frame for frame in frames_in(before.ceded) if frame in frames)
-        await self._install(Courier(self._depot, record, frames))
+        await self._install(Deliverer(self._depot, record, frames))
 
     async def note_written(self, job: JobId, report: WrittenFrames) -> None:
         """Counts frames that a client has written. A copy in another place counts only if it is more complete, and never
@@ -169,23 +169,23 @@ class Deliveries:
         frames = [
             frame for frame in (parse_frames(report.frames) if report.frames else ()) if frame in rendered
         ]
-        courier = self._couriers.get(job)
-        if courier is None:
-            courier = self._couriers[job] = Courier(self._depot, record, view.manifest.frames)
-        elif record.writes_like(courier.record):
-            courier.follow_results()
-            record = courier.record
+        deliverer = self._deliverers.get(job)
+        if deliverer is None:
+            deliverer = self._deliverers[job] = Deliverer(self._depot, record, view.manifest.frames)
+        elif record.writes_like(deliverer.record):
+            deliverer.follow_results()
+            record = deliverer.record
         elif (
-            courier.record.destination.deliver
+            deliverer.record.destination.deliver
             or record.destination.frames
-            or len(frames) <= len(frames_in(courier.record.written))
+            or len(frames) <= len(frames_in(deliverer.record.written))
         ):
             return
-        courier.change(record.with_written(frames))
-        self._take_over(courier, set(frames), before_ms=view.manifest.submitted_ms)
-        courier.report()
+        deliverer.change(record.with_written(frames))
+        self._take_over(deliverer, set(frames), before_ms=view.manifest.submitted_ms)
+        deliverer.report()
         self._host.revision.bump()
-        await courier.try_to_save()
+        await deliverer.try_to_save()
 
     async def _locate(self, job: JobId, manifest: Manifest, destination: Destination) -> DeliveryRecord:
         """A record in which nothing is written yet."""
@@ -200,55 +200,55 @@ class Deliveries:
         epochs = tuple(one.epoch for one in views.rerenders(job))
         return DeliveryRecord(job, destination, place, rerenders=epochs, corrected=views.false_results(job))
 
-    async def _prepare(self, record: DeliveryRecord, manifest: Manifest) -> Courier:
+    async def _prepare(self, record: DeliveryRecord, manifest: Manifest) -> Deliverer:
         """Checks a new record against the disk and the other deliveries, and saves it."""
-        courier, destination = Courier(self._depot, record, manifest.frames), record.destination
+        deliverer, destination = Deliverer(self._depot, record, manifest.frames), record.destination
         if destination.deliver:
-            foreign = sorted(courier.due.difference(frames_in(record.outdated)))
+            foreign = sorted(deliverer.due.difference(frames_in(record.outdated)))
             await _in_thread(partial(record.place.check, foreign, existing_of(destination)))
         if not (destination.overwrite or destination.skip_existing):
-            for other in self._rivals(courier):
+            for other in self._rivals(deliverer):
                 view = self._host.views.job(other.record.job)
-                if view and view.delivery.state in UNDER_WAY and (both := courier.due & other.due):
+                if view and view.delivery.state in UNDER_WAY and (both := deliverer.due & other.due):
                     raise DestinationBusy(
                         name=view.manifest.name,
                         job=short(view.job),
                         frames=frames_in_words(both),
                         pattern=record.place.pattern,
                     )
-        await courier.save()
-        return courier
+        await deliverer.save()
+        return deliverer
 
-    async def _install(self, new: Courier) -> None:
+    async def _install(self, new: Deliverer) -> None:
         job = new.record.job
-        courier = self._couriers.setdefault(job, new)
-        if courier is not new:
-            courier.change(new.record)
-        self._take_over(courier, set(courier.due))
-        courier.report()
+        deliverer = self._deliverers.setdefault(job, new)
+        if deliverer is not new:
+            deliverer.change(new.record)
+        self._take_over(deliverer, set(deliverer.due))
+        deliverer.report()
         self._host.revision.bump()
-        for one in (courier, *self._rivals(courier)):
+        for one in (deliverer, *self._rivals(deliverer)):
             await one.try_to_save()
 
-    def _rivals(self, courier: Courier) -> list[Courier]:
+    def _rivals(self, deliverer: Deliverer) -> list[Deliverer]:
         """The other jobs whose frames have the same file names."""
-        job, place = courier.record.job, courier.record.place
+        job, place = deliverer.record.job, deliverer.record.place
         return [
             one
-            for other, one in self._couriers.items()
+            for other, one in self._deliverers.items()
             if other != job and one.record.place.shares_names(place)
         ]
 
-    def _take_over(self, courier: Courier, frames: set[int], before_ms: float = math.inf) -> None:
+    def _take_over(self, deliverer: Deliverer, frames: set[int], before_ms: float = math.inf) -> None:
         """Stops other jobs from ever writing the files of these frames: all jobs, or those submitted before a time."""
-        for other in self._rivals(courier):
+        for other in self._rivals(deliverer):
             view = self._host.views.job(other.record.job)
             taken = frames.intersection(other.frames).difference(frames_in(other.record.ceded))
             if view is None or view.manifest.submitted_ms >= before_ms or not taken:
                 continue
             if view.delivery.state in UNDER_WAY and not other.due.isdisjoint(taken):
-                displaced = tuple(dict.fromkeys((*courier.record.displaced, view.job)))
-                courier.change(replace(courier.record, displaced=displaced))
+                displaced = tuple(dict.fromkeys((*deliverer.record.displaced, view.job)))
+                deliverer.change(replace(deliverer.record, displaced=displaced))
             other.change(other.record.ceding(taken))
             other.report()
 
@@ -269,43 +269,47 @@ class Deliveries:
                     await revision.wait_change(seen)
 
     def dispatch(self, nursery: trio.Nursery) -> float:
-        """Starts the couriers that have something to do, and returns when the next one will."""
+        """Starts the deliverers that have something to do, and returns when the next one will."""
         now, wake_at = trio.current_time(), math.inf
-        for job, courier in list(self._couriers.items()):
-            folder, mark = courier.record.place.real_folder, self._host.views.change_mark(job)
-            if folder in self._busy or courier.is_serving:
+        for job, deliverer in list(self._deliverers.items()):
+            folder, mark = deliverer.record.place.real_folder, self._host.views.change_mark(job)
+            if folder in self._busy or deliverer.is_serving:
                 continue
             if mark is None:
                 self._forget(job)
-            elif mark != self._marks.get(job) or courier.wake_at <= now:
+            elif mark != self._marks.get(job) or deliverer.wake_at <= now:
                 self._marks[job] = mark
-                self._couriers[job] = self._couriers.pop(job)  # it goes to the end of the queue
-                courier.is_serving = True
-                if courier.due:
+                self._deliverers[job] = self._deliverers.pop(job)  # it goes to the end of the queue
+                deliverer.is_serving = True
+                if deliverer.due:
                     self._busy.add(folder)
-                nursery.start_soon(self._serve, courier, folder if courier.due else None)
+                nursery.start_soon(self._serve, deliverer, folder if deliverer.due else None)
             else:
-                wake_at = min(wake_at, courier.wake_at)
+                wake_at = min(wake_at, deliverer.wake_at)
         return wake_at
 
-    async def _serve(self, courier: Courier, folder: str | None) -> None:
-        """`folder` is the one that was reserved for the courier, if it has anything to write."""
-        problem = courier.problem
+    async def _serve(self, deliverer: Deliverer, folder: str | None) -> None:
+        """`folder` is the one that was reserved for the deliverer, if it has anything to write."""
+        problem = deliverer.problem
         try:
-            await courier.serve()
+            await deliverer.serve()
         except Exception:  # a bug must stop neither the node nor other deliveries
-            logger.exception("the delivery of job %s failed", short(courier.record.job))
-        courier.is_serving = False
+            logger.exception("the delivery of job %s failed", short(deliverer.record.job))
+        deliverer.is_serving = False
         if folder is not None:
             self._busy.discard(folder)
             self._close_writers_at = trio.current_time() + _WRITER_SECONDS
-        if courier.problem and not problem and (manifest := self._host.views.manifest(courier.record.job)):
-            self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {courier.problem}")
+        if (
+            deliverer.problem
+            and not problem
+            and (manifest := self._host.views.manifest(deliverer.record.job))
+        ):
+            self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem}")
         self._host.revision.bump()
 
     def _forget(self, job: JobId) -> None:
         """The job was deleted or has expired. Its files stay where they are."""
-        del self._couriers[job]
+        del self._deliverers[job]
         self._marks.pop(job, None)
         with suppress(OSError):  # it is found again at the next start
             self._depot.shelf.forget(job)

@@ -1,6 +1,6 @@
 """One job's delivery: writes the frames that are rendered and due, and reports the progress to the other nodes.
 
-A courier collects like any client, through the control API. All of that happens in threads, so a slow disk never stalls the
+A deliverer collects like any client, through the control API. All of that happens in threads, so a slow disk never stalls the
 node. Its state changes only in the node's own thread.
 """
 
@@ -46,7 +46,7 @@ _FIRST_RETRY, _USUAL_RETRY, _LAST_RETRY = 1.0, 15.0, 300.0
 
 @dataclass(frozen=True, slots=True)
 class Depot:
-    """What the couriers of one node share."""
+    """What the deliverers of one node share."""
 
     views: Views
     feed: Callable[[object], None]
@@ -59,7 +59,7 @@ class Depot:
     saving: trio.Lock = field(default_factory=trio.Lock)
 
 
-class Courier:
+class Deliverer:
     def __init__(
         self, depot: Depot, record: DeliveryRecord, frames: Sequence[int], *, saved: bool = False
     ) -> None:
