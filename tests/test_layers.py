@@ -27,7 +27,8 @@ CONFINED = {
     "trio_websocket": ("mesh.net",),
     "numba": ("mesh.render",),
     "llvmlite": ("mesh.render",),
-    "OpenImageIO": ("mesh.render", "mesh.scenes", "mesh.engines"),
+    "OpenImageIO": ("mesh.render", "mesh.scenes", "mesh.engines", "mesh.media"),
+    "av": ("mesh.media",),
 }
 
 
@@ -184,7 +185,7 @@ def test_the_command_line_starts_without_the_heavy_libraries() -> None:
 
 
 def test_the_node_process_never_loads_a_compiler_or_image_library() -> None:
-    assert not loaded_by("mesh.node", whole=True) & {"numba", "llvmlite", "OpenImageIO"}
+    assert not loaded_by("mesh.node", whole=True) & {"numba", "llvmlite", "OpenImageIO", "av"}
 
 
 def test_no_module_asks_lapack_or_blas() -> None:

@@ -1,0 +1,18 @@
+"""Encodes image sequences as movies. This package knows nothing about the farm.
+
+A movie is encoded in segments, each by a new encoder. The segments are then joined by copying their packets, and the sound
+is encoded in one piece during the join.
+
+    settings          presets, frame rates and size limits
+    codecs            the supported encoders, and whether PyAV is installed
+    errors            what can go wrong
+    frames            reads an image file
+    views             converts linear light to display colours
+    burn_in           draws frame numbers
+    encoding          encodes one segment, and joins segments
+    encoder_options   the options of each encoder
+    sound             checks and encodes a sound file
+    probing           opens a media file, and describes a movie
+
+Any process may import the first three. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.
+"""

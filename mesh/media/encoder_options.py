@@ -1,0 +1,65 @@
+"""Translates movie settings into the options of FFmpeg's encoders."""
+
+from __future__ import annotations
+
+from mesh.media.codecs import ENCODERS, Container, VideoCodec
+from mesh.media.settings import EncoderSpeed, MovieSettings
+
+
+def pixel_format(settings: MovieSettings) -> str:
+    encoder = ENCODERS[settings.codec]
+    if keeps_alpha(settings):
+        return encoder.alpha_pixels
+    pixels = (settings.deep and encoder.deep_pixels) or encoder.pixels
+    return pixels.replace("420", "444") if _is_lossless(settings) else pixels
+
+
+def keeps_alpha(settings: MovieSettings) -> bool:
+    return settings.alpha and bool(ENCODERS[settings.codec].alpha_pixels)
+
+
+def reorder_delay(settings: MovieSettings) -> int:
+    """Return by how many frames decoding runs ahead of display. AVI cannot store reordered frames."""
+    reorders = settings.codec in (VideoCodec.H264, VideoCodec.H265) and settings.container != Container.AVI
+    return 2 if reorders else 0
+
+
+def encoder_options(settings: MovieSettings, threads: int) -> dict[str, str]:
+    """Return options with which every segment gets the same parameter sets and needs no other segment to be decoded."""
+    speed = list(EncoderSpeed).index(settings.speed)
+    quality = (
+        {"b": f"{settings.video_kbps}k"} if settings.video_kbps else {"crf": str(settings.crf), "b": "0"}
+    )
+    interframe = quality | {"g": str(settings.keyframe_interval)}
+    lossless, preset = int(_is_lossless(settings)), ("veryfast", "medium", "slow")[speed]
+    match settings.codec:
+        case VideoCodec.H264:
+            params = "stitchable=1" if reorder_delay(settings) else "stitchable=1:bframes=0"
+            return interframe | {"preset": preset, "x264-params": params}
+        case VideoCodec.H265:
+            params = f"open-gop=0:info=0:log-level=none:frame-threads=1:pools={threads}:lossless={lossless}"
+            return interframe | {"preset": preset, "x265-params": params}
+        case VideoCodec.VP9:
+            return interframe | {"cpu-used": "531"[speed], "row-mt": "1", "lossless": str(lossless)}
+        case VideoCodec.AV1:
+            best = {"crf": "1"} if interframe.get("crf") == "0" else {}  # 0 would select the default
+            return (
+                interframe
+                | best
+                | {"preset": ("10", "8", "5")[speed], "svtav1-params": f"lp={min(threads, 6)}"}
+            )
+        case VideoCodec.MPEG4:
+            scale = str(max(2, (settings.crf - 11) // 3))
+            rate = quality if settings.video_kbps else {"qmin": scale, "qmax": scale}
+            return rate | {"g": str(settings.keyframe_interval)}
+        case VideoCodec.PRORES | VideoCodec.PRORES_4444:
+            return {"profile": str(settings.prores_profile), "vendor": "apl0"}
+        case VideoCodec.DNXHR:
+            return {"profile": "dnxhr_hqx" if settings.deep else "dnxhr_hq"}
+        case _:
+            return {}
+
+
+def _is_lossless(settings: MovieSettings) -> bool:
+    has_mode = settings.codec in (VideoCodec.H264, VideoCodec.H265, VideoCodec.VP9)
+    return has_mode and settings.crf == 0 and not settings.video_kbps

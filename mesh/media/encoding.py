@@ -1,0 +1,171 @@
+"""Encodes the segments of a movie, and joins them without encoding them again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import av
+import numpy as np
+from av.container import OutputContainer
+from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
+from av.video.stream import VideoStream
+from numpy.typing import NDArray
+
+from mesh.media.burn_in import with_number
+from mesh.media.codecs import ENCODERS, Container, VideoCodec
+from mesh.media.encoder_options import encoder_options, keeps_alpha, pixel_format, reorder_delay
+from mesh.media.errors import EncodingFailed, MixedFrameSizes, SegmentsMismatch
+from mesh.media.frames import SourceImage
+from mesh.media.probing import open_media
+from mesh.media.settings import MovieSettings, check_size
+from mesh.media.sound import SoundTrack
+
+_BT709 = 1
+"""The code of BT.709 for primaries, transfer function and matrix (ITU-T H.273)."""
+_RGB_FORMATS = {(1, 3): "rgb24", (1, 4): "rgba", (2, 3): "rgb48le", (2, 4): "rgba64le"}
+"""By bytes a channel and number of channels."""
+_QUICKTIME_FAMILY = (Container.MP4, Container.QUICKTIME)
+
+
+def encode_segment(
+    images: Iterable[SourceImage],
+    target: Path,
+    settings: MovieSettings,
+    *,
+    size: tuple[int, int],
+    threads: int,
+    numbers: Sequence[int] | None = None,
+) -> None:
+    """Encode images, one at a time, as a silent movie. `numbers` are frame numbers to burn in."""
+    check_size(settings, *size)
+    pixels, reformatter = pixel_format(settings), VideoReformatter()
+    with _writing(target, settings) as movie:
+        stream = movie.add_stream(
+            ENCODERS[settings.codec].name, settings.rate, encoder_options(settings, threads)
+        )
+        assert isinstance(stream, VideoStream)
+        stream.width, stream.height, stream.pix_fmt = *size, pixels
+        context = stream.codec_context
+        context.thread_count, context.thread_type = threads, "AUTO"
+        context.color_primaries = context.color_trc = _BT709
+        if pixels.startswith("yuv"):
+            context.colorspace, context.color_range = _BT709, ColorRange.MPEG
+        for index, image in enumerate(images):
+            if image.size != size:
+                found, expected = ("x".join(map(str, sides)) for sides in (image.size, size))
+                raise MixedFrameSizes(name=image.name, found=found, expected=expected)
+            shown = image.shown(keep_alpha=keeps_alpha(settings))
+            if numbers is not None:
+                shown = with_number(shown, numbers[index])
+            frame = _converted(shown, pixels, reformatter)
+            frame.pts, frame.time_base = index, 1 / settings.rate
+            _mux(movie, stream.encode(frame))
+        _mux(movie, stream.encode(None))
+
+
+def _mux(movie: OutputContainer, packets: Iterable[Any]) -> None:
+    for packet in packets:
+        packet.duration = 1  # without a duration, MP4 hides the last frame
+        movie.mux(packet)
+
+
+def _converted(shown: NDArray[Any], pixels: str, reformatter: VideoReformatter) -> av.VideoFrame:
+    """Convert RGB to the encoder's pixel format. Left to itself, FFmpeg would use the matrix of BT.601."""
+    frame = av.VideoFrame.from_numpy_buffer(
+        np.ascontiguousarray(shown), _RGB_FORMATS[shown.itemsize, shown.shape[2]]
+    )
+    is_yuv = pixels.startswith("yuv")
+    frame = reformatter.reformat(
+        frame,
+        format=pixels,
+        dst_colorspace=Colorspace.ITU709 if is_yuv else None,
+        src_color_range=ColorRange.JPEG,
+        dst_color_range=ColorRange.MPEG if is_yuv else ColorRange.JPEG,
+        interpolation=Interpolation.BILINEAR,
+        threads=1,
+    )
+    frame.color_primaries = frame.color_trc = _BT709  # ProRes takes its tags from the frame
+    return frame
+
+
+def join(
+    segments: Iterable[Path],
+    frames: int,
+    sound: Path | None,
+    target: Path,
+    settings: MovieSettings,
+    progress: Callable[[int], None],
+) -> None:
+    """Copy the segments' packets into one movie of `frames` frames, and encode its sound.
+
+    Each segment is closed before the next is requested. `progress` gets the number of frames written so far.
+    """
+    stream, track, expected, written = None, None, None, 0
+    with _writing(target, settings, streamable=True) as movie:
+        for path in segments:
+            with open_media(path) as segment:
+                if not segment.streams.video:
+                    raise SegmentsMismatch(reason="one of them has no video track")
+                source = segment.streams.video[0]
+                context = source.codec_context
+                parameters = (context.name, context.width, context.height, context.extradata)
+                if stream is None:
+                    stream, expected = _add_copy(movie, source, settings), parameters
+                    track = SoundTrack(sound, movie, frames, settings) if sound else None
+                if parameters != expected:
+                    raise SegmentsMismatch(reason="they were encoded with different parameters")
+                for packet in _retimed(segment.demux(source), written, settings):
+                    packet.stream = stream
+                    movie.mux(packet)
+                    written += 1
+                    if track:
+                        track.write_until(written / settings.rate)
+            progress(written)
+        if written != frames:
+            raise SegmentsMismatch(reason=f"they have {written} frames instead of {frames}")
+        if track:
+            track.finish()
+
+
+def _add_copy(movie: OutputContainer, source: VideoStream, settings: MovieSettings) -> VideoStream:
+    stream = movie.add_stream_from_template(source, opaque=True)
+    stream.time_base, stream.codec_context.framerate = 1 / settings.rate, settings.rate
+    if settings.codec is VideoCodec.H265 and settings.container in _QUICKTIME_FAMILY:
+        stream.codec_context.codec_tag = "hvc1"  # Apple's players refuse the default tag
+    elif settings.container is Container.QUICKTIME or source.codec_context.name == "prores":
+        stream.codec_context.codec_tag = source.codec_context.codec_tag  # it names the profile
+    return stream
+
+
+def _retimed(packets: Iterable[Any], start: int, settings: MovieSettings) -> Iterator[Any]:
+    """Give a segment's packets their times in the whole movie. Times are counted in frames, so rounding cannot add up."""
+    delay = reorder_delay(settings)
+    for index, packet in enumerate(packet for packet in packets if packet.size):
+        shown = round(packet.pts * packet.time_base * settings.rate) if delay else index
+        packet.time_base = 1 / settings.rate
+        packet.pts, packet.dts, packet.duration = start + shown, start + index - delay, 1
+        yield packet
+
+
+@contextmanager
+def _writing(target: Path, settings: MovieSettings, *, streamable: bool = False) -> Iterator[OutputContainer]:
+    """Open a movie for writing, and delete it if anything fails. A streamable one can play while it downloads."""
+    options = {"fflags": "+bitexact"}
+    if settings.container in _QUICKTIME_FAMILY:
+        # The default of 1000 ticks a second cannot express the length of a movie at 23.976.
+        options["movie_timescale"] = str(settings.rate.numerator * -(-48_000 // settings.rate.numerator))
+        if streamable:
+            options["movflags"] = "+faststart"
+    try:
+        with av.open(
+            str(target.absolute()), "w", settings.container.value, container_options=options
+        ) as movie:
+            yield movie
+    except BaseException as error:
+        target.unlink(missing_ok=True)
+        if isinstance(error, av.FFmpegError):
+            raise EncodingFailed(reason=error.strerror) from error
+        raise

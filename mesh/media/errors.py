@@ -1,0 +1,65 @@
+"""Errors of reading frames and sound, and of encoding movies."""
+
+from __future__ import annotations
+
+from mesh.errors import ExitCode, MeshError
+
+
+class BadFrameRate(MeshError):
+    """{text!r} is not a frame rate between 1 and {highest}. Write it like 24, 23.976 or 30000/1001."""
+
+    exit_code = ExitCode.USAGE
+
+
+class UnknownPreset(MeshError):
+    """There is no preset {preset!r}. Choose one of {presets}."""
+
+    exit_code = ExitCode.USAGE
+
+
+class BadMovieExtension(MeshError):
+    """{what} cannot be written to {name}. Use a file name that ends in {extensions}."""
+
+    exit_code = ExitCode.USAGE
+
+
+class BadMovieSize(MeshError):
+    """The frames are {width}x{height}, but {codec} needs {needs}. Render at another resolution, or encode a .mov file with
+    --preset prores4444, which accepts any size."""
+
+    exit_code = ExitCode.USAGE
+
+
+class MixedFrameSizes(MeshError):
+    """{name} is {found}, but the movie is {expected}. All frames of a movie must have the same size. Render that frame
+    again, or leave it out with --frames."""
+
+
+class UnreadableFrame(MeshError):
+    """The image {name} cannot be read: {reason}. Render or copy it again."""
+
+
+class UnusableSound(MeshError):
+    """The sound file {path} cannot be used: {reason}. Choose another file with --sound."""
+
+    exit_code = ExitCode.USAGE
+
+
+class WrongSoundLength(MeshError):
+    """The sound in {path} lasts {sound:.3f} s, but {frames} frames at {rate:.5g} fps last {movie:.3f} s. Export the sound
+    for the same frames, or check --fps and --frames."""
+
+    exit_code = ExitCode.USAGE
+
+
+class EncodingFailed(MeshError):
+    """The movie could not be encoded: {reason}. Check that the disk has free space, or try another --preset."""
+
+
+class SegmentsMismatch(MeshError):
+    """The movie's segments cannot be joined: {reason}. Install the same version of PyAV on all nodes, and encode the movie
+    again."""
+
+
+class UnreadableMovie(MeshError):
+    """The movie {path} cannot be read: {reason}. Encode it again."""

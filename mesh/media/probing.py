@@ -1,0 +1,45 @@
+"""Opens media files, and describes movies."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+
+import av
+from av.container import InputContainer
+
+from mesh.media.errors import UnreadableMovie
+
+_FORMATS = "wav,w64,aiff,caf,flac,mp3,aac,ac3,eac3,ogg,mov,matroska,avi,mxf,mpeg,mpegts"
+"""FFmpeg also reads playlists, which could name other files or addresses. Those formats are not listed."""
+
+
+@dataclass(frozen=True, slots=True)
+class MovieInfo:
+    codec: str
+    width: int
+    height: int
+    frames: int
+    rate: Fraction | None
+    has_sound: bool
+
+
+def open_media(path: Path) -> InputContainer:
+    """Open a sound or movie file for reading. Raises av.FFmpegError."""
+    options = {"format_whitelist": _FORMATS, "protocol_whitelist": "file"}
+    return av.open(str(path.absolute()), container_options=options, metadata_errors="replace")
+
+
+def probe(path: Path) -> MovieInfo:
+    """Describe a movie. Its frames are counted without decoding them."""
+    try:
+        with open_media(path) as file:
+            if not file.streams.video:
+                raise UnreadableMovie(path=path, reason="it has no video track")
+            video = file.streams.video[0]
+            frames = sum(1 for packet in file.demux(video) if packet.size)
+            codec, has_sound = video.codec_context.codec.canonical_name, bool(file.streams.audio)
+            return MovieInfo(codec, video.width, video.height, frames, video.guessed_rate, has_sound)
+    except av.FFmpegError as error:
+        raise UnreadableMovie(path=path, reason=error.strerror) from error

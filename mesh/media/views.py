@@ -1,0 +1,55 @@
+"""Converts linear light to display colours.
+
+A renderer can bake any view transform into a lookup table. The table is an RGB image that holds a cube of 65 points a side:
+the pixel in row `blue` and column `65 * green + red` is the display colour of that point. Point i of an axis stands for
+the light 2^(i/4 - 10) - 2^-10 after exposure, so the points are a quarter of a stop apart and reach from 0 to 64.
+"""
+
+from __future__ import annotations
+
+from itertools import product
+
+import numpy as np
+from numpy.typing import NDArray
+
+from mesh.media.settings import ViewTransform
+from mesh.model.look import View
+from mesh.render.views import exposed, strips, to_display
+
+Floats = NDArray[np.float32]
+
+TABLE_POINTS = 65
+_POINTS_PER_STOP = 4
+_DARKEST_STOP = -10
+
+
+def display_colors(linear: Floats, view: ViewTransform, table: Floats | None) -> Floats:
+    """Convert pixels of the shape (height, width, 3) to values from 0 to 1. `table` has one row for each point."""
+    if table is None and view.view is not View.STANDARD:
+        return to_display(linear, view.view, view.exposure).astype(np.float32) / np.float32(255)
+    shown = np.empty(linear.shape, np.float32)
+    for part, out in zip(strips(linear), strips(shown), strict=True):
+        light = exposed(part, view.exposure).astype(np.float32)
+        out[:] = _srgb(light) if table is None else _look_up(light, table)
+    return shown
+
+
+def _srgb(light: Floats) -> Floats:
+    light = np.minimum(light, 1)
+    return np.where(light <= 0.0031308, light * 12.92, 1.055 * light ** (1 / 2.4) - 0.055)
+
+
+def _look_up(light: Floats, table: Floats) -> Floats:
+    """Interpolate between the eight nearest points."""
+    position = (np.log2(light + 2.0**_DARKEST_STOP) - _DARKEST_STOP) * _POINTS_PER_STOP
+    position = np.clip(position, 0, TABLE_POINTS - 1.001)
+    below = np.floor(position)
+    weights = (1 - (position - below), position - below)
+    strides = np.array([1, TABLE_POINTS, TABLE_POINTS**2])
+    first = (below.astype(np.intp) * strides).sum(axis=-1)
+    shown = np.zeros_like(light)
+    for red, green, blue in product((0, 1), repeat=3):
+        weight = weights[red][..., 0] * weights[green][..., 1] * weights[blue][..., 2]
+        corner = first + (strides * (red, green, blue)).sum()
+        shown += table.take(corner, axis=0) * weight[..., None]
+    return shown
