@@ -9,6 +9,7 @@ from mesh.control.missing.bodies import Source
 from mesh.control.terms import JobTerms
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId
+from mesh.model.inputs import Inputs
 from mesh.model.legacy import RenderSettings
 from mesh.model.manifest import Manifest
 from mesh.model.rerenders import Rerender
@@ -58,6 +59,8 @@ class SubmitRequest:
     """The `scene` that an upload returned. If it is given, `files` is ignored."""
     source: Source | None = None
     """Set if the files were read on the node's machine and include a file map."""
+    inputs: Inputs | None = None
+    """The results of another job that this one processes. `frames` must then be `inputs.units`."""
 
 
 @dataclass(frozen=True, slots=True)

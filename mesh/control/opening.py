@@ -15,11 +15,12 @@ from mesh.engines.options import unpack
 from mesh.engines.registry import engines
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
-from mesh.model.ids import Digest, JobId
+from mesh.model.ids import Digest, JobId, short
+from mesh.model.inputs import Inputs
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.traits import Picture
-from mesh.node.errors import SceneNotKept, TooMuchSubmitted
+from mesh.node.errors import SceneNotKept, TooMuchSubmitted, UnknownJob
 from mesh.node.runtime import Node
 from mesh.scenes.folder import NotOfScene
 from mesh.sched import events as sched
@@ -50,6 +51,8 @@ class Opening:
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         node = self._node
         policy = self.check(request)
+        if request.inputs is not None:
+            self._check_inputs(request, request.inputs)
         scene_root = request.scene
         if scene_root is None:
             entries = tuple(TreeEntry(file.path, file.blob, file.size) for file in request.files)
@@ -79,6 +82,7 @@ class Opening:
             options=request.options,
             traits=request.traits,
             needs=request.needs,
+            inputs=request.inputs,
         )
         many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
         manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
@@ -96,6 +100,27 @@ class Opening:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
         await node.disk.records_written()
         return job
+
+    def _check_inputs(self, request: SubmitRequest, inputs: Inputs) -> None:
+        """Raises UnknownJob, BadTerms."""
+        source = self._node.core.scheduler.views.job(inputs.job)
+        if source is None:
+            raise UnknownJob(text=short(inputs.job))
+        name, picture = source.manifest.name, request.picture
+        if inputs.picture != source.manifest.picture or any(
+            one not in source.manifest.frames for one in inputs.frames
+        ):
+            raise BadTerms(reason=f"its inputs must have the picture of {name}, and only frames of that job")
+        if (
+            request.frames != tuple(inputs.units)
+            or picture.positions > 1
+            or request.traits.tolerance is not None
+        ):
+            raise BadTerms(
+                reason="it must have one uncut frame for each group of its inputs, and no tolerance"
+            )
+        if source.policy.site not in ("", request.terms.site):
+            raise BadTerms(reason=f"it must stay at the site {source.policy.site}, like {name}")
 
 
 def _options(request: SubmitRequest) -> object:

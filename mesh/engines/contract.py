@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 from mesh.errors import BadFrameSet, MeshError
 from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
+from mesh.model.look import Look
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
@@ -31,10 +32,10 @@ if TYPE_CHECKING:  # brings numpy
     from mesh.engines.protocol import Story
     from mesh.render.pixels import Payload
 
-CONTRACT_VERSION = 1
+CONTRACT_VERSION = 2
 """The version of this contract. It rises when engines get something new to rely on, and older engines keep working.
 
-Version 1 is the contract of release 03456bd.
+Version 1 is the contract of release 03456bd. Version 2 adds jobs with inputs (`Session.process`).
 """
 
 Options = TypeVar("Options")
@@ -182,6 +183,25 @@ class Files:
     """What the renderer printed for this frame. The end of it is kept with the result, for `mesh logs`."""
 
 
+class InputFrame(Protocol):
+    """A finished frame of the job whose results this job reads. Its methods write a temporary file, which you delete.
+    They raise MeshError if the frame is damaged.
+    """
+
+    @property
+    def frame(self) -> int: ...
+
+    def file(self, name: str) -> Path:
+        """Extracts one of the frame's files, named as in `File.name`."""
+        ...
+
+    def image(self, look: Look = ..., extension: str = ".png") -> Path:
+        """Extracts the frame's first file. If the source's results are pixels, writes them as `.exr`, or as `.png`
+        with this `look`.
+        """
+        ...
+
+
 class Control(Protocol):
     """Reports on a running unit and limits it. Every method may be called from any thread."""
 
@@ -236,6 +256,10 @@ class Session(ABC):
         """
         raise NotImplementedError
 
+    def process(self, unit: Unit, inputs: Sequence[InputFrame], control: Control) -> Files:  # noqa: ARG002 - most read none
+        """Makes a unit from frames of another job. It is called instead of `render` if the job has `Manifest.inputs`."""
+        raise FailedHere(reason="this engine cannot read the results of another job")
+
     def turn_to(self, scene: Scene[Any]) -> None:
         """Switches to a later job of the same `Traits.series`, keeping whatever is certain to be unchanged.
 
@@ -286,6 +310,8 @@ class Engine(ABC, Generic[Options]):
     """Its results are finished files, so their look cannot be chosen when they are collected."""
     comes_along: ClassVar[bool] = False
     """It is bundled with mesh, and is the default if the user names neither a scene nor an engine."""
+    internal: ClassVar[bool] = False
+    """Its jobs are submitted by a command of their own, such as `mesh encode`, so `mesh submit` does not offer it."""
     runs_programs: ClassVar[bool] = True
     """False only if its scenes are pure data. An engine that runs programs is disabled on machines without a sandbox,
     unless their owner allows it.

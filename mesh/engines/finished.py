@@ -144,7 +144,7 @@ def unpack(
                 ready[target] = payload.with_name(f"{payload.name}-{number}{target.suffix}")
                 source.seek(file.start)
                 with ready[target].open("wb") as copy:
-                    _copy(source, copy, file.size)
+                    copy_bytes(source, copy, file.size)
                     system_files.sync_file(copy)
     if not {folder for file in files for folder in file.parents}.isdisjoint(files):
         raise BadFiles(reason="a file and a folder have the same name")
@@ -162,7 +162,8 @@ def _check_place(target: Path) -> None:
         raise BadFiles(reason=f"{target} uses a file as a folder, or a folder as a file")
 
 
-def _copy(source: BinaryIO, target: BinaryIO, size: int) -> None:
+def copy_bytes(source: BinaryIO, target: BinaryIO, size: int) -> None:
+    """Copy the next `size` bytes of a payload. Raises BadFiles if it ends early."""
     while size > 0:
         chunk = _read(source, min(size, 1 << 20))
         target.write(chunk)

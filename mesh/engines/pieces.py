@@ -34,6 +34,17 @@ def finish(session: Session, picture: Picture, unit: Unit, files: Iterable[str],
     return session.finish(unit.frame, pieces, control)
 
 
+def pixels_of(payload: Path, picture: Picture, frame: int) -> Payload:
+    """Decode a piece of a frame. Raises BadPixels if it is not one, before allocating the memory that it claims to need."""
+    from mesh.render.pixels import BadPixels, decode, unfold
+
+    data = payload.read_bytes()
+    head, _ = unfold(data)
+    if (head.unit.frame, head.grid, head.planes) != (frame, picture.grid, picture.planes):
+        raise BadPixels(reason=f"they do not belong to frame {frame} of their job")
+    return decode(data)
+
+
 def _read(file: str, picture: Picture, frame: int, control: Control) -> Payload | None:
     from mesh.render.pixels import BadPixels, unfold
 

@@ -14,6 +14,7 @@ from pathlib import Path
 from mesh.engines.complete import is_complete
 from mesh.engines.finished import BadFiles, FileInTheWay, unpack
 from mesh.engines.memory import FrameTooLarge
+from mesh.engines.pieces import pixels_of
 from mesh.engines.protocol import (
     CheckLook,
     Existing,
@@ -27,7 +28,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.model.look import Look, Metering
 from mesh.render import ocio, output
 from mesh.render.denoise import denoised
-from mesh.render.pixels import BadPixels, Payload, decode, unfold
+from mesh.render.pixels import BadPixels
 from mesh.render.preview import write_preview
 from mesh.render.views import middle_grey
 from mesh.system import resources
@@ -66,7 +67,8 @@ def _write_frame(request: WriteFrame) -> Written:
     if request.picture.files:
         return _write_files(request, payloads)
     scratch = payloads[0].parent if payloads else None
-    assembled = output.assemble((_pixels(payload, request) for payload in payloads), scratch)
+    pieces = (pixels_of(payload, request.picture, request.frame) for payload in payloads)
+    assembled = output.assemble(pieces, scratch)
     kept = tuple(
         file for file in request.files if request.existing is Existing.SKIP and is_complete(Path(file))
     )
@@ -86,15 +88,6 @@ def _look_for(frame: output.Frame, look: Look) -> Look:
         return look
     color = denoised(frame.pixels, frame.planes) if look.denoise else frame.pixels[:, :, :3]
     return replace(look, exposure=look.exposure + (middle_grey(color) or 0.0))
-
-
-def _pixels(payload: Path, request: WriteFrame) -> Payload:
-    """Raises BadPixels before any room is made for what it claims to be."""
-    data, picture = payload.read_bytes(), request.picture
-    head, _ = unfold(data)
-    if (head.unit.frame, head.grid, head.planes) != (request.frame, picture.grid, picture.planes):
-        raise BadPixels(reason=f"they do not belong to frame {request.frame} of their job")
-    return decode(data)
 
 
 def _write_files(request: WriteFrame, payloads: list[Path]) -> Written:

@@ -45,6 +45,8 @@ class Feature(IntEnum):
     """The node replicates alerts and history (`mesh/journal`), and answers `mesh doctor`. No job needs this."""
     MANY_FILES = 1 << 10
     """The node reads scenes of more than 100,000 files."""
+    INPUTS = 1 << 11
+    """The node schedules and runs jobs whose inputs are the results of another job (docs/design/inputs.md)."""
 
 
 SUPPORTED: int = sum(Feature)

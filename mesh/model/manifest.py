@@ -12,9 +12,10 @@ from typing import Annotated, ClassVar
 
 from mesh.model.bounds import AtMost, Time
 from mesh.model.extensible import Extensible, added
-from mesh.model.features import Features
+from mesh.model.features import Feature, Features
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest
+from mesh.model.inputs import Inputs
 from mesh.model.legacy import (
     EngineName,  # noqa: F401 - public in b57ee70
     RenderSettings,  # noqa: F401 - public in b57ee70
@@ -57,6 +58,8 @@ class Manifest(Extensible):
     """What the build must have to offer on a node that takes part, such as `cuda`."""
     features: Features = added(0)
     """The features that the job uses in its manifest, options or policy. Only nodes that have them all take part."""
+    inputs: Inputs | None = added(None, Feature.INPUTS)
+    """The results of another job that this one processes."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "frames", FrameSet.of(self.frames))

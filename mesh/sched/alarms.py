@@ -81,8 +81,8 @@ class Alarms:
                 self._components.copies.look_for_late(job)
             case (Alarm.PUBLISH, _):
                 self._components.copies.publish_restored(job)
-            case (Alarm.SCENE, _) | (Alarm.DURABLE, _):
-                pass  # settling looks after both
+            case (Alarm.SCENE, _) | (Alarm.DURABLE, _) | (Alarm.INPUTS, _):
+                pass  # settling handles these
             case (Alarm.RETAIN, _):
                 self._components.lifecycle.retain(job)
             case _:

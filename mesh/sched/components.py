@@ -14,8 +14,10 @@ from mesh.sched.running.failing import Failing
 from mesh.sched.running.gathering import Gathering
 from mesh.sched.running.runner import Runner
 from mesh.sched.running.slots import Slots
+from mesh.sched.sources import Sources
 from mesh.sched.state.core import Core
 from mesh.sched.stealing.adoption import Adoption
+from mesh.sched.stealing.dispatch import InputDispatch
 from mesh.sched.stealing.last_steps import LastSteps
 from mesh.sched.stealing.requests import Requests
 from mesh.sched.stealing.rescue import Rescue
@@ -56,6 +58,8 @@ class Components:
         self.runner = Runner(core, self.slots, self.failing, self.ranking, self.copies.on_stored)
         self.recorder.listener = Consequences(core, self.copies, self.availability, self.audits, self.runner)
         self.gathering = Gathering(core)
+        self.sources = Sources(core, self.recorder, self.replication, self.dissemination, self.availability)
+        self.dispatch = InputDispatch(core, self.recorder, self.ranking, self.gathering, self.sources.want)
         self.last_steps = LastSteps(core, self.gathering)
         self.speculation = Speculation(core, self.recorder, self.work_hints)
         self.adoption = Adoption(core)
@@ -70,6 +74,7 @@ class Components:
             self.replication,
             self.audits,
             self.availability,
+            self.sources,
         )
         self.imports = Imports(core, self.recorder, self.dissemination, self.replication, rights)
         migration = Migration(core, self.recorder, rights)

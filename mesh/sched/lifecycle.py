@@ -14,6 +14,7 @@ from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.notifications import JobChanged, JobDropped, JobFinished
 from mesh.sched.running.runner import Runner
+from mesh.sched.sources import Sources
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.constraints import obstacle
 from mesh.sched.state.core import Core
@@ -37,6 +38,8 @@ _UNDELIVERED_SECONDS = 30 * 86_400.0
 """How long a finished job is kept for a submitter that has not written its frames yet."""
 _HEARING_SECONDS = 30.0
 """After a start or a sleep nothing is forgotten for so long, for others may know that a job goes on again."""
+_NEEDED_SECONDS = 60.0
+"""How often an expired job is checked while another job still reads its results."""
 _WITNESSES = 2
 """So many must have forgotten a job, where there are more than one, for it to have been over."""
 
@@ -50,8 +53,10 @@ class Lifecycle:
         replication: Replication,
         audits: Audits,
         availability: Availability,
+        sources: Sources,
     ) -> None:
         self._core = core
+        self._sources = sources
         self._availability = availability
         self._runner = runner
         self._copies = copies
@@ -127,6 +132,8 @@ class Lifecycle:
         hearing = core.woke_at + _HEARING_SECONDS - core.now if core.knows_others else 0.0
         if job.end.state is EndState.COMPLETE and job.delivered().summary().state in UNDER_WAY:
             hearing = max(hearing, _UNDELIVERED_SECONDS - since)
+        if self._sources.is_needed(job):
+            hearing = max(hearing, _NEEDED_SECONDS)
         return max(core.config.retain_seconds - since, hearing)
 
     def on_forgotten(self, job: Job, by: NodeId) -> None:
@@ -146,6 +153,7 @@ class Lifecycle:
         self._runner.stop_all(job, keep=False)
         self._copies.drop_job(job)
         self._audits.drop(job)
+        self._sources.forget(job)
         del core.jobs[job.id]
         core.allowance.free(job)
         core.touched.pop(job.id, None)

@@ -41,6 +41,7 @@ class Settling:
 
     def _settle_job(self, job: Job) -> None:
         core = self._core
+        self._components.sources.update(job)
         self._components.ranking.note_change(job)
         self._components.lifecycle.update(job)
         self._components.replication.take_role(job)
@@ -53,6 +54,7 @@ class Settling:
         self._components.runner.prune(job)
         self._components.runner.release_last_steps(job)
         self._components.last_steps.see_to(job)
+        self._components.dispatch.assign(job)
         self._components.replication.count_workers(job)
         self._components.scenes.want(job)
         self._components.scenes.make_durable(job)

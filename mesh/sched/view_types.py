@@ -161,6 +161,8 @@ class WaitView:
     """It is another node's job, and nobody was heard since this one started or slept."""
     held: tuple[NodeId, ...] = ()
     """The nodes that `obstacles` counts as HELD."""
+    source: JobId | None = None
+    """The unfinished job whose results this one reads."""
 
     @property
     def on_others(self) -> bool:

@@ -9,7 +9,7 @@ from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.rerenders import Rerender
 from mesh.sched.fairness.queue import Queue
-from mesh.sched.fairness.ranking import waits_for
+from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_views import frame_views
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
@@ -253,7 +253,9 @@ class Views:
     def change_mark(self, job_id: JobId) -> object:
         """A value that changes whenever the job's ledger, edits or end do. It is cheap, and None for an unknown job."""
         job = self._core.jobs.get(job_id)
-        return job and (job.logs.count, job.edits.brief(), job.end.state, job.stored.absence is None)
+        if job is None:
+            return None
+        return job.logs.count, job.edits.brief(), job.inherited, job.end.state, job.stored.absence is None
 
     def ledger_sum(self, job_id: JobId) -> tuple[int, int]:
         """(entries, checksum): equal where two nodes have the same ledger."""
@@ -374,7 +376,8 @@ class Views:
             and not any(map(core.alive, holders))
         )
         after, limited = waits_for(core, job), not job.open_work()
-        free = not (job.paused or after or kept_out or lost or limited)
+        inputs = job.manifest.inputs
+        free = not (job.paused or after or kept_out or lost or limited or inputs)
         return WaitView(
             after=after,
             obstacles=tuple(kept_out.items()),
@@ -385,6 +388,7 @@ class Views:
             held=tuple(one.node for one in nodes if obstacle(job, one) is Obstacle.HELD)
             if Obstacle.HELD in kept_out
             else (),
+            source=inputs.job if inputs and not is_done(core, inputs.job) else None,
             behind=self._before(job) if free else QueueView(),
         )
 

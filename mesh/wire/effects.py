@@ -277,6 +277,8 @@ class Render:
     """Who has signed the job."""
     pieces: tuple[Digest, ...] = ()
     """Where the unit is a frame's last step alone: the pixels that it is made of, in order. They were fetched here."""
+    piece_frames: tuple[int, ...] = ()
+    """For a job with inputs, `pieces` are results of its source, and these are their frames."""
 
 
 @dataclass(frozen=True, slots=True)

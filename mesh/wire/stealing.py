@@ -8,6 +8,7 @@ from typing import Annotated
 from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
+from mesh.model.frames import MAX_FRAME, MIN_FRAME
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.traits import MAX_PIECES
 from mesh.wire.base import Message
@@ -95,12 +96,16 @@ class Piece:
 
     pixels: Digest
     holders: Annotated[tuple[NodeId, ...], AtMost(4)]
+    frame: Annotated[int, Range(MIN_FRAME, MAX_FRAME)] = added(0, Feature.INPUTS)
+    """For a job with inputs: the source frame that this result belongs to."""
 
 
 @dataclass(frozen=True, slots=True)
 class FinishFrame(Message):
     """From a keeper of the ledger: all buckets of a frame are rendered, and the receiver is to do its last step, at
-    `position`. It sends WorkReturned where it cannot; else its claims say that it has it."""
+    `position`. It sends WorkReturned where it cannot; else its claims say that it has it.
+
+    For a job with inputs, `position` is a whole unit and `pieces` are the results that it reads."""
 
     job: JobId
     position: Annotated[int, Range(0, 2**56 - 1)]

@@ -12,6 +12,7 @@ from tools.sim import (
     farm_links,
     farm_shares,
     farm_work,
+    input_scenarios,
     revision_scenarios,
 )
 from tools.sim.farm_storm import last_steps, long_buckets, storm
@@ -27,6 +28,7 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     **farm_links.STORIES,
     **farm_shares.STORIES,
     **revision_scenarios.STORIES,
+    **input_scenarios.STORIES,
     "farm-storm": (6, storm),
     "farm-long-buckets": (5, long_buckets),
     "farm-last-steps": (5, last_steps),

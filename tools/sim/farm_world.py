@@ -212,7 +212,7 @@ class FarmWorld:
     def _render(self, simulation: Simulation, host: Host, effect: Render) -> None:
         here = self.disk(host).blobs
         assert effect.manifest.scene_root in here, f"{host.place.index} was to render without the scene"
-        alone = self._finishes(effect.manifest, effect.unit.start)
+        alone = self._finishes(effect.manifest, effect.unit.start) or effect.manifest.inputs is not None
         assert bool(effect.pieces) == alone, "a last step without pieces, or pieces for something else"
         engine = self._engine(host)
         engine[effect.attempt] = rendering = Rendering(effect, effect.unit.stop, simulation.now)

@@ -38,6 +38,7 @@ def successor_request(
         traits=renderer.traits(options),
         needs=old.needs,
         terms=terms,
+        inputs=old.inputs,
     )
 
 

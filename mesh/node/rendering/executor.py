@@ -25,6 +25,7 @@ from mesh.engines.events import (
 )
 from mesh.engines.host import STOP_SECONDS
 from mesh.engines.hosts import EngineHosts
+from mesh.engines.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.series import scene_folder
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
@@ -198,15 +199,19 @@ class RenderExecutor:
             self.host.shorten(effect.attempt, running.limit)
 
     async def _pieces(self, effect: Render, running: _Running) -> Sequence[Path]:
-        """Write the inputs of a post-processing step to files.
+        """Write the inputs of a post-processing step, or the source results that a unit reads, to files.
 
         An invalid input is left out, and the renderer renders that part again. If an input is lost or the
         disk is full, the attempt fails so that the step is rescheduled.
         """
-        most = effect.manifest.picture.payload_bytes
+        source, most = effect.manifest.inputs, effect.manifest.picture.payload_bytes
+        if source is not None:
+            most = MAX_INPUT_BYTES if source.picture.files else source.picture.payload_bytes
         inputs: list[Path] = []
         for number, pixels in enumerate(effect.pieces):
             file = self._pixels / f"{effect.attempt}-{number}.piece"
+            if source is not None:
+                file = file.with_name(input_name(effect.attempt, number, effect.piece_frames[number]))
             inputs.append(file)
             try:
                 await self._disk.get_file(pixels, file, most)

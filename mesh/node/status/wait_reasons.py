@@ -110,9 +110,21 @@ class WaitReasons:
             )
         if waits.scene:
             return f"no online node has its scene; bring back {self.node_name(view.submitter)}, which submitted it"
+        if waits.source is not None and not view.activities:
+            return self._source(waits.source)
         if waits.behind != QueueView():
             return self._behind(view, waits.behind)
         return self._off_hours(view) if view.state is JobState.WAITING else ""
+
+    def _source(self, job: JobId) -> str:
+        """Explain that the job's inputs do not exist yet."""
+        source = self.job(job)
+        if source is None:
+            return f"it needs the frames of job {short(job)}, which this node does not know"
+        needs = f"it needs the frames of {source.manifest.name} ({short(job)})"
+        if source.state is JobState.FAILED:
+            return f"{needs}, some of which failed; try those again with: {self.command(source, 'retry')}"
+        return needs
 
     def _held(self, nodes: tuple[NodeId, ...]) -> str:
         """Explain that every node that could render the job is on hold."""

@@ -31,10 +31,10 @@ def waits_for(core: Core, job: Job) -> tuple[JobId, ...]:
     it, so one that is cancelled or has failed frames is waited for until people say what they want. One that was
     forgotten here is waited for no more; one never heard of may come."""
     others = dependencies(core, job)
-    return tuple(other for other in others if other not in core.dropped and not _done(core, other))
+    return tuple(other for other in others if other not in core.dropped and not is_done(core, other))
 
 
-def _done(core: Core, job_id: JobId) -> bool:
+def is_done(core: Core, job_id: JobId) -> bool:
     job = core.jobs.get(job_id)
     return job is not None and (job.end.forgotten or job.state(core.follows(job)) is JobState.DONE)
 
@@ -46,6 +46,7 @@ class Ranking:
         self._key: Hashable = None
         self._mine: JobId | None = None
         self._ranking: list[Job] = []
+        self._with_inputs: list[Job] = []
         self._candidates: set[JobId] = set()
         """Those that the ranking was made of."""
         self._made_for: Hashable = None
@@ -63,10 +64,20 @@ class Ranking:
         if key != self._made_for or core.now >= self._good_until:
             candidates = [job for job in core.jobs.values() if not job.ended and not job.paused]
             self._candidates = {job.id for job in candidates}
-            self._ranking = self._rank(candidates)
+            self._with_inputs = [job for job in candidates if job.layout.has_inputs]
+            self._ranking = self._rank([job for job in candidates if not job.layout.has_inputs])
             self._made_for = key
             self._good_until = core.now + max(0, len(core.jobs) - _FEW) * _REUSED_SECONDS
         return self._ranking
+
+    def with_inputs(self) -> list[Job]:
+        """Return the open jobs that have inputs. `ranked` leaves them out, because a keeper assigns their units."""
+        self.ranked()
+        return self._with_inputs
+
+    def allows(self, job: Job, node: NodeId) -> bool:
+        """Return whether the quota of the job's user lets a node work on it."""
+        return self._quotas.allows(job, node)
 
     def _rank(self, jobs: list[Job]) -> list[Job]:
         jobs = [job for job in jobs if self.may_start(job)]

@@ -21,12 +21,14 @@ from mesh.sched.ledger.order import Order
 
 
 class Layout:
-    __slots__ = ("_frames", "_order", "buckets", "has_last_step", "total")
+    __slots__ = ("_frames", "_order", "buckets", "has_inputs", "has_last_step", "total")
 
     def __init__(self, manifest: Manifest, order: FrameOrder) -> None:
-        self.buckets = manifest.picture.positions
+        self.has_inputs = manifest.inputs is not None
+        """Each frame is one position that reads results of another job. It is assigned like a last step, and never owned."""
+        self.buckets = 1 if self.has_inputs else manifest.picture.positions
         """Of one frame, its last step among them."""
-        self.has_last_step = manifest.picture.has_last_step
+        self.has_last_step = manifest.picture.has_last_step and not self.has_inputs
         """Frames have one."""
         self._frames = FrameSet.of(manifest.frames)
         forward = order is FrameOrder.FORWARD or not self._frames
@@ -90,6 +92,10 @@ class Layout:
     def is_last_step(self, position: int) -> bool:
         return self.has_last_step and position % self.buckets == self.buckets - 1
 
+    def is_gathered(self, position: int) -> bool:
+        """Return whether the work at this position needs results that are fetched first."""
+        return self.has_inputs or self.is_last_step(position)
+
     def covered_by(self, start: int, stop: int) -> Interval:
         """What is done once this run has a result: the run itself, or the whole frame where its last step is in it."""
         return self.bounds(start // self.buckets) if self.is_last_step(stop - 1) else (start, stop)
@@ -100,6 +106,8 @@ class Layout:
 
     def loose_last_steps(self, spans: Iterable[Interval]) -> IntervalSet:
         """Last steps in `spans` that are there without all buckets of their frames. Spans are disjoint and do not touch."""
+        if self.has_inputs:
+            return IntervalSet(spans)
         if not self.has_last_step:
             return IntervalSet()
         ends = ((start, self.frame_end(start)) for start, stop in spans if self.frame_end(start) <= stop)

@@ -35,7 +35,7 @@ class Gathering:
         if (
             job.ended
             or not core.i_can_render(job)
-            or not job.layout.is_last_step(position)
+            or not job.layout.is_gathered(position)
             or position not in job.facts.missing
             or len(job.work.last_steps) >= _MOST
             or not pieces
@@ -43,6 +43,8 @@ class Gathering:
             return False
         pixels = tuple(piece.pixels for piece in pieces)
         step = LastStep(pixels, set(pixels), teller, core.now + _KEPT_SECONDS)
+        if job.layout.has_inputs:
+            step.frames = tuple(piece.frame for piece in pieces)
         job.work.gather(position, step)
         for piece in pieces:
             self._awaited.setdefault(piece.pixels, {})[job.id, position] = None

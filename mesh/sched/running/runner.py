@@ -103,7 +103,7 @@ class Runner:
         core = self._core
         ranked = self._ranking.ranked()
         kept_until = 0.0
-        for job in ranked:
+        for job in (*self._ranking.with_inputs(), *ranked):
             if job.work.last_steps and self.ready(job):
                 last_step = job.work.gathered()
                 if last_step is not None:
@@ -176,9 +176,9 @@ class Runner:
         self._slots.take(run)
         job.replica.worked(core.now)
         unit = job.layout.unit(*span)
-        core.out.append(
-            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, self._pieces(job, run))
-        )
+        step = job.work.last_steps.get(run.start)
+        pieces = ((), ()) if step is None else (step.pieces, step.frames)
+        core.out.append(Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces))
         core.notify(UnitStarted(job.id, unit))
         core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)
         core.claims_changed(job)
@@ -201,7 +201,7 @@ class Runner:
             span = (run.start, run.stop)
             if (
                 run.start < run.stop
-                and not job.layout.is_last_step(run.start)  # of pieces that nobody remembers
+                and not job.layout.is_gathered(run.start)  # of pieces that nobody remembers
                 and job.facts.missing.covers(*span)
                 and not job.work.claimed().within(*span)
             ):

@@ -61,6 +61,8 @@ class Alarm(StrEnum):
     """Fetch the scene again."""
     DURABLE = "durable"
     """Ask others again to keep the scene."""
+    INPUTS = "inputs"
+    """Assign the units whose inputs have become available."""
     RETAIN = "retain"
     """The job is over for so long that it may be forgotten."""
 

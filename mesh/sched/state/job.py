@@ -8,6 +8,7 @@ from mesh.model.frames import few_ranges
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.rerenders import Rerender
 from mesh.model.status import JobState
 from mesh.sched.ledger.delivery import DeliveredFrames, is_settled
 from mesh.sched.ledger.edits import Edits
@@ -43,6 +44,8 @@ class Job:
     logs: Logs = field(default_factory=Logs)
     limit: tuple[str, IntervalSet] | None = None
     """What LIMIT says, and the positions it means."""
+    inherited: tuple[Rerender, ...] = ()
+    """For a job with inputs: the rerender requests of its source, translated to its own frames."""
     work: Work = field(default_factory=Work)
     barred: Barred = field(default_factory=Barred)
     replica: Replica = field(default_factory=Replica)

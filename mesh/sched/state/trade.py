@@ -29,6 +29,17 @@ class Debounced:
 
 
 @dataclass(slots=True)
+class Assigned:
+    """A unit of a job with inputs that was sent to a node."""
+
+    node: NodeId
+    at: float
+    is_second: bool = False
+    """Another node got it before, and has not started it."""
+    has_started: bool = False
+
+
+@dataclass(slots=True)
 class Trade:
     """Written by `stealing`."""
 
@@ -48,6 +59,11 @@ class Trade:
     """Others have nothing to give of it; not asked for again before, unless there is nothing else to do."""
     orphans: Debounced = field(default_factory=Debounced)
     clashes: Debounced = field(default_factory=Debounced)
+    assigned: dict[int, Assigned] = field(default_factory=dict)
+    """By position. This and the next two fields are used by the keeper that assigns units with inputs (`dispatch.py`)."""
+    resting: dict[NodeId, float] = field(default_factory=dict)
+    """Nodes that dropped a unit, and when each may get another."""
+    next_round: float = 0.0
 
     def begun_twice(self) -> IntervalSet:
         """What this node has started although a slow one is at it."""
@@ -61,3 +77,4 @@ class Trade:
         """The job has ended: nothing is expected of thieves, or of those who have work."""
         self.granted_to.clear()
         self.speculative.clear()
+        self.assigned.clear()

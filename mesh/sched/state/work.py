@@ -96,6 +96,8 @@ class LastStep:
     """Who is told where it cannot be done."""
     until: float
     """So long a slot is kept free for it while they come."""
+    frames: tuple[int, ...] = ()
+    """For a job with inputs: the source frame of each piece."""
 
 
 class Work:

@@ -23,7 +23,7 @@ from mesh.sched.state.estimates import seconds_left, under_way
 from mesh.sched.state.job import Job
 from mesh.wire.stealing import FinishFrame, Piece, WorkReturned
 
-_BYTES_A_SECOND = 1e8
+BYTES_A_SECOND = 1e8
 """At which pieces are supposed to come from other nodes."""
 _USUAL_SECONDS = 1.0
 """What a last step is supposed to take while none was done."""
@@ -152,19 +152,19 @@ class LastSteps:
         """Seconds until `node` would have done it: it goes on with what it renders while the pieces come."""
         step = job.facts.effort.last_step or _USUAL_SECONDS
         others = sum(told.node == node for told in self._told[job.id].values())
-        fetching = sum(piece.size for piece in pieces if node not in piece.holders) / _BYTES_A_SECOND
-        return max(fetching, self._busy_for(node)) + (1 + others) * step
+        fetching = sum(piece.size for piece in pieces if node not in piece.holders) / BYTES_A_SECOND
+        return max(fetching, busy_for(self._core, node)) + (1 + others) * step
 
-    def _busy_for(self, node: NodeId) -> float:
-        """Seconds until it has rendered what it is at, of any job, as far as known here."""
-        core = self._core
-        left = [0.0]
-        for job in core.jobs.values():
-            if node == core.me:
-                left += [seconds_left(job, run, node, core.now) for run in job.work.runs.values()]
-            elif node in job.replica.claims:
-                left += [seconds for _, seconds in under_way(job, job.replica.claims[node], core.now)]
-        return max(left)
+
+def busy_for(core: Core, node: NodeId) -> float:
+    """Return the seconds until a node has finished its current units of any job, as far as this node knows."""
+    left = [0.0]
+    for job in core.jobs.values():
+        if node == core.me:
+            left += [seconds_left(job, run, node, core.now) for run in job.work.runs.values()]
+        elif node in job.replica.claims:
+            left += [seconds for _, seconds in under_way(job, job.replica.claims[node], core.now)]
+    return max(left)
 
 
 def _is_of_this_epoch(job: Job, told: FinishFrame) -> bool:

@@ -85,7 +85,7 @@ class Thief:
 
     def expect_part(self, job: Job) -> None:
         """Where the job is being dealt out, this node will ask for its part."""
-        if job.tree.parent is not None:
+        if job.tree.parent is not None and not job.layout.has_inputs:
             self._parts_due[job.id] = None
 
     def look_again(self) -> None:

@@ -15,11 +15,11 @@ from typing import Protocol
 
 from mesh.model.extensible import features_of
 from mesh.model.ids import Boot, Digest, JobId, NodeId
-from mesh.model.rerenders import Rerenders
+from mesh.model.rerenders import Rerender, Rerenders
 from mesh.sched.ledger.facts import Change, Facts
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.logs import MAX_RUN_BYTES, LogName, digests_of, last_of, length_of, read
-from mesh.sched.notifications import EntryRefused, JobKnown, LogContradicted
+from mesh.sched.notifications import EntryRefused, JobChanged, JobKnown, LogContradicted
 from mesh.sched.rights import Rights
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -118,9 +118,17 @@ class Recorder:
             self.listener.edited(job, retry=self._forgive(job))
         return news
 
+    def inherit(self, job: Job, requests: tuple[Rerender, ...]) -> None:
+        """Apply the rerender requests that a job with inputs derives from its source."""
+        if requests != job.inherited:
+            job.inherited = requests
+            self._rerender(job)
+            self._core.touch(job)
+            self._core.notify(JobChanged(job.id))
+
     def _rerender(self, job: Job) -> None:
         before = job.facts.rerenders
-        job.facts.rerender(job.edits.rerenders())
+        job.facts.rerender(Rerenders((*job.edits.rerenders().requests, *job.inherited)))
         job.replica.doubt()
         self.listener.rerendered(job, before)
 

@@ -1,0 +1,56 @@
+"""The inputs of a job that processes the results of another job, such as one that encodes a movie."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from typing import Annotated
+
+from mesh.model.bounds import Range
+from mesh.model.extensible import Extensible
+from mesh.model.frames import FrameSet, are_few, few_ranges, format_frames
+from mesh.model.ids import JobId
+from mesh.model.rerenders import Rerender
+from mesh.model.traits import MAX_PIECES, Picture
+
+
+@dataclass(frozen=True, slots=True)
+class Inputs(Extensible):
+    """Divides frames of a source job into groups. The job that reads them has one frame for each group, numbered from 1.
+    These frames are called units here, because they are never split."""
+
+    job: JobId
+    """The source job."""
+    frames: Sequence[int]
+    """The source frames that are read."""
+    picture: Picture
+    """The format of the source's results, which a renderer needs to decode them."""
+    group: Annotated[int, Range(1, MAX_PIECES)] = 1
+    """How many consecutive source frames one unit reads. The last unit may read fewer."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "frames", FrameSet.of(self.frames))
+
+    @property
+    def units(self) -> range:
+        return range(1, 1 + -(-len(self.frames) // self.group))
+
+    def frames_of(self, unit: int) -> Sequence[int]:
+        """Return the source frames of a unit, or none if there is no such unit."""
+        return self.frames[(unit - 1) * self.group : unit * self.group] if unit > 0 else ()
+
+    def inherited(self, requests: Iterable[Rerender]) -> tuple[Rerender, ...]:
+        """Translate the source's rerender requests into requests for the units that read those frames."""
+        found = ((self._units_of(few_ranges(one.frames)), one.epoch) for one in requests)
+        return tuple(Rerender(units, epoch) for units, epoch in found if units)
+
+    def _units_of(self, ranges: Iterable[range]) -> str:
+        frames, units = FrameSet.of(self.frames), set[int]()
+        for each in ranges:
+            for row in [each] if each.step == 1 else (range(frame, frame + 1) for frame in each):
+                start, stop = frames.before(row.start), frames.before(row.stop)
+                if start < stop:
+                    units.update(range(start // self.group + 1, (stop - 1) // self.group + 2))
+        named = FrameSet.of(units)
+        # A set that is too scattered would be read as empty. Redoing the units in between is harmless.
+        return format_frames(named) if are_few(named.ranges()) else f"{named[0]}-{named[-1]}"

@@ -1,0 +1,124 @@
+"""Keeps a job that has inputs consistent with its source job (docs/design/inputs.md).
+
+Every node derives the job's rerender epochs from those of the source. The job's submitter does the two things that need its
+signature: it cancels the job with its source, and has units done again that were made from invalid results.
+"""
+
+from __future__ import annotations
+
+from mesh.model.frames import few_ranges, format_frames
+from mesh.model.ids import JobId
+from mesh.model.inputs import Inputs
+from mesh.model.rerenders import Rerenders
+from mesh.sched.ledger.edits import rerender_subject
+from mesh.sched.ledger.inputs import invalid_results
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.storage.availability import Availability
+from mesh.sched.sync.dissemination import Dissemination
+from mesh.sched.sync.recorder import Recorder
+from mesh.sched.sync.replication import Replication
+from mesh.wire.jobs import EditName
+from mesh.wire.ledger import is_named
+
+_MAX_UNITS_TEXT = 200
+"""Characters of the frame set in a rerender request that is written here."""
+
+
+class Sources:
+    def __init__(
+        self,
+        core: Core,
+        recorder: Recorder,
+        replication: Replication,
+        dissemination: Dissemination,
+        availability: Availability,
+    ) -> None:
+        self._core = core
+        self._recorder = recorder
+        self._replication = replication
+        self._write = dissemination.write
+        self._availability = availability
+        self._readers: dict[JobId, dict[JobId, None]] = {}
+        """The jobs that read each source."""
+        self._inherited_from: dict[JobId, Rerenders] = {}
+        self._checked: dict[JobId, tuple[int, ...]] = {}
+        """The state of both ledgers when a job was last checked for invalid inputs."""
+
+    def update(self, job: Job) -> None:
+        """Handle any change of a job, which may be a source, have one, or both."""
+        core = self._core
+        for reader in self._readers.get(job.id, ()):
+            core.touched[reader] = None
+        inputs = job.manifest.inputs
+        if inputs is None:
+            return
+        self._readers.setdefault(inputs.job, {})[job.id] = None
+        self._inherit(job)
+        source, is_mine = core.jobs.get(inputs.job), job.submitter == core.me
+        if is_mine and not job.ended and self._is_abandoned(job, inputs):
+            self._write(job, EditName.CANCELLED, number=1)
+        if source is None or job.cancelled:
+            return
+        if not job.ended and (is_mine or core.leads(job)):
+            self._replication.watch(source)
+        if is_mine and job.facts.complete:
+            self._redo_invalid(job, inputs, source)
+
+    def forget(self, job: Job) -> None:
+        """Drop what is remembered of a job that is being forgotten."""
+        self._inherited_from.pop(job.id, None)
+        self._checked.pop(job.id, None)
+        if (inputs := job.manifest.inputs) is not None:
+            self._readers.get(inputs.job, {}).pop(job.id, None)
+            if not self._readers.get(inputs.job):
+                self._readers.pop(inputs.job, None)
+
+    def is_needed(self, source: Job) -> bool:
+        """Return whether an unfinished job reads the results of this one."""
+        jobs = self._core.jobs
+        return any(one in jobs and not jobs[one].ended for one in self._readers.get(source.id, ()))
+
+    def want(self, source: Job, frame: int) -> None:
+        """Have a delivered frame rendered again if no online node has it, as for a client that collects it."""
+        if self._availability.want(source, frame if source.facts.complete else None) and source.settled:
+            self._write(source, EditName.WANTED)
+
+    def _inherit(self, job: Job) -> None:
+        """Update the epochs along the whole chain of sources, starting with the first job."""
+        chain: dict[JobId, tuple[Job, Inputs, Job]] = {}
+        while (inputs := job.manifest.inputs) and inputs.job in self._core.jobs and job.id not in chain:
+            source = self._core.jobs[inputs.job]
+            chain[job.id] = job, inputs, source
+            job = source
+        for reader, inputs, source in reversed(chain.values()):
+            if self._inherited_from.get(reader.id) is not source.facts.rerenders:
+                self._inherited_from[reader.id] = source.facts.rerenders
+                self._recorder.inherit(reader, inputs.inherited(source.facts.rerenders.requests))
+
+    def _is_abandoned(self, job: Job, inputs: Inputs) -> bool:
+        """A source that was cancelled before the job was submitted still has the frames that it had then."""
+        source = self._core.jobs.get(inputs.job)
+        if source is None:
+            return inputs.job in self._core.dropped
+        return source.cancelled and source.edits.written_since(
+            (EditName.CANCELLED,), job.manifest.submitted_ms
+        )
+
+    def _redo_invalid(self, job: Job, inputs: Inputs, source: Job) -> None:
+        """Catch what epochs miss: an audit that rejects a source frame, and two rerenders that cross each other."""
+        theirs, ours = source.facts, job.facts
+        state = (source.logs.count, source.edits.brief(), len(theirs.verdicts.convicted), len(ours.results))
+        if not (theirs.rerenders or theirs.verdicts.convicted) or self._checked.get(job.id) == state:
+            return
+        self._checked[job.id] = state
+        units = []
+        for index, (_, fact) in enumerate(ours.results):
+            frames = inputs.frames_of(fact.unit.frame) if ours.counts(index) else ()
+            if any(is_named(one, fact.pieces) for one in invalid_results(theirs, source.layout, frames)):
+                units.append(fact.unit.frame)
+        if units:
+            text = format_frames(units)
+            if len(text) > _MAX_UNITS_TEXT or not few_ranges(text):
+                text = f"{min(units)}-{max(units)}"
+            self._write(job, EditName.RERENDER, rerender_subject(text), words=(text,))

@@ -1,0 +1,212 @@
+"""Assigns the units of a job that has inputs to nodes (docs/design/inputs.md).
+
+No node owns or steals such units, because only a node that follows the source's ledger knows which of them are ready. The
+job's first keeper follows it, and sends each ready unit with the list of its inputs to the node that would finish it first.
+That node treats it like a post-processing step: it claims the unit and fetches the inputs (`running/gathering.py`). A unit
+that is still missing and no longer claimed is assigned again.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import cache, partial
+from itertools import islice
+
+from mesh.model.ids import NodeId
+from mesh.model.traits import MAX_PIECES
+from mesh.sched.fairness.ranking import Ranking, waits_for
+from mesh.sched.ledger.inputs import frame_results
+from mesh.sched.ledger.intervals import IntervalSet
+from mesh.sched.notifications import JobResult
+from mesh.sched.running.gathering import Gathering
+from mesh.sched.state.alarm import Alarm
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.state.trade import Assigned
+from mesh.sched.stealing.last_steps import BYTES_A_SECOND, busy_for
+from mesh.sched.sync.recorder import Recorder
+from mesh.wire.ledger import Entry, FailureFact
+from mesh.wire.stealing import FinishFrame, Piece
+
+_PER_NODE = 2
+"""Units that a node has at a time, so that it fetches the inputs of one while it works on the other."""
+_REST_SECONDS = 2.0
+"""How long a node gets no units after it has dropped one."""
+_PATIENCE_SECONDS = 10.0
+"""How long a unit may wait behind other work before an idle node gets it too."""
+_PAUSE_SECONDS, _PAUSE_PER_CHECK = 0.02, 0.0001
+"""The time between two rounds grows with their cost, so that a long job cannot keep the keeper busy."""
+
+
+@dataclass(slots=True)
+class _Round:
+    """The state of the nodes during one round of assignments."""
+
+    job: Job
+    able: list[NodeId]
+    busy_for: Callable[[NodeId], float]
+    held: dict[NodeId, IntervalSet] = field(default_factory=dict)
+    """The missing units that each node claims or has just been sent."""
+
+    def load(self, node: NodeId) -> int:
+        return self.held[node].size if node in self.held else 0
+
+
+class InputDispatch:
+    def __init__(
+        self,
+        core: Core,
+        recorder: Recorder,
+        ranking: Ranking,
+        gathering: Gathering,
+        want: Callable[[Job, int], None],
+    ) -> None:
+        """`want(source, frame)` is called for the frames of a finished source that no online node has."""
+        self._core = core
+        self._recorder = recorder
+        self._ranking = ranking
+        self._gathering = gathering
+        self._want = want
+
+    def assign(self, job: Job) -> None:
+        """Assign the ready units of an unfinished job, if this node leads it."""
+        core, inputs = self._core, job.manifest.inputs
+        source = None if inputs is None else core.jobs.get(inputs.job)
+        if inputs is None or source is None or job.paused or not core.leads(job) or waits_for(core, job):
+            return
+        if core.now < job.trade.next_round:
+            core.wake((Alarm.INPUTS, job.id), job.trade.next_round)
+            return
+        state = _Round(job, self._able(job), cache(partial(busy_for, core)))
+        waiting = job.open_work().without(self._in_hand(state))
+        checks, share = len(state.able), self._share(state)
+        free, is_finished = self._free(state, share), source.complete
+        for position in _positions(waiting):
+            if not free:
+                break
+            frames = inputs.frames_of(job.layout.frame(position))
+            results = self._results(source, frames)
+            checks += len(frames) if results or is_finished else 1
+            if results:
+                self._send(state, position, results, free)
+                free = self._free(state, share)
+            elif is_finished:
+                for frame in frames:
+                    self._want(source, frame)
+        job.trade.next_round = core.now + _PAUSE_SECONDS + _PAUSE_PER_CHECK * checks
+
+    def _results(self, source: Job, frames: Sequence[int]) -> list[JobResult]:
+        """Return the results that make up these frames, or none unless all are available."""
+        results: list[JobResult] = []
+        for frame in reversed(frames):  # the last frame is the most likely to be missing
+            found = frame_results(source.facts, source.layout, frame, self._core.here)
+            if found is None:
+                return []
+            results += reversed(found)
+        return results[::-1]
+
+    # --- which units are being worked on ------------------------------------------------------------
+
+    def _in_hand(self, state: _Round) -> IntervalSet:
+        """Fill in `state.held`, and return the units that must not be assigned now."""
+        core, job = self._core, state.job
+        assigned, claims = job.trade.assigned, job.replica.claims
+        state.held = {
+            node: job.facts.missing.common(claims[node].spans) for node in claims if core.here(node)
+        }
+        state.held[core.me] = job.facts.missing.common(job.work.claimed())
+        for position, one in list(assigned.items()):
+            if position not in job.facts.missing or not core.here(one.node):
+                del assigned[position]
+            elif core.now < one.at + core.config.settle_seconds:  # its claim may still be on its way
+                state.held.setdefault(one.node, IntervalSet()).add(position, position + 1)
+            elif position not in state.held.get(one.node, ()):
+                del assigned[position]
+                job.trade.resting[one.node] = core.now + _REST_SECONDS
+        in_hand = IntervalSet()
+        for node, held in state.held.items():
+            in_hand.add_all(held)
+            for position in islice(_positions(held), _PER_NODE):  # an earlier leader may have assigned them
+                assigned.setdefault(position, Assigned(node, core.now))
+        for position, one in assigned.items():
+            one.has_started = one.has_started or self._is_running(job, one.node, position)
+            if not one.has_started and self._is_stuck(state, one):
+                in_hand.remove(position, position + 1)
+        return in_hand
+
+    def _is_running(self, job: Job, node: NodeId, position: int) -> bool:
+        if node == self._core.me:
+            return any(run.start == position for run in job.work.runs.values())
+        claim, frame = job.replica.claims.get(node), job.layout.frame(position)
+        return claim is not None and any(one.unit.frame == frame for one in claim.activities)
+
+    def _is_stuck(self, state: _Round, unit: Assigned) -> bool:
+        """Return whether a second node should get a unit that has not started. The first result wins."""
+        if unit.node not in state.able:
+            return True
+        if unit.is_second or self._core.now < unit.at + _PATIENCE_SECONDS:
+            return False
+        return any(not state.load(node) and not state.busy_for(node) for node in state.able)
+
+    # --- which node gets a unit ---------------------------------------------------------------------
+
+    def _able(self, job: Job) -> list[NodeId]:
+        core = self._core
+        nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
+        return [node for node in nodes if node in job.facts.scene_holders and self._ranking.allows(job, node)]
+
+    def _share(self, state: _Round) -> int:
+        """Return how many nodes the job may occupy. Its units go before all others there, so its priority applies here."""
+        core = self._core
+        ranked = (one for one in self._ranking.ranked() if one.open_work())
+        others = sum(core.priority(one) for one in ranked if core.i_can_render(one) or core.other_able(one))
+        own = core.priority(state.job)
+        return math.ceil(len(state.able) * own / (own + others))
+
+    def _free(self, state: _Round, share: int) -> list[NodeId]:
+        """Return the nodes that can take another unit."""
+        has_room = sum(state.load(node) > 0 for node in state.able) < share
+        resting = state.job.trade.resting
+        return [
+            node
+            for node in state.able
+            if state.load(node) < _PER_NODE
+            and (has_room or state.load(node))
+            and resting.get(node, 0.0) <= self._core.now
+        ]
+
+    def _send(self, state: _Round, position: int, results: list[JobResult], free: list[NodeId]) -> None:
+        core, job = self._core, state.job
+        unit = job.layout.unit(position, position + 1)
+        if len(results) > MAX_PIECES:
+            reason = f"its inputs were rendered in {len(results)} pieces, and the limit is {MAX_PIECES}"
+            epoch = job.facts.failures.epoch_of(unit.frame)
+            self._recorder.append(job, Entry(failure=FailureFact(unit, reason, None, False, epoch)))
+            return
+        tried = job.facts.failures.tried_by(position, position + 1)
+        if any(node not in tried for node in state.able):
+            free = [node for node in free if node not in tried]
+        free = [node for node in free if position not in state.held.get(node, ())]
+        if not free:
+            return
+        node = min(free, key=partial(_seconds_to_finish, state, results))
+        job.trade.assigned[position] = Assigned(node, core.now, is_second=position in job.trade.assigned)
+        state.held.setdefault(node, IntervalSet()).add(position, position + 1)
+        pieces = tuple(
+            Piece(one.pixels, tuple(filter(core.here, one.holders))[:4], one.unit.frame) for one in results
+        )
+        if node == core.me:
+            self._gathering.take(job, position, pieces, core.me)
+        else:
+            core.send(node, FinishFrame(job.id, position, pieces, job.facts.rerenders.epoch(unit.frame)))
+
+
+def _seconds_to_finish(state: _Round, results: Sequence[JobResult], node: NodeId) -> float:
+    fetching = sum(one.size for one in results if node not in one.holders) / BYTES_A_SECOND
+    return fetching + state.busy_for(node) + state.load(node) * (state.job.facts.effort.pace or 1.0)
+
+
+def _positions(spans: IntervalSet) -> Iterator[int]:
+    return (position for span in spans for position in range(*span))

@@ -1,0 +1,31 @@
+"""Bugs in jobs whose inputs are the results of another job."""
+
+from __future__ import annotations
+
+from tools.mutants.mutant import Mutant
+
+_STORY = "tests/sched/test_farm.py::test_story"
+
+MUTANTS = (
+    Mutant(
+        "inputs-miss-a-rerender",
+        "model/inputs",
+        "(stop - 1) // self.group + 2",
+        "start // self.group + 2",
+        f"{_STORY}[farm-inputs]",
+    ),
+    Mutant(
+        "inputs-keep-incorrect-frames",
+        "sched/sources",
+        "if is_mine and job.facts.complete:",
+        "if False:",
+        f"{_STORY}[farm-inputs-false]",
+    ),
+    Mutant(
+        "inputs-outlive-their-source",
+        "sched/sources",
+        "return source.cancelled and",
+        "return False and",
+        f"{_STORY}[farm-inputs-cancelled]",
+    ),
+)
