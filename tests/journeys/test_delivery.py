@@ -81,9 +81,9 @@ def test_frames_arrive_in_the_morning_after_the_desk_was_switched_off(tmp_path: 
 
 
 def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -> None:
-    with computers(tmp_path, "server", "anna", "cleo") as (server, anna, cleo):
-        teach_scribbling(tmp_path, server, anna, cleo)
-        node = server.joins("mesh join --found --no-render")
+    with computers(tmp_path, "server", "anna", "ben", "cleo") as (server, anna, ben, cleo):
+        teach_scribbling(tmp_path, server, anna, ben, cleo)
+        server.joins("mesh join --found --no-render")
         anna.is_let_in(server.types("mesh invite"))
         cleo.is_let_in(server.types("mesh invite"), "--no-render")
         # given a job whose frames a waiting command has written, and whose results only anna and cleo hold
@@ -92,17 +92,15 @@ def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -
         until(server, "scene", delivery="delivered")
         before = status(server, "scene")
 
-        # when both are switched off, and the server is restarted as a render node
+        # when both are switched off, and another render node joins
         anna.dies()
         cleo.dies()
-        node.press(CTRL_C)
-        node.ended()
-        server.joins()
+        ben.is_let_in(server.types("mesh invite"))
 
         # then the job is still done, and only the frame that is asked for is rendered again
         assert status(server, "scene")["state"] == "done"
-        server.does("mesh collect scene --frames 2 -o again")
+        assert server.starts("mesh collect scene --frames 2 -o again").ended().code == 0
         assert server.files("again") == {"scene.0002.txt": b"this is 0002"}
         after = status(server, "scene")
         assert (after["state"], after["elapsed_seconds"]) == ("done", before["elapsed_seconds"])
-        assert [share["buckets"] for share in after["shares"] if share["name"] == "server"] == [1]
+        assert [share["buckets"] for share in after["shares"] if share["name"] == "ben"] == [1]

@@ -40,7 +40,7 @@ def main_files(scene: Any) -> list[str]:
 
 def output_path(scene: Any) -> str:
     """The scene's own output path, as `Plan.output` describes it. Blender expands `//` and any templates in it."""
-    one, two, widest = (scene.render.frame_path(frame=frame) for frame in (1, 2, 1_000_000))
+    one, two, widest = (str(scene.render.frame_path(frame=frame)) for frame in (1, 2, 1_000_000))
     if one == two:  # a movie, whose frames are written as images into its folder
         return os.path.join(os.path.dirname(one), "")
     end = 1 + next(at for at, letter in enumerate(one) if letter != two[at])
