@@ -49,6 +49,8 @@ class MovieSettings:
     audio_kbps: Annotated[int, Range(0, 4096)] = 0
     """0 means 96 for each channel."""
     sample_rate: Annotated[int, Range(8000, 192_000)] = 48_000
+    volume: Annotated[float, Range(0, 100)] = 1.0
+    """A factor for the sound's samples."""
 
     @property
     def extension(self) -> str:

@@ -75,7 +75,7 @@ class SoundTrack:
         self._written, self._total = 0, round(frames / settings.rate * self._rate)
         resampler = av.AudioResampler("fltp", self._layout, self._rate)
         self._blocks = (
-            block.to_ndarray()
+            block.to_ndarray() * np.float32(settings.volume)
             for decoded in chain([first], self._source, [None])
             for block in resampler.resample(decoded)
         )

@@ -1,0 +1,77 @@
+"""Exports what is needed to encode a scene's frames as Blender would: its movie settings, sound and view transform."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+import bpy
+
+from .settle import open_file, settle
+
+_SETTINGS = (
+    *(
+        "format",
+        "codec",
+        "constant_rate_factor",
+        "custom_constant_rate_factor",
+        "video_bitrate",
+        "ffmpeg_preset",
+    ),
+    *("gopsize", "use_lossless_output", "ffmpeg_prores_profile"),
+    *("audio_codec", "audio_bitrate", "audio_mixrate", "audio_volume"),
+)
+_TABLE_POINTS = 65
+
+
+def describe(file: str, wishes: dict[str, Any], first: int, last: int) -> dict[str, Any] | None:
+    """Open the file, and return its settings for a movie of these frames, or None if its output is not a movie."""
+    open_file(file, scripts=False)
+    scene = settle(**wishes)
+    render, image = scene.render, scene.render.image_settings
+    if not render.is_movie_format:
+        return None
+    scene.frame_start, scene.frame_end = first, last  # they are part of the file name, and limit the mix
+    sounds = [sound for sound in bpy.data.sounds if sound.users > sound.use_fake_user]
+    paths = (bpy.path.abspath(one.filepath, library=one.library) for one in sounds if not one.packed_file)
+    return {name: getattr(render.ffmpeg, name, None) for name in _SETTINGS} | {
+        "scene": scene.name,
+        "file_format": image.file_format,
+        "path": render.frame_path(frame=first),
+        "rate": render.fps / render.fps_base,
+        "deep": image.color_depth not in ("", "8"),
+        "alpha": image.color_mode == "RGBA",
+        "has_sound": bool(sounds),
+        "missing_sounds": sorted({os.path.normpath(path) for path in paths if not os.path.isfile(path)}),
+    }
+
+
+def mix_sound(scene: str, path: str) -> None:
+    """Write the sound of the scene that `describe` prepared. Blender ignores the movie's volume here."""
+    chosen = bpy.data.scenes[scene]
+    movie = chosen.render.ffmpeg
+    # Older versions lack these arguments, and use the scene's settings instead.
+    known = bpy.ops.sound.mixdown.get_rna_type().properties
+    wanted = {"channels": movie.audio_channels, "mixrate": movie.audio_mixrate}
+    layout = {name: value for name, value in wanted.items() if name in known}
+    with bpy.context.temp_override(scene=chosen, view_layer=chosen.view_layers[0]):
+        bpy.ops.sound.mixdown(filepath=path, container="FLAC", codec="FLAC", format="S24", **layout)
+
+
+def bake_view(file: str, wishes: dict[str, Any], path: str) -> float:
+    """Write the scene's view transform as the lookup table of `mesh/media/views.py`, and return its exposure."""
+    open_file(file, scripts=False)
+    scene = settle(**wishes)
+    output = scene.render.image_settings
+    if hasattr(output, "media_type"):
+        output.media_type = "IMAGE"
+    output.file_format = "PNG"
+    output.color_mode, output.color_depth, scene.render.dither_intensity = "RGB", "16", 0
+    overrides = getattr(output, "color_management", "") == "OVERRIDE"
+    exposure = float((output if overrides else scene).view_settings.exposure)
+    axis = [(2 ** (point / 4 - 10) - 2**-10) / 2**exposure for point in range(_TABLE_POINTS)]
+    image = bpy.data.images.new("view", _TABLE_POINTS**2, _TABLE_POINTS, float_buffer=True)
+    # Blender stores the bottom row first.
+    image.pixels.foreach_set([v for b in reversed(axis) for g in axis for r in axis for v in (r, g, b, 1.0)])
+    image.save_render(path, scene=scene)
+    return exposure

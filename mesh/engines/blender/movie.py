@@ -1,0 +1,118 @@
+"""Translates a scene's movie output into `MovieSettings`, and has Blender mix its sound and bake its view transform."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from mesh.engines.blender.program import Program
+from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Wish
+from mesh.errors import MeshError
+from mesh.media.codecs import AUDIO_CODECS, ENCODERS, AudioCodec, Container, VideoCodec
+from mesh.media.settings import EncoderSpeed, MovieSettings, ViewTransform, exact_rate
+from mesh.scenes.pack import listed
+
+VIEW_TABLE = ".mesh-view.png"
+
+_CONTAINERS = {
+    "MPEG4": Container.MP4,
+    "QUICKTIME": Container.QUICKTIME,
+    "MKV": Container.MATROSKA,
+    "WEBM": Container.WEBM,
+    "AVI": Container.AVI,
+}
+_VIDEO_CODECS = {codec.name: codec for codec in VideoCodec} | {
+    "WEBM": VideoCodec.VP9,
+    "DNXHD": VideoCodec.DNXHR,
+}
+_CRF = {"LOSSLESS": 0, "PERC_LOSSLESS": 17, "HIGH": 20, "MEDIUM": 23, "LOW": 26, "VERYLOW": 29, "LOWEST": 32}
+_SPEEDS = {"REALTIME": EncoderSpeed.FAST, "BEST": EncoderSpeed.SLOW}
+_PRORES_PROFILES = {"422_PROXY": 0, "422_LT": 1, "422_STD": 2, "422_HQ": 3, "4444": 4, "4444_XQ": 5}
+
+
+class UnsupportedMovie(MeshError):
+    """The farm cannot encode {codec} in the container {container}. In Blender, choose another codec or container under
+    Output > Encoding, such as H.264 in MPEG-4."""
+
+
+class MissingSounds(MeshError):
+    """The movie's sound cannot be mixed, because these files are missing: {files}. Restore them, or use --allow-missing to
+    mix without them."""
+
+
+@dataclass(frozen=True, slots=True)
+class SceneMovie:
+    output: Path
+    """The file that Blender would write."""
+    settings: MovieSettings
+    sound: Path | None
+    notes: tuple[str, ...]
+    """How the movie differs from what the scene asks for, as continuations of `Note: `."""
+
+
+def scene_movie(program: str, wish: Wish[Options], frames: Sequence[int], folder: Path) -> SceneMovie | None:
+    """Return the movie that the scene's output asks for, if any. The Blender `program` mixes its sound into `folder`."""
+    first, last = min(frames), max(frames)
+    with Program(program, "movie", folder) as blender:
+        wishes = wish.options.wishes(wish.size)
+        facts = blender.ask(
+            "describe", file=str(wish.scene.absolute()), wishes=wishes, first=first, last=last
+        )
+        if facts is None:
+            return None
+        settings, output = movie_settings(facts), Path(facts["path"])
+        if facts["audio_codec"] == "NONE" or not facts["has_sound"]:
+            return SceneMovie(output, settings, None, ())
+        if first < 0 or len(frames) != last - first + 1:
+            note = "the movie has no sound, because its frames are negative or not consecutive"
+            return SceneMovie(output, settings, None, (note,))
+        # Blender would mix silence in their place, and report success.
+        if facts["missing_sounds"] and not wish.allow_missing:
+            raise MissingSounds(files=listed(facts["missing_sounds"]))
+        sound = folder / "sound.flac"
+        blender.ask("mix_sound", scene=facts["scene"], path=str(sound))
+    asked, used = facts["audio_codec"], settings.audio.name
+    notes = () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
+    return SceneMovie(output, settings, sound, notes)
+
+
+def scene_view(program: str, wish: Wish[Options], folder: Path) -> ViewTransform:
+    """Bake the scene's view transform, with its look, curves and white balance, into a lookup table in `folder`."""
+    with Program(program, "movie", folder) as blender:
+        wishes, path = wish.options.wishes(wish.size), str(folder / VIEW_TABLE)
+        exposure = blender.ask("bake_view", file=str(wish.scene.absolute()), wishes=wishes, path=path)
+    return ViewTransform(exposure=exposure, table=VIEW_TABLE)
+
+
+def movie_settings(facts: Any) -> MovieSettings:
+    """Translate the result of `inside.movie.describe`. Raises UnsupportedMovie."""
+    if facts["file_format"] != "FFMPEG":
+        raise UnsupportedMovie(codec=facts["file_format"], container="AVI")
+    container, codec = _CONTAINERS.get(facts["format"]), _VIDEO_CODECS.get(facts["codec"])
+    profile = _PRORES_PROFILES.get(facts["ffmpeg_prores_profile"], 3)
+    if codec is VideoCodec.PRORES and profile >= 4:
+        codec = VideoCodec.PRORES_4444
+    if codec is None or container is None or container not in ENCODERS[codec].containers:
+        raise UnsupportedMovie(codec=facts["codec"], container=facts["format"])
+    quality = facts["constant_rate_factor"]
+    crf = facts["custom_constant_rate_factor"] if quality == "CUSTOM" else _CRF.get(quality, 23)
+    lossless = quality == "NONE" and facts["use_lossless_output"]
+    audio = AudioCodec.__members__.get(facts["audio_codec"], AudioCodec.OPUS)
+    return MovieSettings(
+        container,
+        codec,
+        crf=0 if lossless else crf,
+        video_kbps=facts["video_bitrate"] if quality == "NONE" and not lossless else 0,
+        speed=_SPEEDS.get(facts["ffmpeg_preset"], EncoderSpeed.MEDIUM),
+        keyframe_interval=max(facts["gopsize"], 1),
+        prores_profile=profile,
+        deep=facts["deep"],
+        alpha=facts["alpha"],
+        audio=audio if audio in AUDIO_CODECS[container] else AUDIO_CODECS[container][0],
+        audio_kbps=facts["audio_bitrate"],
+        sample_rate=facts["audio_mixrate"],
+        volume=facts["audio_volume"],
+    ).at_rate(exact_rate(facts["rate"]))

@@ -1,0 +1,90 @@
+"""A scene's movie settings, sound and view transform, as a real Blender exports them."""
+
+from __future__ import annotations
+
+import subprocess
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from mesh.engines.blender.movie import MissingSounds, scene_movie, scene_view
+from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Wish
+from mesh.media.encoding import encode_segment, join
+from mesh.media.frames import SourceImage, read_frame
+from mesh.media.settings import ViewTransform
+from mesh.media.sound import check_sound
+from tests.system.movies import SIZE, Decoded, card, write_click
+
+RATE = Fraction(24000, 1001)
+SCRIPT = """
+import os, random, bpy
+bpy.ops.wm.read_factory_settings(use_empty=True)
+def strips(scene):
+    editor = scene.sequence_editor_create()
+    return editor.strips if hasattr(editor, "strips") else editor.sequences
+shot, edit = bpy.context.scene, bpy.data.scenes.new("Edit")
+for scene in (shot, edit):
+    scene.render.fps, scene.render.fps_base = 24, 1.001
+strips(shot).new_sound("click", os.path.abspath("click.wav"), 1, 1)
+strips(edit).new_scene("shot", shot, 1, 7).scene_input = "SEQUENCER"
+if hasattr(edit.render.image_settings, "media_type"):
+    edit.render.image_settings.media_type = "VIDEO"
+edit.render.filepath, edit.render.image_settings.file_format = "//out/cut_", "FFMPEG"
+movie = edit.render.ffmpeg
+movie.format, movie.codec, movie.constant_rate_factor = "QUICKTIME", "H264", "HIGH"
+movie.audio_codec, movie.audio_volume = "PCM", 0.5
+
+shot.view_settings.view_transform, shot.view_settings.exposure = "Filmic", -1.5
+shot.render.dither_intensity = 0
+image = bpy.data.images.new("light", 16, 16, float_buffer=True)
+random.seed(1)
+image.pixels = [1 if at % 4 == 3 else 2 ** random.uniform(-6, 3) for at in range(1024)]
+for name, file_format in (("shown.png", "PNG"), ("light.exr", "OPEN_EXR")):
+    shot.render.image_settings.file_format = file_format
+    image.save_render(os.path.abspath(name), scene=shot)
+bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("film.blend"))
+os._exit(0)
+"""
+
+
+@pytest.fixture
+def film(blender, tmp_path):
+    write_click(tmp_path / "click.wav", 1, 0.25)
+    subprocess.run([blender, "-c", SCRIPT], cwd=tmp_path, check=True, capture_output=True)
+    return tmp_path / "film.blend"
+
+
+def wish(film, scene=""):
+    return Wish(film, Options(scene=scene), None, None, Path.cwd(), False, {})
+
+
+@pytest.mark.needs("ffmpeg", "ffprobe")
+def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(blender, film, tmp_path):
+    frames = range(3, 21)
+    movie = scene_movie(str(blender), wish(film, "Edit"), frames, tmp_path)
+    assert (movie.output, movie.settings.crf, movie.notes) == (tmp_path / "out/cut_0003-0020.mov", 20, ())
+    check_sound(movie.sound, len(frames), movie.settings)
+
+    images = (SourceImage("card", card(frame), ViewTransform()) for frame in frames)
+    encode_segment(images, tmp_path / "part.mov", movie.settings, size=SIZE, threads=1)
+    join(
+        [tmp_path / "part.mov"], len(frames), movie.sound, tmp_path / "a.mov", movie.settings, lambda _: None
+    )
+    decoded = Decoded(tmp_path / "a.mov")
+    assert (decoded.video["codec_name"], decoded.audio["codec_name"]) == ("h264", "pcm_s24le")
+    assert decoded.rate == RATE
+    assert abs(decoded.click() - (4 / RATE + 0.25)) < 1 / RATE
+    assert decoded.samples().max() == pytest.approx(0.46, abs=0.08)
+
+    (tmp_path / "click.wav").unlink()
+    with pytest.raises(MissingSounds, match=r"click\.wav"):
+        scene_movie(str(blender), wish(film, "Edit"), frames, tmp_path)
+
+
+def test_an_exr_looks_as_blender_shows_it(blender, film, tmp_path):
+    view = scene_view(str(blender), wish(film), tmp_path)
+    ours = read_frame(tmp_path / "light.exr", view, tmp_path).shown(keep_alpha=False) / 257
+    assert np.abs(ours - read_frame(tmp_path / "shown.png", view, tmp_path).pixels[..., :3]).max() <= 2
