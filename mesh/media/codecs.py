@@ -88,7 +88,7 @@ ENCODERS: Mapping[VideoCodec, VideoEncoder] = {
         even="width and height",
         min_size=(32, 32),
     ),
-    VideoCodec.VP9: VideoEncoder("VP9", "libvpx-vp9", (_WEBM, _MKV, _MP4), "yuv420p", "yuv420p10le"),
+    VideoCodec.VP9: VideoEncoder("VP9", "libvpx-vp9", (_WEBM, _MKV, _MP4), "yuv420p"),
     VideoCodec.AV1: VideoEncoder(
         "AV1",
         "libsvtav1",
@@ -103,11 +103,11 @@ ENCODERS: Mapping[VideoCodec, VideoEncoder] = {
         "ProRes 4444", "prores_ks", (_MOV, _MKV), "yuv444p10le", alpha_pixels="yuva444p10le"
     ),
     VideoCodec.DNXHR: VideoEncoder(
-        "DNxHR", "dnxhd", (_MOV, _MKV), "yuv422p", "yuv422p10le", even="width", min_size=(256, 120)
+        "DNxHR", "dnxhd", (_MOV,), "yuv422p", "yuv422p10le", even="width", min_size=(256, 120)
     ),
     VideoCodec.FFV1: VideoEncoder("FFV1", "ffv1", (_MKV, _AVI), "bgr0", "gbrp16le", "bgra"),
-    VideoCodec.HUFFYUV: VideoEncoder("HuffYUV", "huffyuv", (_AVI, _MKV), "rgb24", alpha_pixels="bgra"),
-    VideoCodec.PNG: VideoEncoder("PNG", "png", (_MOV, _MKV, _AVI), "rgb24", alpha_pixels="rgba"),
+    VideoCodec.HUFFYUV: VideoEncoder("HuffYUV", "huffyuv", (_AVI,), "rgb24", alpha_pixels="bgra"),
+    VideoCodec.PNG: VideoEncoder("PNG", "png", (_MOV, _AVI), "rgb24", alpha_pixels="rgba"),
     VideoCodec.QTRLE: VideoEncoder("QuickTime Animation", "qtrle", (_MOV,), "rgb24", alpha_pixels="argb"),
     VideoCodec.MPEG4: VideoEncoder("MPEG-4", "mpeg4", (_MP4, _MOV, _MKV), "yuv420p"),
 }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -41,7 +42,9 @@ def encode_segment(
 ) -> None:
     """Encode images, one at a time, as a silent movie. `numbers` are frame numbers to burn in."""
     check_size(settings, *size)
-    pixels, reformatter = pixel_format(settings), VideoReformatter()
+    pixels = pixel_format(settings)
+    if settings.codec is VideoCodec.MPEG4:
+        threads = 1  # its parameter sets depend on the number of threads
     with _writing(target, settings) as movie:
         stream = movie.add_stream(
             ENCODERS[settings.codec].name, settings.rate, encoder_options(settings, threads)
@@ -53,23 +56,30 @@ def encode_segment(
         context.color_primaries = context.color_trc = _BT709
         if pixels.startswith("yuv"):
             context.colorspace, context.color_range = _BT709, ColorRange.MPEG
-        for index, image in enumerate(images):
-            if image.size != size:
-                found, expected = ("x".join(map(str, sides)) for sides in (image.size, size))
-                raise MixedFrameSizes(name=image.name, found=found, expected=expected)
-            shown = image.shown(keep_alpha=keeps_alpha(settings))
-            if numbers is not None:
-                shown = with_number(shown, numbers[index])
-            frame = _converted(shown, pixels, reformatter)
-            frame.pts, frame.time_base = index, 1 / settings.rate
-            _mux(movie, stream.encode(frame))
-        _mux(movie, stream.encode(None))
+        frames = _video_frames(images, settings, size, numbers)
+        packets = (packet for frame in chain(frames, [None]) for packet in stream.encode(frame))
+        # x265 reports invalid decoding times for a segment of one or two frames.
+        for packet in _retimed(packets, 0, settings):
+            movie.mux(packet)
 
 
-def _mux(movie: OutputContainer, packets: Iterable[Any]) -> None:
-    for packet in packets:
-        packet.duration = 1  # without a duration, MP4 hides the last frame
-        movie.mux(packet)
+def _video_frames(
+    images: Iterable[SourceImage],
+    settings: MovieSettings,
+    size: tuple[int, int],
+    numbers: Sequence[int] | None,
+) -> Iterator[av.VideoFrame]:
+    reformatter = VideoReformatter()
+    for index, image in enumerate(images):
+        if image.size != size:
+            found, expected = ("x".join(map(str, sides)) for sides in (image.size, size))
+            raise MixedFrameSizes(name=image.name, found=found, expected=expected)
+        shown = image.shown(keep_alpha=keeps_alpha(settings))
+        if numbers is not None:
+            shown = with_number(shown, numbers[index])
+        frame = _converted(shown, pixel_format(settings), reformatter)
+        frame.pts, frame.time_base = index, 1 / settings.rate
+        yield frame
 
 
 def _converted(shown: NDArray[Any], pixels: str, reformatter: VideoReformatter) -> av.VideoFrame:

@@ -58,7 +58,7 @@ class Decoded:
         self._frames = facts["frames"]
         exact = "scale=flags=accurate_rnd+full_chroma_int"
         raw = _run(
-            *("ffmpeg", "-i", path, "-vf", exact, "-fps_mode", "passthrough"),
+            *("ffmpeg", "-i", path, "-vf", exact, "-fps_mode", "passthrough", "-enc_time_base", "-1"),
             *("-pix_fmt", "rgba", "-f", "rawvideo", "-"),
         )
         self.pictures = np.frombuffer(raw, np.uint8).reshape(-1, self.video["height"], self.video["width"], 4)

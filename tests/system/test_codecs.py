@@ -47,6 +47,7 @@ def assert_right(movie):
     assert [number_on(picture) for picture in movie.pictures] == list(range(FRAMES))
     assert max(map(patch_error, movie.pictures)) <= 2
     assert movie.rate == RATE
+    assert np.diff(movie.times()) == pytest.approx(float(1 / RATE), abs=1e-3)
     assert abs(movie.click() - CLICK) < 1 / RATE
 
 

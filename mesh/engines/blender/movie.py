@@ -64,18 +64,22 @@ def scene_movie(program: str, wish: Wish[Options], frames: Sequence[int], folder
         if facts is None:
             return None
         settings, output = movie_settings(facts), Path(facts["path"])
+        is_reduced = settings.deep and settings.codec is VideoCodec.VP9
+        notes: tuple[str, ...] = (
+            "the movie has 8 bits a channel, the most for VP9 on the farm",
+        ) * is_reduced
         if facts["audio_codec"] == "NONE" or not facts["has_sound"]:
-            return SceneMovie(output, settings, None, ())
+            return SceneMovie(output, settings, None, notes)
         if first < 0 or len(frames) != last - first + 1:
             note = "the movie has no sound, because its frames are negative or not consecutive"
-            return SceneMovie(output, settings, None, (note,))
+            return SceneMovie(output, settings, None, (*notes, note))
         # Blender would mix silence in their place, and report success.
         if facts["missing_sounds"] and not wish.allow_missing:
             raise MissingSounds(files=listed(facts["missing_sounds"]))
         sound = folder / "sound.flac"
         blender.ask("mix_sound", scene=facts["scene"], path=str(sound))
     asked, used = facts["audio_codec"], settings.audio.name
-    notes = () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
+    notes += () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
     return SceneMovie(output, settings, sound, notes)
 
 
