@@ -30,7 +30,7 @@ from mesh.model.words import duration, harmless, plural
 
 _ENOUGH = 40
 """The maximum number of jobs listed on a terminal, unless --last asks for more."""
-_PHASES = ("TRANSFER", "LOAD", "RENDER")
+_PHASES = ("transfer", "load", "render")
 
 
 @click.command(cls=MeshCommand)
@@ -60,7 +60,7 @@ def history(
 ) -> None:
     """Show the time that ended jobs took, by job and by machine.
 
-    A job is QUEUED until a machine begins it. TRANSFER fetches the scene, LOAD opens it, and DELIVERY lasts from the end of
+    A job is queued until a machine begins it. Transfer fetches the scene, load opens it, and delivery lasts from the end of
     rendering until the files are saved. Transfer, load and render times are sums over the machines. The history is kept
     for 400 days, also for deleted jobs, and can be read while this machine's node is off.
 
@@ -70,7 +70,7 @@ def history(
       mesh history shot                           # each machine's part in this job
       mesh history --by machine --days 30
       mesh history --by cloud                     # machine hours
-      mesh history --by both --csv > history.csv
+      mesh history --csv > history.csv
     """
     if as_csv and as_json:
         raise BadOption(field="--csv", reason="it cannot be combined with --json", hint="Choose one of them.")
@@ -155,9 +155,9 @@ def _print_jobs(jobs: Sequence[JobHistory]) -> None:
         ]
         for job in jobs
     ]
-    numbers = ("FRAMES", "ELAPSED", "QUEUED", *_PHASES, "DELIVERY")
+    numbers = ("frames", "elapsed", "queued", *_PHASES, "delivery")
     _table(
-        ("JOB", "NAME", "USER", "ENDED", "STATE"), numbers, rows, spare=("USER", "ENDED", "ELAPSED", "FRAMES")
+        ("job", "name", "user", "ended", "state"), numbers, rows, spare=("user", "ended", "elapsed", "frames")
     )
 
 
@@ -175,14 +175,14 @@ def _print_work(jobs: Sequence[JobHistory]) -> None:
         for job in jobs
         for one in job.machines
     ]
-    _table(("JOB", "NAME", "MACHINE"), ("FRAMES", "FAILURES", "QUEUED", *_PHASES), rows)
+    _table(("job", "name", "machine"), ("frames", "failures", "queued", *_PHASES), rows)
 
 
 def _print_machines(machines: Sequence[MachineHistory]) -> None:
     rows = [
         [one.name, str(one.jobs), _frames(one.frames), str(one.failures), *_phases(one)] for one in machines
     ]
-    _table(("MACHINE",), ("JOBS", "FRAMES", "FAILURES", *_PHASES), rows)
+    _table(("machine",), ("jobs", "frames", "failures", *_PHASES), rows)
 
 
 def _print_cloud(runs: Sequence[CloudRun]) -> None:
@@ -201,7 +201,7 @@ def _print_cloud(runs: Sequence[CloudRun]) -> None:
     ]
     totals = sum(run.hours for run in runs), sum(run.billed_hours for run in runs)
     rows.append(["total", "", "", *(f"{hours:.2f}" for hours in totals)])
-    _table(("MACHINE", "STARTED", "STOPPED"), ("HOURS", "BILLED"), rows)
+    _table(("machine", "started", "stopped"), ("hours", "billed"), rows)
 
 
 def _moment(unix_ms: int) -> str:

@@ -223,6 +223,8 @@ def _list(as_json: bool) -> None:
 
 
 def _hours(one: MachineEntry) -> str:
+    if not one.renders:
+        return "never"
     return ", ".join(filter(None, (one.schedule, "when idle" * one.only_when_idle))) or "always"
 
 

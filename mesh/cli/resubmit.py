@@ -12,6 +12,7 @@ from mesh.cli.printed import collect_command
 from mesh.cli.terms import NameList
 from mesh.control.submission import submitter
 from mesh.engines.protocol import Existing
+from mesh.model.frames import frames_in_words, parse_ranges
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
@@ -89,8 +90,9 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
     _note_waiting(status)
     command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
     command += f" --frames {receipt.frames}"
+    frames = frames_in_words(frame for part in parse_ranges(receipt.frames) for frame in part)
     click.echo(
-        f"{status.name} ({status.short}) renders {receipt.frames} again. {where_frames_go(status, command)}"
+        f"Rendering {frames} of {status.name} ({status.short}) again. {where_frames_go(status, command)}"
     )
 
 

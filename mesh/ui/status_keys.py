@@ -86,7 +86,7 @@ class StatusKeys:
 
 
 _THIS_MACHINE = {
-    "b": KeyAction("this machine is busy", lambda client: client.busy().message),
+    "b": KeyAction("mark this machine busy", lambda client: client.busy().message),
     "f": KeyAction("free", lambda client: client.free().message),
 }
 

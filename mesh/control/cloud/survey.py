@@ -76,7 +76,7 @@ def _demand(job: JobView) -> JobDemand:
     per_frame = job.manifest.grid.count
     left = job.buckets_total - job.buckets_done - job.buckets_failed
     if job.limit:
-        left = min(left, per_frame * len(parse_ranges(job.limit)))
+        left = min(left, per_frame * sum(map(len, parse_ranges(job.limit))))
     rendered = sum(share.buckets for share in job.shares)
     if rendered:
         seconds: float | None = left * sum(share.seconds for share in job.shares) / rendered

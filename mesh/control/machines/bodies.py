@@ -103,6 +103,8 @@ class MachineEntry:
     """The name and value of each setting that an order has changed."""
     pending: tuple[str, ...]
     """The orders that it has not received yet."""
+    renders: bool = True
+    """False for a machine that only submits and collects."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from mesh.identity.roles import Right
 from mesh.model.features import UNANNOUNCED_RELEASE
 from mesh.model.ids import NodeId, short
 from mesh.model.machines import Hold, hold_text, moment
-from mesh.model.status import NodeState
+from mesh.model.status import NodeState, Stage
 from mesh.model.words import listed
 from mesh.node.runtime import Node
 from mesh.orders.book import Receipt, register_of
@@ -180,7 +180,7 @@ class MachineService:
             case OrderKind.DRAIN:
                 return f"is drained{after}. To undo that, run `mesh machine resume {target.name}`"
             case OrderKind.STOP | OrderKind.RESTART:
-                return f"{order.kind}s{after}"
+                return f"{order.kind}s{after or ' now'}"
             case OrderKind.SET:
                 return f"now has {'; '.join(map(_setting_text, orders))}"
             case _:
@@ -211,6 +211,9 @@ class MachineService:
             only_when_idle=profile.only_when_idle,
             remote_control=not (machine.forbids or machine.too_old),
             overrides=profile.overrides,
+            renders=bool(member.meta.slots) or member.meta.stage == Stage.EXPLORING
+            if member
+            else bool(profile.engines),
             pending=tuple(f"{one.kind} {one.setting}".strip() for one in pending),
         )
 

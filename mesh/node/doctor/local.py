@@ -150,4 +150,4 @@ def check_notify(paths: Paths, config: NodeConfig, results: Sequence[SendResult]
         fix = f"Correct it under [notify] in {paths.config_file}, {RESTART}, and run `mesh notify test`."
         yield failed("notify", f"Notifications to {destination} fail: {error}.", fix)
     if results and not errors:
-        yield passed("notify", f"It sends to {listed(result.destination for result in results)}.")
+        yield passed("notify", f"Notifications go to {listed(result.destination for result in results)}.")

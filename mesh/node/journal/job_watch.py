@@ -124,19 +124,21 @@ class JobWatch:
     def _raise_end(self, view: JobView) -> None:
         job, state = view.job, view.delivery.state
         frames, took = plural(len(view.manifest.frames), "frame"), duration(view.elapsed)
+        # After a rerender, the job's duration includes the time during which it was already done.
+        again, rendered = (
+            (" again", "rendered again in part") if view.rerendered else ("", f"rendered in {took}")
+        )
         episode: tuple[EditName, ...]
         if view.state is JobState.FAILED:
             event, verb, episode = AlertEvent.JOB_FAILED, "has failed", (EditName.RETRY, EditName.RERENDER)
             last = "".join(f" Last error: {one}." for one in failures(self._node, view)[:1])
             text = f"{view.frames_failed} of {frames} failed. See: mesh logs {short(job)}.{last}"
         elif view.state is JobState.DONE and state is DeliveryState.DELIVERED:
-            event, verb, episode = AlertEvent.JOB_DELIVERED, "is delivered", (EditName.RERENDER,)
-            text = (
-                f"{frames}, rendered in {took} and saved on {self._node.directory.node_name(view.submitter)}."
-            )
+            event, verb, episode = AlertEvent.JOB_DELIVERED, f"is delivered{again}", (EditName.RERENDER,)
+            text = f"{frames}, {rendered} and saved on {self._node.directory.node_name(view.submitter)}."
         elif view.state is JobState.DONE and state in (DeliveryState.NONE, DeliveryState.PARTIAL):
-            event, verb, episode = AlertEvent.JOB_DELIVERED, "is rendered", (EditName.RERENDER,)
-            text = f"{frames}, rendered in {took}. If you have not saved them yet, run: mesh collect {short(job)}"
+            event, verb, episode = AlertEvent.JOB_DELIVERED, f"is rendered{again}", (EditName.RERENDER,)
+            text = f"{frames}, {rendered}. If you have not saved them yet, run: mesh collect {short(job)}"
         else:
             return
         at_ms = min(unix_ms(), max(view.ended_ms, view.delivery.unix_ms) or unix_ms())

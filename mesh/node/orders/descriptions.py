@@ -19,7 +19,7 @@ def describe_order(order: MachineOrder, name: Callable[[NodeId], str]) -> str:
         case OrderKind.DRAIN:
             return f"{author} drained {target}{when}"
         case OrderKind.RESUME:
-            return f"{author} resumed {target}"
+            return f"{target} was resumed by its user" if author == target else f"{author} resumed {target}"
         case OrderKind.STOP | OrderKind.RESTART:
             return f"{author} ordered {target} to {order.kind.value}{when}"
         case OrderKind.WAKE:
