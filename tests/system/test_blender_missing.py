@@ -162,7 +162,8 @@ def test_a_file_outside_the_project_waits_for_permission(farm: Farm, tmp_path: P
         (str(path),),
         False,
     )
-    assert f"not uploaded: {path}; see: mesh files {job.short}" in job.waiting
+    assert f"not uploaded: {path}; " in job.waiting
+    assert job.waiting.endswith(f"see: mesh files {job.short}")
     assert (refused.returncode, "--allow-outside" in refused.stderr) == (4, True)
     assert farm.run(*upload).returncode == 0
     farm.collect("script_outside", job.job, tmp_path)

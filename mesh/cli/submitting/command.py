@@ -17,7 +17,7 @@ from mesh.errors import ExitCode, MeshError
 
 
 class NothingSubmitted(MeshError):
-    """Interrupted: nothing was submitted."""
+    """Interrupted: nothing was submitted. If you run the command again, files that were already stored are not read again."""
 
     exit_code = ExitCode.INTERRUPTED
 

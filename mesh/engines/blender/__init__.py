@@ -118,7 +118,7 @@ class Blender(Engine[Options]):
                 "Smoke and liquids need a Blender from blender.org, in PATH or /opt."
             )
         if any(device.value in needs for device in Device):
-            return "`mesh engines` lists what each node supports. To render on CPUs, add --device cpu."
+            return "Run `mesh engines test` on a machine with a graphics card to see why Blender cannot use it. To render on CPUs, use --device cpu."
         plain = (
             " Alternatively, turn denoising off in the file and mute its Denoise nodes."
             if DENOISES in needs

@@ -16,7 +16,7 @@ def render_test_frames(
     settings: Mapping[str, object], build: str, tell: Callable[[str], None]
 ) -> Iterator[DeviceResult]:
     """Detect each Blender's devices again, because drivers may have changed, and test them. Raises BadConfig."""
-    tell("Looking for the devices of each Blender.")
+    tell("Looking for the devices of each Blender. This starts each one several times, and can take minutes.")
     for found in look(settings, refresh=lambda known: known.version.startswith(build)):
         if not found.version.startswith(build):
             continue

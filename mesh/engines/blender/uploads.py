@@ -87,13 +87,13 @@ def _notes(scan: Any, missing: list[str], shown: dict[str, list[str]]) -> Iterat
     if missing:  # notes are shown only if that is allowed
         yield f"rendering without these missing files: {listed(missing)}"
     if scan["aliases"]:
-        pairs = [f"{name} for {path}" for path, name in scan["aliases"].items()]
+        pairs = [f"{name} for {os.path.basename(path)}" for path, name in scan["aliases"].items()]
         yield f"some names differ from those on disk in letter case or Unicode form; using {listed(pairs)}"
     for sequence in scan["sequences"]:
         if not shown[sequence["pattern"]]:
             gaps = [f"{first}-{last}" if first < last else str(first) for first, last in sequence["gaps"]]
             more = " and more" if len(gaps) > _NAMED_GAPS else ""
-            yield f"the sequence {sequence['pattern']} lacks the numbers {', '.join(gaps[:_NAMED_GAPS])}{more}"
+            yield f"the sequence {sequence['pattern']} has no file for {', '.join(gaps[:_NAMED_GAPS])}{more}"
 
 
 def _gaps_shown(sequence: Any, frames: Sequence[int]) -> Iterator[str]:

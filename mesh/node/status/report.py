@@ -27,7 +27,7 @@ from mesh.model.status import (
     ShareStatus,
     Stage,
 )
-from mesh.model.transfer import TransferStatus
+from mesh.model.transfer import STORING, TransferStatus
 from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
@@ -142,7 +142,11 @@ def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeS
 
 
 def _preparing(stage: int, transfer: TransferStatus | None, *, busy: bool) -> str:
-    if transfer and (stage in (Stage.FETCHING, Stage.OPENING) or (stage == Stage.READY and not busy)):
+    # What a node stores is a new submission, and has nothing to do with the frame that it is opening.
+    is_for_work = (
+        transfer is not None and transfer.stage != STORING and stage in (Stage.FETCHING, Stage.OPENING)
+    )
+    if transfer and (is_for_work or (stage == Stage.READY and not busy)):
         return f"{transfer.stage} {transfer.text}"  # short enough for a column of the status view
     return _PREPARING.get(stage, "getting ready")
 

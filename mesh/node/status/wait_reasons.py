@@ -159,8 +159,9 @@ class WaitReasons:
     def _missing(self, view: JobView) -> str:
         frames, paths = sorted({report.frame for report in view.missing}), missing_paths(view)
         waits = f"{frames_in_words(frames)} {'needs' if len(frames) == 1 else 'need'}"
+        who = self.node_name(view.submitter)
         files = "a file that was" if len(paths) == 1 else "files that were"
-        return f"{waits} {files} not uploaded: {first_few(paths)}; see: {self.command(view, 'files')}"
+        return f"{waits} {files} not uploaded: {first_few(paths)}; {who} uploads what it can confirm by itself; see: {self.command(view, 'files')}"
 
     def _off_hours(self, view: JobView) -> str:
         if self.stays_here(view):
