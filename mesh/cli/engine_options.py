@@ -69,6 +69,10 @@ def find_engine(words: Sequence[str]) -> Engine[Any]:
         name = name or (word.removeprefix("--engine=") if word.startswith("--engine=") else "")
         if name:
             try:
+                if engine(name).internal:
+                    raise click.BadParameter(
+                        f"{name} renders no scenes; see `mesh encode --help`", param_hint="--engine"
+                    )
                 return engine(name)
             except NoEngine as error:
                 raise click.BadParameter(str(error), param_hint="--engine") from error

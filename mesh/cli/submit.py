@@ -11,6 +11,7 @@ import click
 from mesh.cli.collect import output_options
 from mesh.cli.completers import complete_engines
 from mesh.cli.misuse import slips
+from mesh.cli.movies import movie_options
 from mesh.cli.submitting.command import Resolution, SubmitCommand
 from mesh.cli.submitting.flags import read_flags
 from mesh.cli.submitting.planning import plan_jobs
@@ -85,6 +86,14 @@ from mesh.cli.terms import terms_options
     is_flag=True,
     help="Write the frames to the output path that is set in the .blend file, instead of -o.",
 )
+@click.option(
+    "--movie",
+    "movie_file",
+    type=click.Path(path_type=Path),
+    metavar="FILE",
+    help="Also encode the frames as this movie, such as shot.mp4. This machine's node writes it, also with --detach.",
+)
+@movie_options
 @terms_options
 @output_options
 def submit(scene: tuple[Path, ...], **given: Any) -> None:

@@ -16,10 +16,12 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
 from mesh.errors import BadFrameSet, MeshError
+from mesh.media.settings import ViewTransform
 from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
 from mesh.model.look import Look
@@ -134,6 +136,15 @@ class Plan(Generic[Options]):
     """
     file_map: FileMap | None = None
     """Uploaded with the files, if the engine notices files that were not uploaded and raises FilesNotUploaded."""
+
+
+@dataclass(frozen=True, slots=True)
+class Playback:
+    """How a job's frames are shown in a movie."""
+
+    rate: Fraction | None = None
+    """Frames per second, or None if the user has to specify them."""
+    view: ViewTransform = field(default_factory=ViewTransform)
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -420,6 +431,10 @@ class Engine(ABC, Generic[Options]):
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
         """The remedy to suggest if no node has everything that a job `needs`."""
         return "`mesh engines` lists what each node offers."
+
+    def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:  # noqa: ARG002 - most do not know
+        """The job's frame rate and view transform. `read` returns a small file of its scene, or None if there is none."""
+        return Playback()
 
     @abstractmethod
     def traits(self, options: Options) -> Traits:

@@ -54,7 +54,9 @@ def engine(name: str) -> Engine[Any]:
     """Raises NoEngine, EngineTooNew."""
     point = _points().get(name)
     if point is None:
-        raise NoEngine(name=name, known=", ".join(_points()) or "there are none; reinstall mesh")
+        raise NoEngine(
+            name=name, known=", ".join(one.name for one in renderers()) or "there are none; reinstall mesh"
+        )
     make = point.load()
     # Checked first: an engine that relies on a newer contract may not even be possible to construct.
     if (needed := getattr(make, "needs_contract", 1)) > CONTRACT_VERSION:
@@ -78,6 +80,11 @@ def engines() -> tuple[Engine[Any], ...]:
     return tuple(sorted(found, key=lambda one: not one.comes_along))
 
 
+def renderers() -> tuple[Engine[Any], ...]:
+    """Return the engines that `mesh submit` offers."""
+    return tuple(one for one in engines() if not one.internal)
+
+
 def engine_for(scene: Path) -> Engine[Any]:
     """The engine for the scene's file extension. Raises NoEngineFor."""
     ending = scene.suffix.lower()
@@ -85,5 +92,5 @@ def engine_for(scene: Path) -> Engine[Any]:
         if ending in one.endings:
             return one
     endings = ", ".join(sorted({ending for one in engines() for ending in one.endings}))
-    known = ", ".join(one.name for one in engines())
+    known = ", ".join(one.name for one in renderers())
     raise NoEngineFor(file=scene.name, endings=endings or "none", known=known or "none is installed")

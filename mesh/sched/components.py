@@ -14,7 +14,7 @@ from mesh.sched.running.failing import Failing
 from mesh.sched.running.gathering import Gathering
 from mesh.sched.running.runner import Runner
 from mesh.sched.running.slots import Slots
-from mesh.sched.sources import Sources
+from mesh.sched.sources import SourceTracker
 from mesh.sched.state.core import Core
 from mesh.sched.stealing.adoption import Adoption
 from mesh.sched.stealing.dispatch import InputDispatch
@@ -58,7 +58,9 @@ class Components:
         self.runner = Runner(core, self.slots, self.failing, self.ranking, self.copies.on_stored)
         self.recorder.listener = Consequences(core, self.copies, self.availability, self.audits, self.runner)
         self.gathering = Gathering(core)
-        self.sources = Sources(core, self.recorder, self.replication, self.dissemination, self.availability)
+        self.sources = SourceTracker(
+            core, self.recorder, self.replication, self.dissemination, self.availability
+        )
         self.dispatch = InputDispatch(core, self.recorder, self.ranking, self.gathering, self.sources.want)
         self.last_steps = LastSteps(core, self.gathering)
         self.speculation = Speculation(core, self.recorder, self.work_hints)

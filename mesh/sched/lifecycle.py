@@ -14,7 +14,7 @@ from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.notifications import JobChanged, JobDropped, JobFinished
 from mesh.sched.running.runner import Runner
-from mesh.sched.sources import Sources
+from mesh.sched.sources import SourceTracker
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.constraints import obstacle
 from mesh.sched.state.core import Core
@@ -53,7 +53,7 @@ class Lifecycle:
         replication: Replication,
         audits: Audits,
         availability: Availability,
-        sources: Sources,
+        sources: SourceTracker,
     ) -> None:
         self._core = core
         self._sources = sources

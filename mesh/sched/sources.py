@@ -25,7 +25,7 @@ _MAX_UNITS_TEXT = 200
 """Characters of the frame set in a rerender request that is written here."""
 
 
-class Sources:
+class SourceTracker:
     def __init__(
         self,
         core: Core,

@@ -57,7 +57,8 @@ class Resolution(click.ParamType[tuple[int, int]]):
 
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
-_YIELDING = ("extra", "deliver", "unlisted", "scene_output")
+_MOVIE = ("movie_file", "movie_preset", "movie_fps", "movie_sound", "movie_burn_in")
+_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output")
 """Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 
@@ -75,6 +76,7 @@ class SubmitCommand(Sectioned):
     sections: ClassVar[dict[str, str]] = {
         "frames": "What to render",
         "name": "Job",
+        "movie_file": "Movie",
         "priority": "Scheduling",
         "output": "Output",
         "overwrite": "Existing files and scripting",

@@ -14,12 +14,14 @@ from mesh.cli.look import check_look
 from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
 from mesh.cli.solo import is_farm_member
 from mesh.cli.submitting.flags import SubmitFlags
+from mesh.cli.submitting.movie import plan_movie
 from mesh.cli.submitting.targets import SceneTarget, scene_targets
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.bodies import CheckRequest
 from mesh.control.client import Client
 from mesh.control.errors import NoNode
+from mesh.control.movies.wish import BadMovie, MovieWish
 from mesh.control.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
 from mesh.control.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.engines.contract import Wish
@@ -69,6 +71,7 @@ class PlannedJob:
     """The frames to render. With --skip-existing, those that are already on disk are left out."""
     output: str | None
     """The user's -o, or the scene's own output path."""
+    movie: MovieWish | None = None
 
 
 def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> list[PlannedJob]:
@@ -78,6 +81,9 @@ def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> 
     jobs = [job for job in planned if job is not None]
     with mistakes:
         _check_names_differ(jobs)
+    movies = [job.movie.output for job in jobs if job.movie is not None]
+    if len(set(movies)) < len(movies):
+        mistakes.add(BadMovie(file=movies[0], reason="several jobs would write it. Submit them one by one"))
     return jobs
 
 
@@ -108,7 +114,8 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
                 _scene_output(target, order) if order is not None and flags.scene_output else flags.output
             )
             pattern, frames = _output(target, order, flags, output)
-            planned = None if order is None else PlannedJob(order, pattern, frames, output)
+            if order is not None:
+                planned = PlannedJob(order, pattern, frames, output, plan_movie(order, frames, flags))
     with mistakes:
         _ask_node(job, order, flags)
     return planned

@@ -9,12 +9,14 @@ import click
 
 from mesh.cli.collect import nothing_to_write
 from mesh.cli.delivering import destination_of, where_frames_go
+from mesh.cli.movies import report_submitted, wait_for_movie
 from mesh.cli.orders import JobOrder
 from mesh.cli.printed import collect_command
 from mesh.cli.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.command import note_submitting
 from mesh.cli.submitting.farm import find_farm, hand_over
 from mesh.cli.submitting.flags import SubmitFlags
+from mesh.cli.submitting.movie import attach_movie
 from mesh.cli.submitting.planning import PlannedJob
 from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
@@ -47,8 +49,11 @@ def submit_detached(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> None:
             raise FarmUnreachable(flag=flags.detach_flag)
         for planned in jobs:
             receipt = _send(_detached_order(planned, flags), client)
+            movie = attach_movie(client, receipt.job, planned.movie)
             stranded = temporary and not (started_for_farm and hand_over(client, receipt.job.hex()))
             _report_detached(client, planned, receipt, flags, stranded=stranded)
+            if movie is not None:
+                report_submitted(client, movie, as_json=flags.as_json)
 
 
 def _with_frames(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> list[PlannedJob]:
@@ -110,10 +115,18 @@ def submit_and_follow(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> ExitCod
         code, followed = ExitCode.DONE, 0
         try:
             receipts.extend(_send(planned.order.only(planned.frames), client) for planned in jobs)
+            movies = [
+                attach_movie(client, one.job, job.movie) for job, one in zip(jobs, receipts, strict=True)
+            ]
             while followed < len(jobs) and code is not ExitCode.INTERRUPTED:
                 followed += 1
                 planned, receipt = jobs[followed - 1], receipts[followed - 1]
-                code = max(code, _follow(client, planned, receipt, flags, temporary=temporary, farm=farm))
+                ended = _follow(client, planned, receipt, flags, temporary=temporary, farm=farm)
+                if (movie := movies[followed - 1]) is not None and ended is not ExitCode.INTERRUPTED:
+                    ended = max(
+                        ended, wait_for_movie(client, movie, receipt.job.hex(), as_json=flags.as_json)
+                    )
+                code = max(code, ended)
         finally:
             for planned, receipt in list(zip(jobs, receipts, strict=False))[followed:]:
                 _report_left(planned, receipt, flags)

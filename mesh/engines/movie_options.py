@@ -1,0 +1,43 @@
+"""The options of the movie engine. They are outside its package because the commands that submit its jobs need them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Annotated
+
+from mesh.media.settings import MovieSettings, ViewTransform
+from mesh.model.bounds import Range
+from mesh.model.frames import MAX_FRAME, MAX_FRAMES, MIN_FRAME
+from mesh.model.look import Look
+
+ENGINE = "movie"
+
+
+@dataclass(frozen=True, slots=True)
+class MovieOptions:
+    """A movie takes two jobs: one encodes its segments, and one joins them and adds the sound."""
+
+    settings: MovieSettings
+    first: Annotated[int, Range(MIN_FRAME, MAX_FRAME)]
+    """The number of the first frame."""
+    count: Annotated[int, Range(1, MAX_FRAMES)]
+    segment: Annotated[int, Range(1, MAX_FRAMES)]
+    """Frames in each segment but the last."""
+    joins: bool = False
+    view: ViewTransform = ViewTransform()  # noqa: RUF009 - frozen
+    look: Look = Look()  # noqa: RUF009 - frozen
+    """For frames of the built-in renderer."""
+    burn_in: bool = False
+    extension: str = ""
+    """The extension of the frames, if they are files of the scene."""
+    sound: str = ""
+    """The name of the sound file in the scene."""
+
+    def frames_of(self, unit: int) -> range:
+        """Return the frames of a segment. Segments are numbered from 1."""
+        return range(self.first, self.first + self.count)[(unit - 1) * self.segment : unit * self.segment]
+
+
+def frame_name(index: int, extension: str) -> str:
+    """Return the name in the scene of an image from a folder."""
+    return f"frames/{index:08d}{extension}"
