@@ -15,6 +15,7 @@ from mesh.cli.movies import movie_options
 from mesh.cli.submitting.command import Resolution, SubmitCommand
 from mesh.cli.submitting.flags import read_flags
 from mesh.cli.submitting.planning import plan_jobs
+from mesh.cli.submitting.scene_movie import notes_to_show
 from mesh.cli.submitting.sending import submit_and_follow, submit_detached
 from mesh.cli.terms import terms_options
 
@@ -121,7 +122,7 @@ def submit(scene: tuple[Path, ...], **given: Any) -> None:
     mistakes.tell()
     for job in planned:
         about = f"{job.order.name}: " if len(planned) > 1 else ""
-        for warning in job.order.warnings:
+        for warning in notes_to_show(job.order, job.movie):
             click.echo(f"Note: {about}{warning}", err=True)
     if flags.detach:
         submit_detached(planned, flags)

@@ -20,6 +20,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
+from mesh.engines.scene_movie import MovieExport
 from mesh.errors import BadFrameSet, MeshError
 from mesh.media.settings import ViewTransform
 from mesh.model.frames import MAX_FRAME, format_frames
@@ -136,6 +137,8 @@ class Plan(Generic[Options]):
     """
     file_map: FileMap | None = None
     """Uploaded with the files, if the engine notices files that were not uploaded and raises FilesNotUploaded."""
+    movie: MovieExport | None = field(default=None, compare=False)
+    """The scene's frame rate, view transform and own movie output, if it has them."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -235,6 +235,7 @@ FACTS = {
     "empty_layers": (),
     "beside": (),
     "output": "/tmp/####",
+    "rate": 24.0,
     "scenes": ["Scene"],
     **dict.fromkeys(("unknown_format", "unsaved", "corrected"), False),
     **dict.fromkeys(

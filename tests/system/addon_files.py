@@ -18,7 +18,7 @@ from blender_compositor import compositor, write_files
 bpy.ops.wm.read_factory_settings()
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
-from render_mesh import missing_files, session, words  # noqa: E402  # it is there only now
+from render_mesh import missing_files, session  # noqa: E402  # it is there only now
 
 BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
 
@@ -111,8 +111,7 @@ def movie() -> dict[str, Any]:
     write_files(tree, "//passes/", {"colour": passes["Image"]})
     sending = sent_by(bpy.ops.render_mesh.animation)
     assert not sending.trouble, sending.trouble
-    commands = [one for note in sending.notes for one in words.with_commands(note, sending.folder)[1]]
-    return {"frames": sending.folder, "others": sending.other_folders, "commands": commands}
+    return {"frames": sending.folder, "others": sending.other_folders, "notes": sending.notes}
 
 
 def two_movies() -> dict[str, Any]:
@@ -125,7 +124,7 @@ def two_movies() -> dict[str, Any]:
         with bpy.context.temp_override(scene=scene):
             sending = sent_by(bpy.ops.render_mesh.animation)
         assert not sending.trouble, sending.trouble
-    return {"files": sorted(os.listdir(BLEND.parent / "movie"))}
+    return {"files": sorted(file.name for file in (BLEND.parent / "movie").glob("*.png"))}
 
 
 def missing() -> dict[str, Any]:

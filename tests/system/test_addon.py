@@ -16,6 +16,7 @@ from mesh.engines.blender.settings import Device
 from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, wait_for
+from tests.system.movies import Decoded
 from tests.system.test_blender_pieces import run as make_still
 from tools.harness.processes import NodeProcess
 from tools.harness.system_blender import blender_mesh
@@ -154,15 +155,15 @@ def test_a_file_that_was_replaced_on_disk_is_neither_sent_nor_written_over(
 
 
 @pytest.mark.needs("ffmpeg")
-def test_it_is_told_where_the_files_of_a_movie_are_and_the_copied_command_makes_it(
-    tmp_path: Path, blender: Path, ada: NodeProcess
-) -> None:
+def test_a_movie_is_written_beside_its_frames(tmp_path: Path, blender: Path, ada: NodeProcess) -> None:
     said = with_files("movie", tmp_path, blender, ada)
 
-    (command,), frames = said["commands"], Path(said["frames"])
-    subprocess.run(command, shell=True, cwd=tmp_path, stdin=subprocess.DEVNULL, check=True)
-    assert frames.name == "my film"
-    assert (frames / "Küche 1.mp4").stat().st_size
+    frames = Path(said["frames"])
+    (movie,) = (Path(note.partition("encoded as ")[2]) for note in said["notes"] if "encoded as" in note)
+    with ada.connect() as client:
+        wait_for(client, lambda _: movie.exists())
+    assert (frames.name, movie.parent) == ("my film", frames)
+    assert len(Decoded(movie).pictures) == 2
     assert said["others"] == [str(frames / "passes")]
     assert len(list((frames / "passes").glob("*.exr"))) == 2
 

@@ -208,7 +208,8 @@ def test_what_cannot_be_as_the_file_says_is_noted(case):
 @pytest.mark.needs("ffmpeg")
 @cases("movie_over9999")
 def test_the_printed_command_encodes_the_frames_in_order(case):
-    command = case.submit().partition("in their folder with: ")[2].splitlines()[0].rstrip(".")
+    notes = case.submit("--unlisted")  # such a job gets no movie from the farm
+    command = notes.partition("in their folder with: ")[2].splitlines()[0].rstrip(".")
     assert not case.differences()
 
     subprocess.run(command, shell=True, cwd=case.output, check=True, capture_output=True)

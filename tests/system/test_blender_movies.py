@@ -12,11 +12,10 @@ import pytest
 from mesh.engines.blender.movie import MissingSounds, scene_movie, scene_view
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
-from mesh.media.encoding import encode_segment, join
-from mesh.media.frames import SourceImage, read_frame
-from mesh.media.settings import ViewTransform
-from mesh.media.sound import check_sound
-from tests.system.movies import SIZE, Decoded, card, write_click
+from mesh.media.frames import read_frame
+from tests.integration.test_commands import mesh_command
+from tests.system.movies import Decoded, write_click
+from tools.harness.system_blender import blender_mesh
 
 RATE = Fraction(24000, 1001)
 SCRIPT = """
@@ -33,6 +32,10 @@ strips(edit).new_scene("shot", shot, 1, 7).scene_input = "SEQUENCER"
 if hasattr(edit.render.image_settings, "media_type"):
     edit.render.image_settings.media_type = "VIDEO"
 edit.render.filepath, edit.render.image_settings.file_format = "//out/cut_", "FFMPEG"
+edit.render.resolution_x, edit.render.resolution_y, edit.render.resolution_percentage = 64, 48, 100
+edit.view_settings.view_transform = "Standard"
+length = {"length": 30} if bpy.app.version >= (5, 0) else {"frame_end": 30}
+strips(edit).new_effect(name="red", type="COLOR", channel=2, frame_start=1, **length).color = (0.8, 0.2, 0.2)
 movie = edit.render.ffmpeg
 movie.format, movie.codec, movie.constant_rate_factor = "QUICKTIME", "H264", "HIGH"
 movie.audio_codec, movie.audio_volume = "PCM", 0.5
@@ -63,17 +66,16 @@ def wish(film, scene=""):
 
 @pytest.mark.needs("ffmpeg", "ffprobe")
 def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(blender, film, tmp_path):
-    frames = range(3, 21)
-    movie = scene_movie(str(blender), wish(film, "Edit"), frames, tmp_path)
-    assert (movie.output, movie.settings.crf, movie.notes) == (tmp_path / "out/cut_0003-0020.mov", 20, ())
-    check_sound(movie.sound, len(frames), movie.settings)
+    with blender_mesh(tmp_path, blender, ("ada",)):
+        flags = ("--scene", "Edit", "--frames", "3-16", "--scene-output")
+        done = mesh_command(tmp_path / "ada", "submit", str(film), *flags)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "ffmpeg" not in done.stderr
+    assert len(list(tmp_path.glob("out/*.png"))) == 14
 
-    images = (SourceImage("card", card(frame), ViewTransform()) for frame in frames)
-    encode_segment(images, tmp_path / "part.mov", movie.settings, size=SIZE, threads=1)
-    join(
-        [tmp_path / "part.mov"], len(frames), movie.sound, tmp_path / "a.mov", movie.settings, lambda _: None
-    )
-    decoded = Decoded(tmp_path / "a.mov")
+    decoded = Decoded(tmp_path / "out/cut_0003-0016.mov")
+    assert len(decoded.pictures) == 14
+    assert np.abs(decoded.pictures[:, 24, 32, :3].astype(int) - (204, 51, 51)).max() <= 2
     assert (decoded.video["codec_name"], decoded.audio["codec_name"]) == ("h264", "pcm_s24le")
     assert decoded.rate == RATE
     assert abs(decoded.click() - (4 / RATE + 0.25)) < 1 / RATE
@@ -81,7 +83,7 @@ def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(blender
 
     (tmp_path / "click.wav").unlink()
     with pytest.raises(MissingSounds, match=r"click\.wav"):
-        scene_movie(str(blender), wish(film, "Edit"), frames, tmp_path)
+        scene_movie(str(blender), wish(film, "Edit"), (1, 2), tmp_path)
 
 
 def test_an_exr_looks_as_blender_shows_it(blender, film, tmp_path):

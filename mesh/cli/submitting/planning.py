@@ -15,6 +15,7 @@ from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
 from mesh.cli.solo import is_farm_member
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.movie import plan_movie
+from mesh.cli.submitting.scene_movie import plan_scene_movie
 from mesh.cli.submitting.targets import SceneTarget, scene_targets
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
@@ -115,7 +116,10 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
             )
             pattern, frames = _output(target, order, flags, output)
             if order is not None:
-                planned = PlannedJob(order, pattern, frames, output, plan_movie(order, frames, flags))
+                movie = plan_movie(order, frames, flags)
+                if flags.given.get("movie_file") is None:
+                    movie = plan_scene_movie(order, frames, flags, pattern.folder)
+                planned = PlannedJob(order, pattern, frames, output, movie)
     with mistakes:
         _ask_node(job, order, flags)
     return planned

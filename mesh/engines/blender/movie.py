@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
+from mesh.engines.scene_movie import SceneMovie
 from mesh.errors import MeshError
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, AudioCodec, Container, VideoCodec
 from mesh.media.settings import EncoderSpeed, MovieSettings, ViewTransform, exact_rate
@@ -41,16 +41,6 @@ class UnsupportedMovie(MeshError):
 class MissingSounds(MeshError):
     """The movie's sound cannot be mixed, because these files are missing: {files}. Restore them, or use --allow-missing to
     mix without them."""
-
-
-@dataclass(frozen=True, slots=True)
-class SceneMovie:
-    output: Path
-    """The file that Blender would write."""
-    settings: MovieSettings
-    sound: Path | None
-    notes: tuple[str, ...]
-    """How the movie differs from what the scene asks for, as continuations of `Note: `."""
 
 
 def scene_movie(program: str, wish: Wish[Options], frames: Sequence[int], folder: Path) -> SceneMovie | None:

@@ -12,6 +12,7 @@ import shlex
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from hashlib import blake2b
 from pathlib import Path
 from typing import Any
@@ -19,13 +20,16 @@ from typing import Any
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
+from mesh.engines.blender.movie import scene_movie, scene_view
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.uploads import uploads
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
 from mesh.engines.contract import Build, Plan, Wish
 from mesh.engines.job_names import default_job_name
+from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
+from mesh.media.settings import exact_rate
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import project_of
@@ -40,6 +44,7 @@ _MANY = 1500
 """Buckets of a frame, beyond which smaller ones gain nothing."""
 _CUT_SINCE_0_2 = (5, 1)
 """The first Blender with which release 0.1.0 cannot render pieces."""
+_IS_MOVIE = "the file's output is a movie"
 _FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
 """Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
 
@@ -60,7 +65,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
     build = _build_for(scene, wish)
-    facts = _look(BuildLocation.read(build.place).program, scene, wish)
+    program = BuildLocation.read(build.place).program
+    facts = _look(program, scene, wish)
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     options = replace(options, looked_by=numbers(build.name)[:2])
@@ -98,6 +104,12 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         name=name,
         output=facts["output"],
         file_map=sent.file_map,
+        movie=MovieExport(
+            exact_rate(facts["rate"]),
+            partial(scene_movie, program, wish, frames) if facts["movie"] else None,
+            partial(scene_view, program, wish) if is_linear else None,
+            next((note for note in notes if note.startswith(_IS_MOVIE)), ""),
+        ),
     )
 
 
@@ -159,7 +171,7 @@ def movie_note(job: str, rate: float, numbers: Sequence[int], *, has_sound: bool
         else ""
     )
     return (
-        f"the file's output is a movie, but the frames are rendered as images.{silent} If they have "
+        f"{_IS_MOVIE}, but the frames are rendered as images.{silent} If they have "
         "their default names, you can encode them in their folder with: "
         f"{reading} {even} {name}"
     )

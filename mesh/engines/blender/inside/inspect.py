@@ -64,6 +64,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "movie": movie,
+        "rate": scene.render.fps / scene.render.fps_base,
         "scenes": [one.name for one in bpy.data.scenes],
         "unknown_format": unknown_format,
         "unsaved": unsaved,

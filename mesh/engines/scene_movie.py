@@ -1,0 +1,33 @@
+"""What a scene can contribute to a movie of its frames."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+
+from mesh.media.settings import MovieSettings, ViewTransform
+
+
+@dataclass(frozen=True, slots=True)
+class SceneMovie:
+    output: Path
+    """The file that the renderer itself would write."""
+    settings: MovieSettings
+    sound: Path | None
+    notes: tuple[str, ...]
+    """How the movie differs from what the scene asks for, as continuations of `Note: `."""
+
+
+@dataclass(frozen=True, slots=True)
+class MovieExport:
+    """The functions start the renderer, so they are called only if a movie is made. They write into the given folder."""
+
+    rate: Fraction
+    movie: Callable[[Path], SceneMovie | None] | None = None
+    """Set if the scene's output is a movie."""
+    view: Callable[[Path], ViewTransform] | None = None
+    """Set if the frames hold linear light."""
+    manual_note: str = ""
+    """The plan's note on encoding the frames by hand. It is not shown if the farm makes the movie."""
