@@ -19,7 +19,7 @@ from mesh.cli.app import COMMANDS, program
 from mesh.cli.engine_options import choose_engine
 from mesh.config.load import load_config
 from mesh.engines.blender.machine_settings import read_settings
-from mesh.engines.registry import engines
+from mesh.engines.registry import renderers
 from mesh.model.frames import parse_frames
 from tests.support.manual_pages import MANUAL, ROOT, page
 
@@ -64,7 +64,11 @@ def options_of(*words: str) -> set[str]:
 
 @cache
 def all_options() -> set[str]:
-    commands = [(), *((name,) for name in COMMANDS), *(("submit", "--engine", one.name) for one in engines())]
+    commands = [
+        (),
+        *((name,) for name in COMMANDS),
+        *(("submit", "--engine", one.name) for one in renderers()),
+    ]
     commands += [
         (name, sub) for name in COMMANDS for sub in getattr(resolve([name])[0].command, "commands", ())
     ]

@@ -32,6 +32,7 @@ _NUMBERED = re.compile(r"(.*?)((?:(?<=\.)-)?[0-9]{1,7})(\.\w+)")
 class NoMovieFrames(MeshError):
     """No movie can be made of {name}: {reason}."""
 
+    kind = "NoMovieFrames"
     exit_code = ExitCode.USAGE
 
 

@@ -18,11 +18,14 @@ from mesh.scenes.pack import SceneFile as LocalFile
 class BadMovie(MeshError):
     """The movie {file} cannot be made: {reason}."""
 
+    kind = "BadMovie"
     exit_code = ExitCode.USAGE
 
 
 class NoEncoder(MeshError):
     """The movie {file} cannot be made, because this machine has no PyAV. {remedy}"""
+
+    kind = "NoEncoder"
 
 
 @dataclass(frozen=True, slots=True)
