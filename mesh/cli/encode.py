@@ -22,6 +22,11 @@ from mesh.control.movies.wish import check_movie
 from mesh.media.settings import ViewTransform
 from mesh.model.look import Look
 
+_NO_VIEW = (
+    "Note: this job's view transform is not known here, so its EXR frames are shown as plain sRGB. "
+    "To use the scene's own view transform, submit it with --movie."
+)
+
 
 @click.command(cls=MeshCommand)
 @click.argument("source", metavar="JOB|FOLDER", shell_complete=complete_jobs)
@@ -68,6 +73,8 @@ def encode(source: str, output: Path, frames: str, detach: bool, as_json: bool, 
     with any_node(Paths.locate()) as (client, _temporary):
         found = images or job_frames(client, source, frames)
         check_look(look, found.picture.files)
+        if found.job and found.picture.files[:1] == ("*.exr",) and found.view == ViewTransform():
+            click.echo(_NO_VIEW, err=True)
         with storing_progress() as progress:
             jobs = submit_movie(client, found, wish, progress)
         if detach:

@@ -8,7 +8,7 @@ from enum import StrEnum
 from importlib import metadata
 from typing import Literal
 
-HOW_TO_INSTALL = "Install PyAV with `pip install 'render-mesh[movie]'`, and restart the node."
+HOW_TO_INSTALL = "Install PyAV with `pipx inject render-mesh av`, or with pip if you installed mesh that way, and restart the node."
 
 
 def codec_version() -> str:

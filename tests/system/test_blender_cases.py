@@ -134,7 +134,21 @@ def case(request, scenes, node, tmp_path):
     return Case(node, scenes(version) / name, version, tmp_path / "take#2")
 
 
-@cases("sculpt_mode", "effect_stack", "texture_cache")
+@cases("texture_cache")
+def test_a_generated_texture_cache_gives_the_picture_of_blender_alone(case):
+    """With the cache, two renders by Blender alone differ by about 2e-5, which rounds a few values the other way."""
+    notes = case.submit()
+
+    ((ours,), (theirs,)) = (
+        pixels(folder / "shot.0001.png") for folder in (case.output, case.folder / "alone")
+    )
+    difference = np.abs(ours.astype(int) - theirs)
+    assert difference.max() <= 1
+    assert difference.mean() < 0.002
+    assert "single node" not in notes
+
+
+@cases("sculpt_mode", "effect_stack")
 def test_the_files_are_those_of_blender_alone(case):
     notes = case.submit()
 
