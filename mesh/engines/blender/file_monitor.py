@@ -42,6 +42,10 @@ _PROBES = re.compile(
     """,
     re.VERBOSE,
 )
+_COLOR_TABLES = (
+    *(".cube", ".spi1d", ".spi3d", ".spimtx", ".clf", ".ctf", ".3dl", ".csp", ".cub"),
+    *(".cc", ".ccc", ".cdl", ".icc", ".icm", ".itx", ".look", ".lut", ".mga", ".m3d", ".vf"),
+)
 _FORMAT_NAME = re.compile(r"[a-z0-9]+(://.*)?")
 """OpenImageIO checks whether names such as `png` and `ocio://default` are files in the current folder."""
 
@@ -60,6 +64,8 @@ class FileMonitor:
         """Whether the submitter's release answers reports of missing files."""
         self._runs_scripts = False
         self._installed: tuple[str, ...] = ()
+        self._color_folder: str | None = None
+        """The folder of the scene's own OpenColorIO configuration, as the submitter names it."""
         self._unjudged: list[tuple[str, bool]] = []
         """Paths that were not found, each with whether the scene named it relative to itself."""
         self._seen: set[str] = set()
@@ -84,6 +90,8 @@ class FileMonitor:
             file_map or default_map(scene.options.home or str(scene.folder), scene.entry),
             self._work,
         )
+        colors = scene.options.colors
+        self._color_folder = self._view.original(str((scene.folder / colors).parent)) if colors else None
         return self._view
 
     def new_watch(self) -> FileWatch:
@@ -116,10 +124,17 @@ class FileMonitor:
             return None
         if os.path.isdir(place):
             return place
+        if self._is_table_search(original or plain):
+            return None
         if (original or plain) not in self._seen and len(self._seen) < _MAX_REMEMBERED:
             self._seen.add(original or plain)
             self._unjudged.append((original or plain, original is not None))
         return None
+
+    def _is_table_search(self, path: str) -> bool:
+        """OpenColorIO tries each folder of its search path. All tables in those folders are uploaded."""
+        folder = self._color_folder
+        return folder is not None and path.startswith(f"{folder}/") and path.lower().endswith(_COLOR_TABLES)
 
     def _is_stray(self, named: str, *, opens: bool) -> bool:
         """Libraries probe odd names in the current folder. The scan has found the scene's own paths of that form."""
