@@ -19,6 +19,7 @@ from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.render.pixels import Payload, decode, encode
 from tests.engines.test_blender import Control
+from tests.support.soak import few
 from tests.system.dying_nodes import submit_while_one_dies
 from tests.system.test_blender import pixels
 
@@ -87,14 +88,14 @@ def differences(files: dict[str, Path], alone: Path) -> dict[str, int]:
 
 
 VARIANTS = [
+    (("blur", "moving", "adaptive"), (0, 3, 5, 18, 19, 24)),
+    (("strips", "later", "noisy"), (0, 24)),
+    (("strips", "blur", "mattes"), (0, 9, 24)),
     ((), (0, 24)),
     (("adaptive", "counted"), (0, 9, 24)),
     (("tiles", "sound"), (0, 5, 24)),
     (("noisy", "mattes"), (0, 3, 7, 15, 16, 24)),
     (("blur", "unsequenced"), (0, 9, 24)),
-    (("strips", "blur", "mattes"), (0, 9, 24)),
-    (("strips", "later", "noisy"), (0, 24)),
-    (("blur", "moving", "adaptive"), (0, 3, 5, 18, 19, 24)),
 ]
 
 
@@ -102,7 +103,7 @@ def name_of(value: tuple[object, ...]) -> str:
     return "-".join(map(str, value)) or "plain"
 
 
-@pytest.mark.parametrize(("variants", "cuts"), VARIANTS, ids=name_of)
+@pytest.mark.parametrize(("variants", "cuts"), few(VARIANTS, 3), ids=name_of)
 def test_pieces_add_up_to_what_blender_makes_alone(
     blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
 ) -> None:
@@ -132,7 +133,7 @@ def interior(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> tuple[P
     return scene, alone
 
 
-@pytest.mark.parametrize("count", [1, 2, 3])
+@pytest.mark.parametrize("count", few([3, 2, 1]))
 def test_a_still_is_the_same_on_any_number_of_nodes_though_one_of_several_is_killed(
     blender: Path, interior: tuple[Path, Path], tmp_path: Path, count: int
 ) -> None:

@@ -25,6 +25,7 @@ from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from tests.support.manual_pages import page
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
+from tests.support.soak import only_in_soak
 from tools.harness.jobs import engine_parts
 from tools.harness.processes import NodeProcess, start_node
 from tools.sites.__main__ import find_keeper
@@ -218,6 +219,7 @@ def test_all_nodes_of_a_site_join_with_the_same_link_and_no_address(tmp_path: Pa
         assert not unseen(nodes, PATIENCE)
 
 
+@only_in_soak
 def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> None:
     # given a site that nobody can enter, and that only its first machine may leave
     described = [
@@ -262,6 +264,7 @@ def test_where_nobody_wants_to_be_a_relay_the_check_names_what_helps(tmp_path: P
             wait_for(client, lambda _: client.sites().sites[0].nodes[0].via == ("paris-1",))
 
 
+@only_in_soak
 def test_a_site_behind_a_slow_link_is_left_out(tmp_path: Path) -> None:
     # given a site that can keep the copies of a submission itself, and a line that takes five minutes for the scene
     described = [Site("paris", 3, Inbound.FORWARDED), Site("home", 1, rate="2mbit")]
