@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
@@ -25,7 +26,7 @@ from tools.releases.install import install_all
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
-SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_submit", "test_blender_upgrade")
+SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_upgrade", "test_replay", "test_hostile")
 END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
 WITH_SYSTEM = ("releases/test_scripts.py", "sim/test_hostile.py", "sim/test_determinism.py")
@@ -88,6 +89,22 @@ def compile_kernels() -> None:
         check.wait()  # before its input is closed, which would end it
 
 
+def prepare_system() -> None:
+    """Download and install what the system tests need, which their own networks would not allow."""
+
+    def install_blenders() -> None:
+        for version in (USUAL, NEWEST, *(BETWEEN if os.environ.get("MESH_TEST_SOAK") == "1" else ())):
+            with suppress(NoPythonForBlender):  # its tests are skipped, and report why
+                set_up(version)
+
+    with ThreadPoolExecutor() as pool:
+        steps = [
+            pool.submit(step) for step in (install_blenders, install_all, wheelhouse.prepare, compile_kernels)
+        ]
+    for step in steps:
+        step.result()
+
+
 def side_by_side(
     first: Sequence[str], second: Sequence[str], prepare: Callable[[], None] = lambda: None
 ) -> int:
@@ -124,12 +141,7 @@ def main(arguments: Sequence[str]) -> int:
     if list(arguments) == ["end-to-end"]:
         return subprocess.run(end_to_end, check=False).returncode
     if list(arguments) == ["system"]:
-        for version in (USUAL, NEWEST, *(BETWEEN if os.environ.get("MESH_TEST_SOAK") == "1" else ())):
-            with suppress(NoPythonForBlender):  # its tests are skipped, and report why
-                set_up(version)  # which a network of their own would not allow
-        install_all()
-        wheelhouse.prepare()
-        compile_kernels()
+        prepare_system()
         workers = _separate_workers(3) if apart() else ()
         return subprocess.run([*run, *workers, *system_files()], check=False).returncode
     talking, computing = groups()

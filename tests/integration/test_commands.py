@@ -17,7 +17,7 @@ from mesh.model.status import JobState
 from tests.support.gltf_builder import Gltf, triangle
 from tests.support.real_nodes import job_in, wait_for
 from tests.support.shared_scenes import shared_scene
-from tests.support.soak import few
+from tests.support.soak import few, only_in_soak
 from tools.harness.processes import running_mesh
 
 
@@ -100,6 +100,7 @@ if "mallory" in os.environ.get("HOME", "") and "mesh.engines.starter" in sys.ori
 """Makes the renderer of one node add some light to a pixel of every bucket."""
 
 
+@only_in_soak
 def test_a_node_that_renders_falsely_is_found_out_and_its_work_done_again(
     alone: tuple[Path, dict[str, bytes]], tmp_path: Path
 ) -> None:
@@ -139,6 +140,7 @@ def test_a_node_that_renders_falsely_is_found_out_and_its_work_done_again(
     } == expected
 
 
+@only_in_soak
 def test_frames_can_be_collected_from_another_node(
     alone: tuple[Path, dict[str, bytes]], tmp_path: Path
 ) -> None:

@@ -15,6 +15,7 @@ from mesh.errors import ExitCode
 from tests.engines.test_meter import lamp_over_floor
 from tests.integration.test_commands import mesh_command
 from tests.support.gltf_builder import Gltf, triangle
+from tests.support.soak import only_in_soak
 from tools.harness.processes import running_mesh
 
 
@@ -38,6 +39,7 @@ def tones(folder: Path) -> tuple[int, int]:
     return int(middle.min()), int(middle.max())
 
 
+@only_in_soak
 def test_lamps_in_lux_give_a_picture_and_whoever_has_it_white_is_told_the_way_back(
     home: Path, tmp_path: Path
 ) -> None:

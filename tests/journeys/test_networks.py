@@ -9,6 +9,7 @@ from mesh.control.client import Client
 from mesh.model.status import NodeState
 from tests.journeys.computers import Terminal, computers
 from tests.support.real_nodes import wait_for
+from tests.support.soak import only_in_soak
 
 CHEAP = "--resolution 96x64 --samples 4"
 FAR = "--no-discovery"
@@ -55,6 +56,7 @@ def test_a_machine_whose_network_comes_late_renders_for_everybody(tmp_path: Path
         assert ada.files("frames") == grace.files("frames")
 
 
+@only_in_soak
 def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_otherwise(tmp_path: Path) -> None:
     with computers(tmp_path, "ada", "grace") as (ada, grace):
         # given a machine in another subnet, whose plug is pulled as soon as it is a member

@@ -17,7 +17,7 @@ T = TypeVar("T")
 IS_SOAK = os.environ.get("MESH_TEST_SOAK") == "1"
 
 only_in_soak = pytest.mark.skipif(not IS_SOAK, reason="runs in `make soak`, or with MESH_TEST_SOAK=1")
-"""For a test that repeats a behaviour on another Blender, processor, network or set of libraries."""
+"""For a slow test that repeats a behaviour in another setting, such as another Blender, processor or network."""
 
 
 def scaled(quick: T, soak: T) -> T:

@@ -13,16 +13,39 @@ import pytest
 
 from mesh.engines.blender.program import is_module
 from tests.integration.test_commands import mesh_command
+from tests.support.soak import few
 from tests.system.test_blender import planned, same
 
 SCRIPT = Path(__file__).with_name("blender_kinds.py")
 FRAMES = (1, 2, 3)
-KINDS = (
-    *("sequence", "movie", "clip_of_pictures", "clip", "composited_sequence", "strip", "font"),
-    *("alembic", "usd", "mesh_cache", "imported_by_nodes", "ies", "osl", "baked_nodes", "volume"),
-    *("particles_on_disk", "particles_unbaked", "cloth_unbaked", "rigid_unbaked", "zone_unbaked"),
-    *("external_cache", "markers", "fewer_samples"),
-    *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
+KINDS = few(
+    (
+        *(
+            "sequence",
+            "strip",
+            "alembic",
+            "osl",
+            "volume",
+            "baked_nodes",
+            "particles_on_disk",
+            "zone_unbaked",
+            "markers",
+        ),
+        *(
+            "movie",
+            "clip_of_pictures",
+            "clip",
+            "composited_sequence",
+            "font",
+            "usd",
+            "mesh_cache",
+            "imported_by_nodes",
+            "ies",
+        ),
+        *("particles_unbaked", "cloth_unbaked", "rigid_unbaked", "external_cache", "fewer_samples"),
+        *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
+    ),
+    9,
 )
 
 

@@ -14,6 +14,7 @@ from mesh.engines.blender.session import NoDevice
 from mesh.engines.blender.settings import Device, Options
 from tests.integration.test_commands import mesh_command
 from tests.support.shared_scenes import shared_scene
+from tests.support.soak import few
 from tests.system.test_blender import opened, pixels, render, same
 
 GRADED = ("--view", "filmic", "--look", "high-contrast", "--exposure", "-1.5")
@@ -218,14 +219,17 @@ def test_listings_say_what_a_blender_has_and_a_card_that_none_has_is_refused(
 
 @pytest.mark.parametrize(
     ("name", "flags"),
-    [
-        ("principled/01_principled_material_280.blend", "--frames 1"),
-        ("driver/12_anim_range_driver.blend", "--frames 5"),
-        ("earth/blend/earth.blend", "--frames 10"),
-        ("particles/particle.blend", "--frames 5"),
-        ("udim/v01_UDIM_BAT_debugging.blend", "--frames 1"),
-        ("sequence/image_sequencer.blend", "--frames 5 --allow-missing"),
-    ],
+    few(
+        [
+            ("earth/blend/earth.blend", "--frames 10"),
+            ("principled/01_principled_material_280.blend", "--frames 1"),
+            ("driver/12_anim_range_driver.blend", "--frames 5"),
+            ("particles/particle.blend", "--frames 5"),
+            ("udim/v01_UDIM_BAT_debugging.blend", "--frames 1"),
+            ("sequence/image_sequencer.blend", "--frames 5 --allow-missing"),
+        ],
+        2,
+    ),
 )
 def test_real_files_are_rendered(node: Path, tmp_path: Path, name: str, flags: str) -> None:
     quickly = "--blender 4.5 --renderer cycles --samples 2 --resolution 96x54"

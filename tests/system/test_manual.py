@@ -19,6 +19,7 @@ from PIL import Image
 
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
 from tests.support.manual_pages import ROOT, page
+from tests.support.soak import only_in_soak
 from tools import wheelhouse
 
 pytestmark = pytest.mark.needs("pipx", "git", "curl", "jq")
@@ -173,6 +174,7 @@ def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> No
     assert "shot done 2/2" in first.does(f"{python} client.py")
 
 
+@only_in_soak
 def test_a_machine_is_upgraded_as_printed(machines: Machines) -> None:
     second = machines[1]
     leave, upgrade, join = page("docs/upgrading.md").section("Upgrading").commands()

@@ -10,6 +10,7 @@ import pytest
 
 from mesh.errors import ExitCode
 from tests.integration.test_commands import mesh_command
+from tests.support.soak import only_in_soak
 from tools.harness.processes import running_mesh
 
 SETTINGS = """
@@ -51,6 +52,7 @@ def pixels(picture: Path) -> bytes:
 
 
 @pytest.mark.needs("povray", "ffmpeg", "ffprobe")
+@only_in_soak
 def test_frames_by_one_program_become_a_movie_by_another(tmp_path: Path) -> None:
     scene = tmp_path / "ball.pov"
     scene.write_text(SCENE)

@@ -116,6 +116,7 @@ def test_a_line_can_be_dead_for_a_while(sites: Sites) -> None:
     assert call(sites, "home/1", sites.outside("paris/1"), sites.port("paris/1")) is not None
 
 
+@only_in_soak
 def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
     # given two sites that nobody can enter, and a third one through which they reach each other
     described = [Site("paris", 1, Inbound.FORWARDED), Site("berlin", 2), Site("home", 1)]
