@@ -134,7 +134,8 @@ class Forger:
     def _text(self, bound: AtMost) -> str:
         short = (text for text in _ODD_TEXT if len(text.encode()) <= bound.length)
         fitting = [text for text in short if not bound.form or re.fullmatch(bound.form, text)]
-        return self._rng.choice([*fitting, "x" * bound.length])
+        letter = "x" if not bound.form or re.fullmatch(bound.form, "x" * bound.length) else "1"
+        return self._rng.choice([*fitting, letter * bound.length])
 
     # --- altering -----------------------------------------------------------------------------------
 
