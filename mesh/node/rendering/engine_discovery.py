@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
+from itertools import count
 
 import trio
 
@@ -17,6 +18,7 @@ from mesh.node.rendering.installed import Installed, installed_engines
 logger = logging.getLogger(__name__)
 
 _AGAIN_SECONDS = 5.0
+_SCANS_PER_REPORT = 24
 
 
 class EngineDiscovery:
@@ -34,6 +36,7 @@ class EngineDiscovery:
         self._without = without
         self._offer = offer
         self._reported: set[str] = set()
+        self._scans = count()
         self.installed = installed_engines(settings, without)
         """The engine builds found so far."""
         self.done = False
@@ -60,8 +63,11 @@ class EngineDiscovery:
     def _explore(self) -> tuple[Installed, ...]:
         for engine in engines():
             engine.explore(self._settings.get(engine.name, {}))
-        for problem in known_problems(self._settings):
-            if problem not in self._reported:
-                self._reported.add(problem)
-                logger.warning("%s", problem)
-        return installed_engines(self._settings, self._without)
+        found = installed_engines(self._settings, self._without)
+        # Listing the problems searches for every renderer again, which an idle node should rarely do.
+        if next(self._scans) % _SCANS_PER_REPORT == 0 or found != self.installed:
+            for problem in known_problems(self._settings):
+                if problem not in self._reported:
+                    self._reported.add(problem)
+                    logger.warning("%s", problem)
+        return found
