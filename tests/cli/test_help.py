@@ -42,6 +42,7 @@ def test_the_options_of_submit_stand_under_headings() -> None:
         "What to render:",
         "Layers, noise, lens and motion:",
         "Job:",
+        "Movie:",
         "Scheduling:",
         "Output:",
         "Existing files and scripting:",

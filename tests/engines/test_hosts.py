@@ -13,7 +13,7 @@ from mesh.engines.blender import Blender
 from mesh.engines.blender.builds import Found, _offered
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build
-from mesh.engines.events import EngineDone
+from mesh.engines.events import EngineDone, EngineWarned
 from mesh.engines.hosts import EngineHosts
 from mesh.engines.options import pack
 from mesh.model.lanes import places_for
@@ -62,7 +62,8 @@ def with_cards(tmp_path: Path, body: Callable[[EngineHosts, Listener], Awaitable
 
 async def cards_of(listener: Listener) -> tuple[int, str]:
     """Which attempt is done, and the cards that rendered it."""
-    done = await listener.next()
+    while isinstance(done := await listener.next(), EngineWarned):
+        assert done.sentence.endswith("/go"), "the stand-in looks for that file until it exists"
     assert isinstance(done, EngineDone), done
     assert isinstance(done.payload, bytes)
     return done.attempt, " ".join(card for card in ("cuda:0", "cuda:1") if card.encode() in done.payload)
