@@ -29,7 +29,17 @@ SYSTEM = TESTS / "system"
 SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_upgrade", "test_replay", "test_hostile")
 END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
-WITH_SYSTEM = ("releases/test_scripts.py", "sim/test_hostile.py", "sim/test_determinism.py")
+WITH_SYSTEM = (
+    "releases/test_scripts.py",
+    "migration/test_farm.py",
+    "sim/test_hostile.py",
+    "sim/test_determinism.py",
+    "sched/test_audits.py",
+    "gossip/test_sites.py",
+    "render/test_bsdf.py",
+    "render/test_adaptive.py",
+    "render/test_accel_queries.py",
+)
 """These files also run with the system tests, because they would take `make test` past its time limit."""
 LONGEST = ("migration", "releases", "engines")
 """The run with a network starts with these folders, so that its workers finish at about the same time."""
