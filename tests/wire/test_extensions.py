@@ -82,7 +82,7 @@ def test_unknown_fields_survive_a_change_of_known_ones():
 def test_every_signed_record_keeps_the_fields_of_a_later_release(cls, data):
     fields = loads(encode_record(data.draw(instances(cls))))
     if cls is Manifest:
-        fields = (*fields, 0)[:13]
+        fields = (*fields, *(0, None)[len(fields) - 12 :])  # the added fields that have their defaults
     later = dumps([*fields, "new", (1, b"\0", None, 0.1)])
     record = decode_record(cls, later)
     assert encode_record(record) == later
