@@ -71,6 +71,15 @@ def keep(name: str) -> None:
     bpy.data.images["Render Result"].save_render(str(FOLDER / name), scene=scene)
 
 
+def may_write() -> bool:
+    """Blender refuses all writes to its data while any thread is in a callback that may only read."""
+    try:
+        bpy.data.scenes[0].name_full = ""  # a read-only property, so nothing changes
+    except AttributeError as error:
+        return "in this context" not in str(error)
+    raise AssertionError("name_full is read-only")
+
+
 def play(steps: Steps, facts: dict[str, object]) -> None:
     """Take the steps, say as JSON what they have put into `facts`, and close Blender as people do."""
 
@@ -81,10 +90,13 @@ def play(steps: Steps, facts: dict[str, object]) -> None:
         yield from button(bpy.ops.wm.quit_blender)
         yield from until(lambda: False)
 
-    todo = to_the_end()
+    todo, last_step = to_the_end(), [time.monotonic()]
 
     def tick() -> float:
         try:
+            if not may_write() and time.monotonic() < last_step[0] + PATIENCE:
+                return 0.05
+            last_step[0] = time.monotonic()
             next(todo)
         except Exception:  # noqa: BLE001 - whatever it is, Blender would go on
             traceback.print_exc()
