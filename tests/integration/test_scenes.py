@@ -71,6 +71,7 @@ def test_a_scene_that_no_light_reaches_is_black_and_says_so(home: Path, tmp_path
     assert tones(tmp_path)[0] > 60
 
 
+@only_in_soak
 def test_a_texture_that_cannot_be_read_is_a_choice(home: Path, tmp_path: Path) -> None:
     gltf = triangle(material=0)
     gltf.add("textures", {"source": gltf.add("images", {"uri": "wood.png"})})

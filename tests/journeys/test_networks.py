@@ -38,6 +38,7 @@ def wait_for_address(client: Client, host: str) -> None:
     wait_for(client, lambda status: any(node.address.startswith(f"{host}:") for node in status.nodes))
 
 
+@only_in_soak
 def test_a_machine_whose_network_comes_late_renders_for_everybody(tmp_path: Path) -> None:
     with computers(tmp_path, "ada", "grace") as (ada, grace):
         # given a node that starts before its machine has a network, and renders what is submitted there

@@ -191,6 +191,7 @@ def test_a_machine_is_upgraded_as_printed(machines: Machines) -> None:
     assert "4.5" in second.does("mesh engines")
 
 
+@only_in_soak
 def test_the_denoiser_is_added_and_the_mesh_uninstalled_as_printed(machines: Machines) -> None:
     second = machines[1]
     (inject,) = INSTALLING.section("Optional denoiser").commands()

@@ -153,6 +153,7 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         assert "The site paris does not answer" in _mesh(nodes["home/1"], "sites", "check", ends_with=1)
 
 
+@only_in_soak
 def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out(tmp_path: Path) -> None:
     # given a studio of which TCP port 443 is all that can be reached, and the same private addresses everywhere
     described = [
