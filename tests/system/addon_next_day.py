@@ -38,6 +38,7 @@ def steps() -> Steps:
     yield from install()
     from render_mesh import session
 
+    session.AT_ONCE = 60.0  # or F12 would render here whenever a busy machine fetches the frame slowly
     mesh, scene = session.session, bpy.context.scene
     scene.frame_end, scene.render.filepath, scene.render_mesh.wait = 2, "//out/", False
     bpy.ops.wm.save_as_mainfile(filepath=FILE)
