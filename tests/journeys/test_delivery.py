@@ -87,8 +87,11 @@ def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -
         anna.is_let_in(server.types("mesh invite"))
         cleo.is_let_in(server.types("mesh invite"), "--no-render")
         # given a job whose frames a waiting command has written, and whose results only anna and cleo hold
-        cleo.does(f"{SUBMIT} -o out")
-        until(cleo, "scene", durable=True)
+        # (It starts paused, or it could end before the server has been asked to keep its scene.)
+        cleo.does(f"{SUBMIT} --paused --detach")
+        with cleo.client() as client:
+            wait_for(client, lambda now: any(one.job and "server" in one.text for one in now.events))
+        cleo.does("mesh resume scene && mesh collect scene -o out")
         until(server, "scene", delivery="delivered")
         before = status(server, "scene")
 
