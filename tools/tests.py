@@ -30,15 +30,15 @@ SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_upgrade", "t
 END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
 WITH_SYSTEM = (
-    "releases/test_scripts.py",
-    "migration/test_farm.py",
-    "sim/test_hostile.py",
-    "sim/test_determinism.py",
-    "sched/test_audits.py",
-    "gossip/test_sites.py",
-    "render/test_bsdf.py",
-    "render/test_adaptive.py",
-    "render/test_accel_queries.py",
+    "tests/releases/test_scripts.py",
+    "tests/migration/test_farm.py",
+    "tests/sim/test_hostile.py",
+    "tests/sim/test_determinism.py",
+    "tests/sched/test_audits.py",
+    "tests/gossip/test_sites.py",
+    "tests/render/test_bsdf.py",
+    "tests/render/test_adaptive.py",
+    "tests/render/test_accel_queries.py",
 )
 """These files also run with the system tests, because they would take `make test` past its time limit."""
 LONGEST = ("migration", "releases", "engines")
@@ -79,7 +79,7 @@ def groups() -> tuple[list[str], list[str]]:
     """pytest's arguments for the tests that use the network and for those that compute. Every file is in one group."""
     everything = {path.relative_to(TESTS).parts[0] for path in TESTS.rglob("test_*.py")}
     others = sorted(everything - {*END_TO_END, *LONGEST, *COMPUTE, SYSTEM.name})
-    ignored = [f"--ignore={TESTS / name}" for name in WITH_SYSTEM]
+    ignored = [f"--ignore={TESTS.parent / name}" for name in WITH_SYSTEM]
     talking, computing = ([str(TESTS / name) for name in names] for names in ((*LONGEST, *others), COMPUTE))
     return talking + ignored, computing + ignored
 
@@ -87,7 +87,7 @@ def groups() -> tuple[list[str], list[str]]:
 def system_files() -> list[str]:
     """The files of the system tests, the slowest first, so that the workers finish at about the same time."""
     files = [file for name in (SYSTEM.name, *END_TO_END) for file in sorted((TESTS / name).glob("test_*.py"))]
-    files += [TESTS / name for name in WITH_SYSTEM]
+    files += [TESTS.parent / name for name in WITH_SYSTEM]
     return [str(file) for file in sorted(files, key=lambda file: file.stem not in SLOWEST)]
 
 
