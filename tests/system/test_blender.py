@@ -302,7 +302,11 @@ def test_all_files_go_along_and_are_found_elsewhere(blender: Path, tmp_path: Pat
 
 
 @pytest.mark.needs("ffmpeg")
-def test_where_a_movie_is_asked_for_the_command_that_is_named_makes_it(blender: Path, tmp_path: Path) -> None:
+def test_where_a_movie_is_asked_for_the_command_that_is_named_makes_it(
+    blender: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(Control, "warn", lambda _control, sentence: warnings.append(sentence))
     file = shared_scene("blend/earth/blend/earth.blend")
     options = Options(renderer=RenderEngine.CYCLES, samples=1)
     session = opened(blender, file, tmp_path / "work", options, (97, 55))
@@ -313,4 +317,6 @@ def test_where_a_movie_is_asked_for_the_command_that_is_named_makes_it(blender: 
     note = planned(blender, file).notes[-1]
     subprocess.run(note.partition("with: ")[2], shell=True, cwd=tmp_path, check=True, capture_output=True)
 
+    (warning,) = warnings
+    assert "world_map.jpg" in warning, "only the scene's own folder is given to the renderer here"
     assert (tmp_path / "earth.mp4").stat().st_size > 0
