@@ -19,6 +19,11 @@ def test_a_desk_uses_the_farm_whichever_of_them_is_off(tmp_path):
         with farm.client() as client:
             wait_for(client, lambda status: [node.site for node in status.nodes] == ["paris", "paris"])
             wait_for(client, lambda status: not any(node.exploring for node in status.nodes))
+        saved = desk.home / "orders"
+        wait_until(
+            lambda: saved.exists() and b"builtin" in saved.read_bytes(),
+            lambda: "the desk has not saved the farm's renderers",
+        )
         desk.does("mesh leave")
         desk_node.ended()
 
