@@ -1,0 +1,29 @@
+/** Starts the page, and lists its views. */
+
+import { followFarm } from "./farm.js";
+import { mount } from "./lib/dom.js";
+import { startRouter } from "./lib/router.js";
+import { logIn } from "./session.js";
+import { drawShell, restoreTheme } from "./shell.js";
+
+/** @type {import("./lib/router.js").Route[]} */
+const ROUTES = [
+  [/^\/$/, () => import("./views/overview.js")],
+  [/^\/jobs$/, () => import("./views/jobs.js")],
+  [/^\/jobs\/([0-9a-f]+)(?:\/|$)/, () => import("./views/job/index.js")],
+  [/^\/machines$/, () => import("./views/machines.js")],
+  [/^\/machines\/([0-9a-f]+)$/, () => import("./views/machine.js")],
+  [/^\/sites$/, () => import("./views/sites.js")],
+  [/^\/submit$/, () => import("./views/submit.js")],
+  [/^\/invite$/, () => import("./views/invite.js")],
+  [/^\/access$/, () => import("./views/access.js")],
+  [/^/, () => import("./views/missing.js")],
+];
+
+const root = /** @type {HTMLElement} */ (document.getElementById("app"));
+restoreTheme();
+if (await logIn()) {
+  mount(root, drawShell);
+  startRouter(ROUTES);
+  followFarm();
+}
