@@ -50,7 +50,7 @@ export async function request(address, options = {}) {
   }
   if (response.ok) return response;
   const answer = await response.json().catch(() => null);
-  throw new ApiError(answer?.message ?? `The request failed with status ${response.status}.`, response.status);
+  throw new ApiError(answer?.error ?? `The request failed with status ${response.status}.`, response.status);
 }
 
 /**

@@ -1,0 +1,64 @@
+/** A job's settings, and its recent failures and events. */
+
+import { farm } from "../../farm.js";
+import { h } from "../../lib/dom.js";
+import { bytes, capitalised, count, moment } from "../../lib/format.js";
+import { callout, card, facts } from "../../lib/widgets.js";
+
+/** @param {Api.JobStatus} job */
+export function drawDetails(job) {
+  const events = farm.events.filter((event) => event.job && job.job.startsWith(event.job)).reverse();
+  const problems = [...job.failures, ...job.verdicts, ...job.left_out, ...job.missing.map((file) => `Missing: ${file}`)];
+  return h(
+    "div.details",
+    { key: "details" },
+    card(
+      "Job",
+      facts({
+        ID: h("code", {}, job.short),
+        Renderer: `${job.engine} ${job.build}`,
+        Frames: job.frames,
+        Size: job.width > 0 && `${job.width} × ${job.height}`,
+        Samples: job.samples > 0 && job.samples,
+        Files: job.files.join(", "),
+        "Submitted by": job.submitter,
+        Submitted: moment(job.submitted_ms),
+        Ended: job.ended_ms > 0 && moment(job.ended_ms),
+        "Saved to": job.destination,
+        Saved: job.delivery !== "none" && count(job.frames_delivered, "frame"),
+      }),
+    ),
+    card(
+      "Scheduling",
+      facts({
+        Priority: job.priority,
+        Order: job.order,
+        Category: job.category,
+        "Only frames": job.limit,
+        "Only on": job.on.join(", "),
+        "Only with tags": job.tags.join(", "),
+        "Only at site": job.site,
+        Memory: job.memory_bytes > 0 && `at least ${bytes(job.memory_bytes)}`,
+        After: job.after.join(", "),
+        Excluded: job.excluded.join(", "),
+        "Failed too often on": job.blocked.join(", "),
+        "Safe to switch off the submitter": job.durable ? "yes" : "not yet",
+        "Managed from": job.steered_on,
+      }),
+    ),
+    problems.length > 0 &&
+      card(
+        "Problems",
+        problems.map((text) => callout("bad", capitalised(text))),
+      ),
+    events.length > 0 &&
+      card(
+        "Recent events",
+        h(
+          "ul.plain.events",
+          {},
+          events.map((event) => h("li", {}, h("span.muted", {}, moment(event.unix_ms)), h("span.text", {}, event.text))),
+        ),
+      ),
+  );
+}

@@ -1,0 +1,115 @@
+/** Plays a job's finished frames at its frame rate. */
+
+import { thumbnailUrl } from "../../job_status.js";
+import { redraw } from "../../lib/dom.js";
+import { imageUrl } from "./picture.js";
+
+/** @import { Sheet } from "./sheet.js" */
+/** @typedef {{frame: number, src: string}} Page */
+
+/** How many frames ahead thumbnails are loaded. */
+const AHEAD = 48;
+const MAX_REQUESTS = 4;
+/** Longer jobs play from thumbnails only, because the browser would not keep all of their previews. */
+const MAX_PREVIEWS = 600;
+
+/**
+ * Thumbnails are on every node, so playback starts with them. Previews replace them as they arrive, and a short shot is
+ * sharp after a few loops. Playback waits for a picture instead of skipping it, because a skipped frame hides a flicker.
+ */
+export class Flipbook {
+  /**
+   * What to show, while it plays.
+   * @type {Page | undefined}
+   */
+  page;
+  #sheet;
+  /**
+   * Images by their URL. Holding them keeps them in the browser's cache.
+   * @type {Map<string, HTMLImageElement>}
+   */
+  #images = new Map();
+  #requests = 0;
+  #animation = 0;
+
+  /** @param {Sheet} sheet */
+  constructor(sheet) {
+    this.#sheet = sheet;
+  }
+
+  /** The finished frames in order. */
+  get tiles() {
+    return this.#sheet.derive("done", (tiles) =>
+      tiles.filter((tile) => tile.state === "done").sort((a, b) => a.frame - b.frame),
+    );
+  }
+
+  /**
+   * @param {Api.JobStatus} job
+   * @param {Page} start
+   */
+  play(job, start) {
+    this.page = start;
+    let due = performance.now();
+    /** @param {number} now */
+    const tick = (now) => {
+      this.#animation = requestAnimationFrame(tick);
+      const { tiles } = this;
+      const next = Math.max(
+        0,
+        tiles.findIndex((tile) => tile.frame > (this.page?.frame ?? 0)),
+      );
+      this.#preload(job, [...tiles.slice(next), ...tiles.slice(0, next)]);
+      const src = tiles.length > 0 && this.#best(job, tiles[next]);
+      if (now < due || !src) return;
+      const period = 1000 / this.#sheet.rate;
+      due = Math.max(due, now - period) + period;
+      this.page = { frame: tiles[next].frame, src };
+      redraw();
+    };
+    this.#animation = requestAnimationFrame(tick);
+  }
+
+  stop() {
+    cancelAnimationFrame(this.#animation);
+    this.page = undefined;
+  }
+
+  /**
+   * @param {Api.JobStatus} job
+   * @param {Api.FrameTile} tile
+   */
+  #best(job, { frame, version }) {
+    const preview = imageUrl(job, frame, version, { preview: true });
+    if (this.#images.get(preview)?.naturalWidth && this.#images.get(preview)?.complete) return preview;
+    const thumbnail = thumbnailUrl(job, frame, version);
+    return this.#images.get(thumbnail)?.complete && thumbnail;
+  }
+
+  /**
+   * @param {Api.JobStatus} job
+   * @param {Api.FrameTile[]} coming
+   */
+  #preload(job, coming) {
+    for (const { frame, version } of coming.slice(0, AHEAD)) this.#load(thumbnailUrl(job, frame, version), MAX_REQUESTS);
+    if (coming.length > MAX_PREVIEWS) return;
+    for (const { frame, version } of coming) {
+      if (this.#requests >= MAX_REQUESTS / 2) return;
+      this.#load(imageUrl(job, frame, version, { preview: true }), MAX_REQUESTS / 2);
+    }
+  }
+
+  /**
+   * @param {string} src
+   * @param {number} maxRequests
+   */
+  #load(src, maxRequests) {
+    if (this.#requests >= maxRequests || this.#images.has(src)) return;
+    if (this.#images.size > 2 * MAX_PREVIEWS) this.#images.delete(this.#images.keys().next().value ?? "");
+    const image = new Image();
+    image.onload = image.onerror = () => this.#requests--;
+    image.src = src;
+    this.#requests++;
+    this.#images.set(src, image);
+  }
+}

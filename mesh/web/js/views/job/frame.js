@@ -1,0 +1,236 @@
+/** One frame: the viewer with its controls, and beside it what is known about the frame. */
+
+import { get } from "../../lib/api.js";
+import { h, redraw } from "../../lib/dom.js";
+import { number } from "../../lib/format.js";
+import { Resource } from "../../lib/resource.js";
+import { place, replace, setQuery } from "../../lib/router.js";
+import { callout, empty, iconButton } from "../../lib/widgets.js";
+import { drawBucketMap } from "./buckets.js";
+import { Flipbook } from "./flipbook.js";
+import { drawFrameFacts, drawLog } from "./frame_facts.js";
+import { Picture } from "./picture.js";
+import { Zoom } from "./zoom.js";
+
+/** @import { Sheet } from "./sheet.js" */
+
+const INTERVAL_MS = 700;
+const ZOOM_STEP = Math.SQRT2;
+const PAN_STEP = 60;
+
+export class FrameView {
+  /**
+   * The frame that was drawn last.
+   * @type {number | undefined}
+   */
+  frame;
+  #sheet;
+  #zoom = new Zoom();
+  #picture = new Picture();
+  #flipbook;
+  #showBuckets = false;
+  /** @type {Resource<{frame: number, detail: Api.FrameDetail, log: Api.FrameLog}>} */
+  #about;
+  /** @type {Record<string, () => void>} */
+  #keys = {};
+  #jobId = "";
+
+  /**
+   * @param {Sheet} sheet
+   * @param {AbortSignal} signal
+   */
+  constructor(sheet, signal) {
+    this.#sheet = sheet;
+    this.#flipbook = new Flipbook(sheet);
+    this.#about = new Resource(() => this.#loadAbout(signal), signal, INTERVAL_MS);
+    addEventListener("keydown", (event) => this.#onKey(event), { signal });
+    addEventListener("resize", redraw, { signal });
+    signal.addEventListener("abort", () => this.leave());
+  }
+
+  leave() {
+    this.#flipbook.stop();
+    this.#keys = {};
+  }
+
+  /**
+   * @param {Api.JobStatus} job
+   * @param {number} frame
+   */
+  draw(job, frame) {
+    if (this.#sheet.frames.indexOf(frame) < 0) return empty(`This job has the frames ${job.frames}.`);
+    this.frame = frame;
+    this.#jobId = job.job;
+    const tile = this.#sheet.tiles.get(frame);
+    const running = this.#sheet.rendering.get(frame);
+    // A log grows without any change to the job, so it is polled while the frame renders.
+    const about = this.#about.read(`${frame} ${tile?.state} ${tile?.version} ${running ? performance.now() : ""}`);
+    const known = about?.frame === frame ? about : undefined;
+    const look = { exposure: Number(place.query.get("exposure")) || 0, layer: place.query.get("pass") ?? "" };
+    const src = tile?.state === "done" ? this.#picture.show(job, frame, tile.version, look) : "";
+    const buckets = known && known.detail.buckets.length > 1 ? known.detail.buckets : [];
+    const mapped = !this.#flipbook.page && (this.#showBuckets || !src) ? buckets : [];
+    const absent = tile ? "This frame failed." : running ? "Rendering…" : "This frame has not been rendered yet.";
+    return h(
+      "div.frame",
+      { key: "frame" },
+      h(
+        "div.stack",
+        {},
+        h(
+          "section.card.viewer",
+          { "aria-label": "Viewer" },
+          this.#drawStage(job, this.#flipbook.page ?? { frame, src }, mapped, absent),
+          this.#drawTransport(job, frame, src),
+          this.#drawControls(look, about?.detail.layers ?? [], Boolean(src) && buckets.length > 0),
+        ),
+        src && this.#picture.error && callout("warn", this.#picture.error),
+      ),
+      h(
+        "div.stack",
+        {},
+        drawFrameFacts(job, frame, this.#sheet, mapped),
+        drawLog(known?.log, this.#about.error),
+      ),
+    );
+  }
+
+  /** @param {AbortSignal} signal */
+  async #loadAbout(signal) {
+    const frame = this.frame ?? 0;
+    const path = `jobs/${this.#jobId}/frames/${frame}`;
+    const [detail, log] = await Promise.all([get(path, {}, signal), get(`${path}/log`, {}, signal)]);
+    return { frame, detail, log };
+  }
+
+  /**
+   * @param {Api.JobStatus} job
+   * @param {import("./flipbook.js").Page} page
+   * @param {Api.BucketArea[]} buckets
+   * @param {string} absent What to show if there is no picture.
+   */
+  #drawStage(job, { frame, src }, buckets, absent) {
+    const { width, height } = this.#about.value?.detail.width ? this.#about.value.detail : job;
+    const style = this.#zoom.style(width || 16, height || 9);
+    return h(
+      "div.stage",
+      { ...this.#zoom.stage, "aria-busy": this.#picture.loading, style: { "aspect-ratio": `${width || 16} / ${height || 9}` } },
+      src || buckets.length > 0
+        ? h(
+            "div.canvas",
+            { style },
+            src && h("img", { src, alt: `Frame ${frame}`, draggable: "false", decoding: "sync" }),
+            buckets.length > 0 && drawBucketMap(buckets, width, height, this.#zoom.scale),
+          )
+        : h("p", {}, absent),
+    );
+  }
+
+  /**
+   * @param {Api.JobStatus} job
+   * @param {number} opened The frame in the URL.
+   * @param {string} src
+   */
+  #drawTransport(job, opened, src) {
+    const { frames, rate } = this.#sheet;
+    const playing = this.#flipbook.page;
+    const frame = playing?.frame ?? opened;
+    const index = frames.indexOf(frame);
+    /** @param {number} position */
+    const go = (position) => {
+      this.#flipbook.stop();
+      const target = frames.at(Math.min(frames.length - 1, Math.max(0, position)));
+      replace(`/jobs/${job.job}/frames/${target}`, Object.fromEntries(place.query));
+    };
+    const playable = this.#flipbook.tiles.length > 1;
+    const toggle = () => (playing ? go(index) : playable && this.#flipbook.play(job, { frame, src }));
+    this.#keys = {
+      ArrowLeft: () => go(index - 1),
+      ArrowRight: () => go(index + 1),
+      Home: () => go(0),
+      End: () => go(frames.length - 1),
+      " ": toggle,
+      "+": () => this.#zoom.by(ZOOM_STEP),
+      "-": () => this.#zoom.by(1 / ZOOM_STEP),
+      f: () => this.#zoom.toggle(),
+      ShiftArrowLeft: () => this.#zoom.pan(PAN_STEP, 0),
+      ShiftArrowRight: () => this.#zoom.pan(-PAN_STEP, 0),
+      ShiftArrowUp: () => this.#zoom.pan(0, PAN_STEP),
+      ShiftArrowDown: () => this.#zoom.pan(0, -PAN_STEP),
+    };
+    if (frames.length === 1) return null;
+    /** @param {{target: HTMLInputElement}} event */
+    const oninput = (event) => go(event.target.valueAsNumber);
+    const slider = { type: "range", max: frames.length - 1, value: String(index), oninput };
+    return h(
+      "div.row.transport",
+      {},
+      iconButton("previous", "Previous frame", { onclick: this.#keys.ArrowLeft }),
+      iconButton(playing ? "pause" : "play", playing ? "Pause playback" : "Play", { onclick: toggle, disabled: !playable }),
+      iconButton("next", "Next frame", { onclick: this.#keys.ArrowRight }),
+      h("input.grow", { ...slider, "aria-label": "Frame", "aria-valuetext": `Frame ${frame}` }),
+      h("strong.position", {}, frame),
+      h("span.muted", {}, `${number(rate)} fps`),
+    );
+  }
+
+  /**
+   * @param {{exposure: number, layer: string}} look
+   * @param {string[]} layers
+   * @param {boolean} hasBuckets
+   */
+  #drawControls({ exposure, layer }, layers, hasBuckets) {
+    const zoom = this.#zoom;
+    const disabled = Boolean(this.#flipbook.page);
+    /** @param {{target: HTMLInputElement}} event */
+    const oninput = (event) => setQuery({ exposure: event.target.valueAsNumber || "" });
+    /** @param {{target: HTMLSelectElement}} event */
+    const onchange = (event) => setQuery({ pass: event.target.value === layers[0] ? "" : event.target.value });
+    const toggleBuckets = () => (this.#showBuckets = !this.#showBuckets);
+    return h(
+      "div.row.controls",
+      {},
+      h(
+        "div.row",
+        { role: "group", "aria-label": "Zoom" },
+        iconButton("minus", "Zoom out", { onclick: this.#keys["-"] }),
+        h(
+          "button.zoom",
+          { onclick: this.#keys.f, title: "Switch between fitting and 100%" },
+          zoom.fitted ? "Fit" : `${Math.round(zoom.scale * 100)}%`,
+        ),
+        iconButton("plus", "Zoom in", { onclick: this.#keys["+"] }),
+      ),
+      h(
+        "label.row",
+        {},
+        "Exposure",
+        h("input", { type: "range", min: -6, max: 6, step: 0.5, value: String(exposure), oninput, disabled }),
+        h("span.stops", { "aria-hidden": true }, `${exposure > 0 ? "+" : ""}${exposure}`),
+      ),
+      layers.length > 1 &&
+        h(
+          "label.row",
+          { key: "pass" },
+          "Pass",
+          h(
+            "select",
+            { value: layer || layers[0], onchange, disabled },
+            layers.map((name) => h("option", { value: name }, name)),
+          ),
+        ),
+      hasBuckets && h("button", { "aria-pressed": this.#showBuckets, onclick: toggleBuckets }, "Buckets"),
+    );
+  }
+
+  /** @param {KeyboardEvent} event */
+  #onKey(event) {
+    const action = this.#keys[event.shiftKey && event.key.startsWith("Arrow") ? `Shift${event.key}` : event.key];
+    const taken = event.key === " " ? "input, select, button, dialog, pre" : "input, select, dialog, pre";
+    if (!action || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (event.target instanceof Element && event.target.closest(taken)) return;
+    event.preventDefault();
+    action();
+    redraw();
+  }
+}

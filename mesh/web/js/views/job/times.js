@@ -1,0 +1,146 @@
+/** Where a job's time went: a plot of each frame's phases, and each machine's share. */
+
+import { h } from "../../lib/dom.js";
+import { capitalised, duration, number } from "../../lib/format.js";
+import { href } from "../../lib/router.js";
+import { card, empty, facts } from "../../lib/widgets.js";
+
+/** @import { Sheet } from "./sheet.js" */
+
+/** In a longer job, each bar is the slowest of several frames. */
+const MAX_BARS = 240;
+const HUES = [70, 250, 150, 320, 20];
+const TICKS = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600];
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {Sheet} sheet
+ */
+export function drawTimes(job, sheet) {
+  const plot = sheet.derive("plot", (tiles) => {
+    const done = tiles.filter((tile) => tile.state === "done");
+    return done.length > 0 ? drawPlot(job, sheet, done) : empty("Times appear when the first frame is done.");
+  });
+  return h("div.times", { key: "times" }, card("Time per frame", plot), job.shares.length > 0 && drawShares(job));
+}
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {Sheet} sheet
+ * @param {Api.FrameTile[]} done
+ */
+function drawPlot(job, { frames, phases }, done) {
+  const perBar = Math.ceil(frames.length / MAX_BARS);
+  /** @type {(Api.FrameTile | undefined)[]} */
+  const bars = Array.from({ length: Math.ceil(frames.length / perBar) });
+  for (const tile of done) {
+    const at = Math.floor(frames.indexOf(tile.frame) / perBar);
+    if (tile.seconds >= (bars[at]?.seconds ?? 0)) bars[at] = tile;
+  }
+  const sorted = done.toSorted((a, b) => a.seconds - b.seconds);
+  const slowest = sorted[sorted.length - 1];
+  const tick = TICKS.find((step) => step * 4 >= slowest.seconds) ?? Math.ceil(slowest.seconds / 4 / 3600) * 3600;
+  const lines = Math.max(1, Math.ceil(slowest.seconds / tick));
+  const totals = phases.map((_, index) => done.reduce((sum, tile) => sum + (tile.phases[index] ?? 0), 0));
+  return [
+    h(
+      "div.plot",
+      { "aria-hidden": true },
+      h(
+        "div.axis",
+        {},
+        Array.from({ length: lines + 1 }, (_, line) => h("span", {}, duration((lines - line) * tick))),
+      ),
+      h(
+        "div.bars",
+        { style: { "--lines": lines, gap: bars.length > 80 ? "0" : "2px" } },
+        bars.map((tile) => (tile ? drawBar(job, tile, lines * tick) : h("span"))),
+      ),
+      h(
+        "div.row.ends",
+        {},
+        h("span.grow", {}, `Frame ${frames.at(0)}`),
+        frames.length > 1 && `Frame ${frames.at(frames.length - 1)}`,
+      ),
+    ),
+    h(
+      "ul.plain.legend.across",
+      { "aria-label": "Mean time of each phase" },
+      phases.map(
+        (name, index) =>
+          totals[index] > 0 &&
+          h(
+            "li",
+            { style: { "--hue": HUES[index % HUES.length] } },
+            capitalised(name),
+            h("span.muted", {}, `${duration(totals[index] / done.length)} on average`),
+          ),
+      ),
+    ),
+    facts({
+      Fastest: frameLink(job, sorted[0]),
+      Median: duration(sorted[Math.floor(sorted.length / 2)].seconds),
+      Slowest: frameLink(job, slowest),
+      "Each bar": perBar > 1 && `the slowest of ${perBar} frames`,
+    }),
+  ];
+}
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {Api.FrameTile} tile
+ * @param {number} maxSeconds
+ */
+function drawBar(job, { frame, seconds, nodes, phases }, maxSeconds) {
+  const title = `Frame ${frame}: ${duration(seconds)} on ${nodes.join(", ")}`;
+  return h(
+    "a",
+    { href: href(`/jobs/${job.job}/frames/${frame}`), tabindex: -1, title },
+    phases.map(
+      (time, index) =>
+        time > 0 && h("span", { style: { height: `${(100 * time) / maxSeconds}%`, "--hue": HUES[index % HUES.length] } }),
+    ),
+  );
+}
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {Api.FrameTile} tile
+ */
+function frameLink(job, { frame, seconds }) {
+  return h("p", {}, `${duration(seconds)}, `, h("a", { href: href(`/jobs/${job.job}/frames/${frame}`) }, `frame ${frame}`));
+}
+
+/** @param {Api.JobStatus} job */
+function drawShares(job) {
+  const columns = ["Frames", "Buckets", "Render time"];
+  return card(
+    "By machine",
+    h(
+      "table.table",
+      {},
+      h(
+        "thead",
+        {},
+        h(
+          "tr",
+          {},
+          h("th", {}, "Machine"),
+          columns.map((name) => h("th.number", {}, name)),
+        ),
+      ),
+      h(
+        "tbody",
+        {},
+        job.shares.map(({ node, name, frames, buckets, seconds }) =>
+          h(
+            "tr",
+            { key: node },
+            h("td.text", {}, h("a", { href: href(`/machines/${node}`) }, name)),
+            [number(frames), number(buckets), duration(seconds)].map((text) => h("td.number", {}, text)),
+          ),
+        ),
+      ),
+    ),
+  );
+}

@@ -1,0 +1,220 @@
+/** The first view: the farm in one line, the latest frame, running jobs, machines, and what needs attention. */
+
+import { attention } from "../attention.js";
+import { farm } from "../farm.js";
+import {
+  framesText,
+  hasEnded,
+  isHidden,
+  jobProgress,
+  latestThumbnailUrl,
+  stateBadge,
+  timeText,
+} from "../job_status.js";
+import { h } from "../lib/dom.js";
+import { count, moment, number } from "../lib/format.js";
+import { href } from "../lib/router.js";
+import { callout, card, empty } from "../lib/widgets.js";
+import { may } from "../session.js";
+import { Picture } from "./job/picture.js";
+
+/** @import { Tone } from "../lib/widgets.js" */
+
+const MAX_JOBS = 6;
+const MAX_PROBLEMS = 4;
+const MAX_NAMED_MACHINES = 24;
+const MAX_EVENTS = 8;
+
+/** @returns {import("../lib/router.js").View} */
+export function open() {
+  const picture = new Picture();
+  let allProblems = false;
+
+  function drawAttention() {
+    const problems = attention();
+    const hidden = allProblems ? 0 : Math.max(0, problems.length - MAX_PROBLEMS);
+    return (
+      problems.length > 0 &&
+      card(
+        "Needs attention",
+        problems
+          .slice(0, problems.length - hidden)
+          .map(({ tone, subject, path, text }) =>
+            callout(tone, h("a", { href: `#${path}` }, h("strong", {}, subject)), " ", text),
+          ),
+        hidden > 0 && h("button", { onclick: () => (allProblems = true) }, `Show ${number(hidden)} more`),
+      )
+    );
+  }
+
+  return {
+    title: () => "Overview",
+    draw: () => [
+      h("h1", {}, summary()),
+      h(
+        "div.overview",
+        {},
+        h("div.stack", {}, drawLatest(picture), drawMachines()),
+        h("div.stack", {}, drawAttention(), drawJobs(), drawEvents()),
+      ),
+    ],
+  };
+}
+
+function summary() {
+  const online = farm.nodes.filter((node) => node.state === "alive" || node.state === "suspect");
+  const rendering = online.filter((node) => node.activities.length > 0).length;
+  const active = farm.jobs.filter((job) => !hasEnded(job));
+  const left = active.reduce((sum, job) => sum + job.frames_total - job.frames_done - job.frames_failed, 0);
+  const machines = count(online.length, "machine");
+  if (active.length === 0) return `${machines} online, no jobs to render`;
+  return `${number(rendering)} of ${machines} rendering, ${count(left, "frame")} left in ${count(active.length, "job")}`;
+}
+
+/** @param {Picture} picture */
+function drawLatest(picture) {
+  /** @type {Api.JobStatus | undefined} */
+  let job;
+  for (const one of farm.jobs) if ((one.latest?.unix_ms ?? -1) > (job?.latest?.unix_ms ?? -1)) job = one;
+  if (!job?.latest) return card("Latest frame", empty("The latest frame of any job appears here."));
+  const { frame, version, unix_ms } = job.latest;
+  const name = `${job.name}, frame ${frame}`;
+  return h(
+    "section.card.latest",
+    { "aria-label": "Latest frame" },
+    h(
+      "a",
+      { href: href(`/jobs/${job.job}/frames/${frame}`) },
+      h("img", { src: picture.show(job, frame, version, { preview: true }), alt: "" }),
+      h("div.row", {}, h("h2.grow.clip", {}, name), h("span.muted", {}, `Latest frame, ${moment(unix_ms)}`)),
+    ),
+  );
+}
+
+function drawJobs() {
+  const active = farm.jobs.filter((job) => !hasEnded(job));
+  const running = active.filter((job) => job.state === "running");
+  const ordered = [...running, ...active.filter((job) => job.state !== "running")];
+  const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job));
+  const shown = [...ordered.slice(0, MAX_JOBS), ...finished.slice(0, MAX_JOBS)].slice(0, MAX_JOBS);
+  if (shown.length === 0) {
+    const submit = may("artist") && h("a.button", { href: href("/submit") }, "Submit a scene");
+    return card("Jobs", empty("There are no jobs yet.", submit));
+  }
+  const total = active.length + finished.length;
+  return card(
+    "Jobs",
+    h("ul.plain.stack", {}, shown.map(drawJob)),
+    total > shown.length && h("p", {}, h("a", { href: href("/jobs") }, `All ${count(total, "job")}`)),
+  );
+}
+
+/** @param {Api.JobStatus} job */
+function drawJob(job) {
+  const src = latestThumbnailUrl(job);
+  return h(
+    "li",
+    { key: job.job },
+    h(
+      "a.job-summary",
+      { href: href(`/jobs/${job.job}`) },
+      h("div.poster", {}, src && h("img", { src, alt: "" })),
+      h(
+        "div",
+        {},
+        h("div.row", {}, h("h3.grow.clip", {}, job.name), stateBadge(job)),
+        jobProgress(job),
+        h("div.row.muted", {}, h("span.grow.clip", {}, job.preparing || framesText(job)), timeText(job)),
+      ),
+    ),
+  );
+}
+
+function drawMachines() {
+  /** @type {Map<string, Api.NodeStatus[]>} */
+  const sites = new Map(farm.nodes.map((node) => [node.site, []]));
+  for (const node of farm.nodes) sites.get(node.site)?.push(node);
+  return card(
+    "Machines",
+    [...sites].sort(([a], [b]) => a.localeCompare(b)).map(([site, nodes]) => drawSite(site, nodes)),
+  );
+}
+
+/**
+ * @param {string} site
+ * @param {Api.NodeStatus[]} nodes
+ */
+function drawSite(site, nodes) {
+  const states = nodes.map(machineState);
+  const tally = ["rendering", "idle", "on hold", "not answering", "off"]
+    .map((word) => /** @type {const} */ ([states.filter(([, text]) => text === word).length, word]))
+    .flatMap(([amount, word]) => (amount ? [`${number(amount)} ${word}`] : []));
+  return h(
+    "div.site",
+    { key: site },
+    h(
+      "div.row",
+      {},
+      h("h3.grow.clip", {}, h("a", { href: href("/machines", { site }) }, site || "This network")),
+      h("span.muted", {}, tally.join(", ")),
+    ),
+    farm.nodes.length > MAX_NAMED_MACHINES
+      ? h(
+          "div.machine-dots",
+          { "aria-hidden": true },
+          nodes.map((node, index) => h(`span.${states[index][0]}`, { title: `${node.name}: ${states[index][1]}` })),
+        )
+      : h(
+          "ul.plain.machine-chips",
+          {},
+          nodes.map((node, index) => drawMachine(node, states[index])),
+        ),
+  );
+}
+
+/**
+ * @param {Api.NodeStatus} node
+ * @param {[Tone, string]} state
+ */
+function drawMachine(node, [tone, word]) {
+  const [work] = node.activities;
+  const doing = word === "rendering" ? `${work.job_name}, frame ${work.frame}` : node.hold_text || word;
+  return h(
+    "li",
+    { key: node.node },
+    h(
+      `a.${tone}`,
+      { href: href(`/machines/${node.node}`) },
+      h("strong.clip", {}, node.name),
+      h("span.clip.muted", {}, doing),
+    ),
+  );
+}
+
+/**
+ * @param {Api.NodeStatus} node
+ * @returns {[Tone, string]}
+ */
+function machineState(node) {
+  if (node.state === "left") return ["idle", "off"];
+  if (node.state !== "alive") return ["bad", "not answering"];
+  if (node.activities.length > 0) return ["busy", "rendering"];
+  return node.hold ? ["warn", "on hold"] : ["good", "idle"];
+}
+
+function drawEvents() {
+  const events = farm.events.slice(-MAX_EVENTS).reverse();
+  return (
+    events.length > 0 &&
+    card(
+      "Recent events",
+      h(
+        "ul.plain.events",
+        {},
+        events.map(({ number: key, unix_ms, text }) =>
+          h("li", { key }, h("span.muted", {}, moment(unix_ms)), h("span.text", {}, text)),
+        ),
+      ),
+    )
+  );
+}
