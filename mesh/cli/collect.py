@@ -166,7 +166,9 @@ def collect(
         following = Following(
             client, status.job, missing, pattern, report, output, formats, look, existing=policy
         )
-        code = follow(replace(following, present=present, selection=destination.frames))
+        code = follow(
+            replace(following, present=present, selection=destination.frames, encodes=not status.files)
+        )
     sys.exit(code)
 
 

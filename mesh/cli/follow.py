@@ -89,6 +89,8 @@ class Following:
     existing: Existing = Existing.REFUSE
     in_farm: bool = False
     """Whether the temporary node is connected to other machines, which continue the job without it."""
+    encodes: bool = False
+    """Whether the results are pixels that the command encodes, and not finished files."""
     selection: str = ""
     """The user's --frames. The command ends once these are written."""
     present: Sequence[int] = ()
@@ -146,7 +148,12 @@ def _follow(following: Following) -> ExitCode:
     started = time.monotonic()
     pattern, report = following.pattern, following.report
     # On termination, clean up partial files and print the collect command, as for Ctrl-C.
-    with work_folder(pattern) as work, WriterClient() as writer, report, processes.interrupt_on_terminate():
+    with (
+        work_folder(pattern) as work,
+        WriterClient(preload=following.encodes) as writer,
+        report,
+        processes.interrupt_on_terminate(),
+    ):
         collector = Collector(
             following.client,
             writer,

@@ -51,9 +51,9 @@ class WriterDied(MeshError):
     kind = "WriterDied"
 
 
-def _start() -> subprocess.Popen[bytes]:
+def _start(preload: bool) -> subprocess.Popen[bytes]:
     return processes.start(
-        [sys.executable, "-P", "-m", "mesh.engines.writer"],
+        [sys.executable, "-P", "-m", "mesh.engines.writer", *(["--preload"] if preload else [])],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         # Ctrl-C in the terminal is for the command, which decides what becomes of the frame.
@@ -64,8 +64,9 @@ def _start() -> subprocess.Popen[bytes]:
 class WriterClient:
     """Writes frames one after another. Blocking; use as a context manager, or `close` it."""
 
-    def __init__(self) -> None:
-        self._process = _start()
+    def __init__(self, preload: bool = False) -> None:
+        """With `preload`, the process loads its image libraries now, so that the first frame does not wait for them."""
+        self._process = _start(preload)
 
     def __enter__(self) -> WriterClient:
         return self
@@ -95,7 +96,7 @@ class WriterClient:
     def _ask(self, request: WriteFrame | MakePreview | CheckLook, what: str) -> Written:
         if self._process.poll() is not None:
             self.close()
-            self._process = _start()
+            self._process = _start(preload=False)
         assert self._process.stdin and self._process.stdout
         try:
             self._process.stdin.write(frame(request))

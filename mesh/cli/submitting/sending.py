@@ -180,5 +180,6 @@ def _follow(
             own_node=temporary,
             existing=flags.existing,
             in_farm=farm,
+            encodes=not planned.order.files,
         )
     )
