@@ -1,0 +1,18 @@
+"""Writes, reads and verifies cinema packages (DCP) and broadcast packages (IMF). This package knows nothing about the farm.
+
+A package is a folder. Its MXF track files hold JPEG 2000 frames or PCM sound, a composition playlist puts them in order, a
+packing list has the hash of each file, and an asset map gives their paths. docs/design/packages.md explains the choices.
+
+    standards     the sizes, frame rates, levels and bit rates that the standards allow
+    labels        the keys and labels of MXF
+    properties    the properties of MXF's header metadata
+    namespaces    the namespaces of the XML files
+    settings      what a user chooses, and the frame format that follows from it
+    errors        what can go wrong while a package is made
+    encoding/     converts and compresses one frame
+    writing/      writes track files and XML files, for a whole or a supplemental package
+    reading/      parses the same files, whichever program wrote them
+    verifying/    checks a package
+
+Only `encoding` loads numpy and image libraries, so a node's own process must not import it.
+"""
