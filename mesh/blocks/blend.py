@@ -43,6 +43,7 @@ TABLE_MAX = 2 << 20
 _HEADER = struct.Struct("<4sIQQ")
 _MAGIC = b"MBF1"
 _WINDOW = 1 << 18
+_RESIDENT = 16 << 20
 _LEAST = 1 << 22
 """What is less is no address: no system has memory there, and small numbers are all over a file."""
 _HINT_BITS = 22
@@ -58,14 +59,26 @@ class Parts:
     chunks: Iterator[bytes]
 
 
-def take_apart(file: memoryview) -> Parts:
-    """Raises ValueError for what is no .blend, or not one of those we know."""
+def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> Parts:
+    """Raises ValueError if the file is not a .blend in a known format.
+
+    `release` is called every few megabytes while the file's structure is read, so that the caller can unmap its pages.
+    """
+
+    def visit(blocks: Iterable[FileBlock]) -> Iterator[FileBlock]:
+        released = 0
+        for block in blocks:
+            yield block
+            if block.start - released >= _RESIDENT:
+                release()
+                released = block.start
+
     layout = layout_of(file[:32])
-    blocks = list(islice(read_blocks(file, layout), TABLE_MAX + 1))
+    blocks = list(visit(islice(read_blocks(file, layout), TABLE_MAX + 1)))
     if len(blocks) > TABLE_MAX:
         raise ValueError("more file blocks than a table has words")
     skeleton = _Skeleton(file, layout, _dna(file, blocks))
-    for block in blocks:
+    for block in visit(blocks):
         skeleton.add(block)
     long = [block for block in blocks if block.length > SHORT]
     places, loose = skeleton.loosen()
@@ -86,7 +99,7 @@ def take_apart(file: memoryview) -> Parts:
                 yield swap(data + bytes(-len(data) % 8))
 
     sizes = [(_HEADER.size + len(tables), Grain.FINE), (len(skeleton.data), Grain.FINE)]
-    for block in long:
+    for block in visit(long):
         grain = Grain.WHOLE if is_image(bytes(file[block.start : block.start + 16])) else Grain.PLAIN
         if block.code == b"TEST":  # the file's thumbnail, of which an edit changes a few lines
             grain = Grain.FINE

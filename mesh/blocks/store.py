@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from itertools import chain
 from mmap import ACCESS_READ, mmap
@@ -34,6 +34,7 @@ from mesh.blocks.recipe import (
     build_recipes,
     inline_recipe,
 )
+from mesh.blocks.stream import read_ahead
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.unpacking import Unpacker
 from mesh.blocks.walk import (
@@ -124,14 +125,14 @@ class BlockStore(DiskCache):
 
         try:
             plain = self._spool(_releasing(decompress(memoryview(file)), file)) if file[:4] == ZSTD else file
-            parts = take_apart(memoryview(plain))
+            parts = take_apart(memoryview(plain), partial(files.release_pages, plain))
         except ValueError:
             chunks = iter(partial(file.read, BLOCK_MAX), b"")
             return self._put_pieces(cut(_releasing(chunks, file, progress)), BlobKind.BYTES)
         files.release_pages(file)
-        root, _ = self._put_pieces(
-            cut(_releasing(parts.chunks, plain, progress), parts.segments), BlobKind.BLEND
-        )
+        # Cutting takes about as long as compressing and storing, and both release the interpreter lock.
+        with closing(read_ahead(cut(parts.chunks, parts.segments))) as pieces:
+            root, _ = self._put_pieces(_releasing(pieces, plain, progress), BlobKind.BLEND)
         return root, len(plain)
 
     def _put_pieces(self, pieces: Iterable[bytes], kind: BlobKind) -> tuple[Digest, int]:

@@ -2,7 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from itertools import islice
+
+_AHEAD = 16
+
+
+def read_ahead(chunks: Iterator[bytes]) -> Generator[bytes, None, None]:
+    """Yield the chunks, while another thread produces the next few."""
+    with ThreadPoolExecutor(1) as pool:
+        coming = pool.submit(list, islice(chunks, _AHEAD))
+        while batch := coming.result():
+            coming = pool.submit(list, islice(chunks, _AHEAD))
+            yield from batch
 
 
 class Stream:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+import threading
 from pathlib import Path
 
 import pytest
@@ -199,3 +200,24 @@ def test_an_unpacked_file_takes_the_place_of_its_long_data(tmp_path: Path) -> No
         store.tidy()
         assert size < store.usage().bytes < 1.2 * size
         assert b"".join(store.read_blob(root)) == (tmp_path / "scene/a.blend").read_bytes() == file
+
+
+def test_pages_are_released_in_every_pass_over_the_structure_of_a_large_file() -> None:
+    file = blend([Written(b"DATA", bytes(17 * MIB), 0, 0), Written(b"DATA", bytes(MIB), 0, 0)])
+    releases = []
+    take_apart(memoryview(file), lambda: releases.append(True))
+    assert len(releases) == 3
+
+
+def test_progress_is_reported_in_the_calling_thread_which_may_cancel_the_work(tmp_path: Path) -> None:
+    threads = set()
+
+    def cancel(fraction: float) -> None:
+        threads.add(threading.current_thread())
+        if fraction > 0.5:
+            raise KeyboardInterrupt
+
+    before = threading.active_count()
+    with BlockStore(tmp_path, ROOMY) as store, pytest.raises(KeyboardInterrupt):
+        store.put_blob([blend([Written(b"DATA", noise(12 * MIB), 0, 0)])], progress=cancel)
+    assert threads == {threading.current_thread()} and threading.active_count() <= before
