@@ -26,6 +26,7 @@ from starlette.websockets import WebSocket, WebSocketDisconnect
 from mesh.control.answers import HeardOut, answer_error
 from mesh.control.convert import BadValue, from_json, to_json
 from mesh.control.errors import BadRequest, TooLarge
+from mesh.control.feed.messages import FEED_PATH
 from mesh.control.handlers import Call
 from mesh.control.openapi import document
 from mesh.control.route import BYTES, Query, Route
@@ -52,6 +53,10 @@ def build_app(service: MeshService) -> ASGIApp:
     async def events(websocket: WebSocket) -> None:
         await _send_events(websocket, service)
 
+    async def feed(websocket: WebSocket) -> None:
+        await _send_feed(websocket, service)
+
+    routes.append(WebSocketRoute(FEED_PATH, feed))
     routes.append(StarletteRoute(DOCUMENT_PATH, openapi))
     routes.append(WebSocketRoute(EVENTS_PATH, events))
     handlers = {MeshError: _on_error, HTTPException: _on_http, ClientDisconnect: _on_gone}
@@ -216,6 +221,15 @@ async def _send_events(websocket: WebSocket, service: MeshService) -> None:
             for event in await service.wait_events(after):
                 await websocket.send_json(to_json(event))
                 after = event.number
+
+
+async def _send_feed(websocket: WebSocket, service: MeshService) -> None:
+    await websocket.accept()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(_until_gone, websocket, nursery.cancel_scope)
+        await service.feed.serve(websocket.send_text)
+        await websocket.close(1013, "the client reads too slowly")
+        nursery.cancel_scope.cancel()
 
 
 async def _until_gone(websocket: WebSocket, scope: trio.CancelScope) -> None:

@@ -19,6 +19,7 @@ Json = Any
 """What `json.loads` returns: None, bool, int, float, str, list, dict."""
 
 T = TypeVar("T")
+_PLAIN = frozenset({str, int, float, bool, type(None)})
 
 
 class BadValue(ValueError):
@@ -27,9 +28,14 @@ class BadValue(ValueError):
 
 def to_json(value: object) -> Json:
     """`value`, made of dataclasses, dictionaries, tuples, enums, bytes and scalars, as JSON values."""
+    # Exact types come first, because a large farm has millions of values and `isinstance` is slow for abstract classes.
+    if type(value) in _PLAIN:
+        return value
+    if type(value) is tuple:
+        return [to_json(item) for item in value]
     if isinstance(value, Enum):
         return value.value
-    if value is None or isinstance(value, bool | int | float | str):
+    if isinstance(value, int | float | str):
         return value
     if isinstance(value, bytes):
         return value.hex()
@@ -38,12 +44,13 @@ def to_json(value: object) -> Json:
     if isinstance(value, dict):
         return {str(name): to_json(item) for name, item in value.items()}
     if is_dataclass(value):
-        return {name: to_json(getattr(value, name)) for name in _names(cast(Hashable, type(value)))}
+        return {name: to_json(getattr(value, name)) for name in json_fields(cast(Hashable, type(value)))}
     raise TypeError(f"{type(value).__name__} has no JSON form")
 
 
 @cache
-def _names(kind: Hashable) -> tuple[str, ...]:
+def json_fields(kind: Hashable) -> tuple[str, ...]:
+    """The names in the JSON form of a dataclass."""
     return (*(one.name for one in known_fields(kind)), *_legacy_fields(kind))
 
 
@@ -229,7 +236,7 @@ def _record_schema(kind: Any, components: dict[str, Json]) -> Json:
         hints = get_type_hints(kind) | _legacy_fields(kind)
         components[name] = {
             "type": "object",
-            "properties": {field: schema(hints[field], components) for field in _names(kind)},
+            "properties": {field: schema(hints[field], components) for field in json_fields(kind)},
             "required": [
                 one.name
                 for one in known_fields(kind)

@@ -28,6 +28,8 @@ from mesh.control.bodies import (
 from mesh.control.delivery.host import DeliveryHost
 from mesh.control.delivery.place import check_destination
 from mesh.control.delivery.service import Deliveries
+from mesh.control.feed.hub import StatusFeed
+from mesh.control.feed.source import NodeSource
 from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
@@ -101,6 +103,9 @@ class NodeService:
                 partial(node.event_log.warn, "disk-damaged"),
                 node.config,
             ),
+        )
+        self.feed = StatusFeed(
+            lambda: NodeSource(node, self.pending, self.machines, self.deliveries.describe)
         )
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 

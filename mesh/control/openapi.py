@@ -8,6 +8,7 @@ from enum import Enum
 import mesh
 from mesh.control.bodies import ErrorAnswer
 from mesh.control.convert import Json, schema
+from mesh.control.feed.messages import FEED_ABOUT, FEED_PATH, feed_schema
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.routes import (
     EVENTS_ABOUT,
@@ -32,18 +33,8 @@ def document() -> Json:
     for route in ROUTES:
         paths.setdefault(route.path, {})[route.method.lower()] = _operation(route, components)
     after = Query("after", int, 0, "The number of the last event that you have seen.")
-    paths[EVENTS_PATH] = {
-        "get": {
-            "summary": EVENTS_ABOUT,
-            "parameters": [_query(after)],
-            "responses": {
-                "101": {
-                    "description": "Switching to WebSocket.",
-                    "content": _content(EVENTS_ANSWER, components),
-                }
-            },
-        }
-    }
+    paths[EVENTS_PATH] = _websocket(EVENTS_ABOUT, schema(EVENTS_ANSWER, components), after)
+    paths[FEED_PATH] = _websocket(FEED_ABOUT, feed_schema(components))
     return {
         "openapi": "3.1.0",
         "info": {
@@ -57,6 +48,16 @@ def document() -> Json:
             "schemas": components,
             "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
         },
+    }
+
+
+def _websocket(about: str, message: Json, *queries: Query) -> dict[str, Json]:
+    response = {
+        "description": "Switching to WebSocket.",
+        "content": {"application/json": {"schema": message}},
+    }
+    return {
+        "get": {"summary": about, "parameters": list(map(_query, queries)), "responses": {"101": response}}
     }
 
 

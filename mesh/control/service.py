@@ -26,6 +26,7 @@ from mesh.control.bodies import (
     SubmitRequest,
 )
 from mesh.control.delivery.interface import DeliveryControl
+from mesh.control.feed.hub import StatusFeed
 from mesh.control.jobs.bodies import (
     DeletedJobs,
     RerenderReceipt,
@@ -191,6 +192,9 @@ class MeshService(Protocol):
     async def wait_events(self, after: int) -> tuple[EventStatus, ...]:
         """At least one event newer than number `after`."""
         ...
+
+    @property
+    def feed(self) -> StatusFeed: ...
 
     @property
     def deliveries(self) -> DeliveryControl: ...

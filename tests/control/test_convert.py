@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 
 from mesh.control.bodies import SubmitReceipt, SubmitRequest
 from mesh.control.convert import BadValue, from_json, to_json
+from mesh.control.feed.messages import FEED_PATH
 from mesh.control.openapi import document
 from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, ROUTES
 from mesh.model.ids import Digest
@@ -154,7 +155,10 @@ def test_the_document_holds_every_route_and_nothing_else() -> None:
     described = {
         (method.upper(), path) for path, methods in document()["paths"].items() for method in methods
     }
-    assert described == {(route.method, route.path) for route in ROUTES} | {("GET", EVENTS_PATH)}
+    assert described == {(route.method, route.path) for route in ROUTES} | {
+        ("GET", EVENTS_PATH),
+        ("GET", FEED_PATH),
+    }
     assert DOCUMENT_PATH not in document()["paths"]
 
 

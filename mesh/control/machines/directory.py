@@ -89,14 +89,24 @@ class KnownMachine:
 
 def known_machines(node: Node) -> list[KnownMachine]:
     """Return all members: this machine, and then the others by name."""
-    standing, book = node.roster.standing, node.core.orders.book
-    members = {member.node: member for member in node.core.membership.members()}
-    machines = []
-    for one in (members.keys() | standing.admitted.keys()) - standing.removed.keys():
-        profile = book.profile(one)
-        name = profile.name if profile and one not in members else node.directory.node_name(one)
-        machines.append(KnownMachine(one, name, members.get(one), profile))
+    machines = filter(None, (known_machine(node, one) for one in known_machine_ids(node)))
     return sorted(machines, key=lambda one: (one.node != node.me, one.name, one.node))
+
+
+def known_machine_ids(node: Node) -> set[NodeId]:
+    standing = node.roster.standing
+    gossiped = {member.node for member in node.core.membership.members()}
+    return (gossiped | standing.admitted.keys()) - standing.removed.keys()
+
+
+def known_machine(node: Node, machine: NodeId) -> KnownMachine | None:
+    """Return None if the machine is not a member."""
+    standing, member = node.roster.standing, node.core.membership.view(machine)
+    if machine in standing.removed or (member is None and machine not in standing.admitted):
+        return None
+    profile = node.core.orders.book.profile(machine)
+    name = profile.name if profile and member is None else node.directory.node_name(machine)
+    return KnownMachine(machine, name, member, profile)
 
 
 def select(machines: Sequence[KnownMachine], request: MachineRequest) -> dict[NodeId, bool]:

@@ -17,7 +17,7 @@ from mesh.control.machines.bodies import (
     OrderResult,
     SetMachinesRequest,
 )
-from mesh.control.machines.directory import KnownMachine, known_machines, select, wakers_for
+from mesh.control.machines.directory import KnownMachine, known_machine, known_machines, select, wakers_for
 from mesh.control.machines.settings import setting_texts
 from mesh.errors import BadOption, MeshError, Mistakes
 from mesh.identity.roles import Right
@@ -49,6 +49,11 @@ class MachineService:
 
     def entries(self) -> tuple[MachineEntry, ...]:
         return tuple(map(self._entry, known_machines(self._node)))
+
+    def entry(self, node: NodeId) -> MachineEntry | None:
+        """Return None if the machine is not a member."""
+        machine = known_machine(self._node, node)
+        return None if machine is None else self._entry(machine)
 
     async def order(self, kind: OrderKind, request: MachineRequest) -> tuple[OrderResult, ...]:
         """Raises MayNotManage, and what `select` and `setting_texts` raise. In those cases nothing is signed."""

@@ -96,10 +96,10 @@ def node_statuses(node: Node) -> tuple[NodeStatus, ...]:
     members = sorted(
         node.core.membership.members(), key=lambda one: (one.node != node.me, one.name, one.node)
     )
-    return tuple(_node_status(node, member, doing.get(member.node, [])) for member in members)
+    return tuple(node_status(node, member, doing.get(member.node, [])) for member in members)
 
 
-def _node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeStatus:
+def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeStatus:
     meta = member.meta
     here = member.state in (NodeState.ALIVE, NodeState.SUSPECT)
     transfer = transfers.status_of(meta.transfer) if here else None

@@ -1,21 +1,38 @@
-/** The farm as the node last reported it. */
+/** The farm as the node last reported it, kept current by the node's feed. */
 
-import { get } from "./lib/api.js";
+import { url } from "./lib/api.js";
 import { redraw } from "./lib/dom.js";
 
+/** The node sends a message at least every 3 seconds. After this long without one, it counts as hung. */
+const SILENCE_MS = 8000;
+const MIN_RETRY_MS = 500;
+const MAX_RETRY_MS = 5000;
+const MAX_EVENTS = 50;
+
+/** A record's object is replaced only when the record has changed, and a list only when one of its records has. */
 export const farm = {
-  /** Whether the first report has arrived. */
+  /** Whether the first report has arrived. It has all machines and the most relevant jobs. */
   loaded: false,
+  /** Whether all jobs have arrived. */
+  complete: false,
   name: "",
   /** Changes with every report. */
   revision: 0,
   /**
-   * Newest first. A job's object is replaced only when the job has changed.
+   * Newest first.
    * @type {Api.JobStatus[]}
    */
   jobs: [],
-  /** @type {Api.NodeStatus[]} */
+  /**
+   * This machine's node, and then the others by name. Gossip forgets a node soon after it has stopped.
+   * @type {Api.NodeStatus[]}
+   */
   nodes: [],
+  /**
+   * Every member by name, including those that are off.
+   * @type {Api.MachineEntry[]}
+   */
+  machines: [],
   /**
    * Oldest first.
    * @type {Api.EventStatus[]}
@@ -24,15 +41,129 @@ export const farm = {
   framesPerMinute: 0,
   /** Why no other node answers, if some should. */
   alone: "",
-  /** The Unix time in milliseconds at which the connection was lost, or 0. */
+  /** If the connection is lost, the Unix time in milliseconds of the last report. Otherwise 0. */
   staleSince: 0,
 };
 
-export async function followFarm() {
-  for (;;) {
-    const status = await get("status", { after: farm.revision, wait: 5 });
-    const { name, revision, jobs, nodes, events, alone } = status;
-    Object.assign(farm, { loaded: true, name, revision, jobs, nodes, events, alone });
-    redraw();
+/** Orders names as people expect, with `render-9` before `render-10`. */
+export const compareNames = new Intl.Collator(undefined, { numeric: true }).compare;
+
+/** @template {object} T */
+class Table {
+  /** @type {Map<unknown, T>} */
+  #records = new Map();
+  /** The records from before a reconnection that the node has not sent again yet. */
+  #unconfirmed = new Set();
+  /** @type {T[]} */
+  #list = [];
+  #key;
+  #compare;
+
+  /**
+   * @param {keyof T} key
+   * @param {(a: T, b: T) => number} compare
+   */
+  constructor(key, compare) {
+    this.#key = key;
+    this.#compare = compare;
   }
+
+  reconnected() {
+    this.#unconfirmed = new Set(this.#records.keys());
+  }
+
+  /**
+   * Returns the sorted records.
+   * @param {T[]} patches
+   * @param {string[]} removed
+   * @param {boolean} complete
+   */
+  apply(patches, removed, complete) {
+    const added = [];
+    for (const patch of patches) {
+      const id = patch[this.#key];
+      if (!this.#records.has(id)) added.push(patch);
+      this.#records.set(id, { ...this.#records.get(id), ...patch });
+      this.#unconfirmed.delete(id);
+    }
+    const gone = complete ? [...removed, ...this.#unconfirmed] : removed;
+    if (complete) this.#unconfirmed.clear();
+    for (const id of gone) this.#records.delete(id);
+    if (patches.length > 0 || gone.length > 0) {
+      // The previous order is kept as the starting point, because sorting a sorted list is fast.
+      const current = [...this.#list, ...added].map((record) => this.#records.get(record[this.#key]));
+      this.#list = current.filter((record) => record !== undefined).sort(this.#compare);
+    }
+    return this.#list;
+  }
+}
+
+/** @type {Table<Api.JobStatus>} */
+const jobs = new Table("job", (a, b) => b.submitted_ms - a.submitted_ms);
+/** @type {Table<Api.NodeStatus>} */
+const nodes = new Table("node", (a, b) => Number(b.is_me) - Number(a.is_me) || compareNames(a.name, b.name));
+/** @type {Table<Api.MachineEntry>} */
+const machines = new Table("node", (a, b) => compareNames(a.name, b.name));
+
+let reportedAt = Date.now();
+
+/** Connects to the node, and reconnects for as long as the page is open. */
+export async function followFarm() {
+  for (let pause = MIN_RETRY_MS; ; pause = Math.min(2 * pause, MAX_RETRY_MS)) {
+    const before = farm.revision;
+    await receive();
+    if (farm.revision !== before) pause = MIN_RETRY_MS;
+    farm.staleSince = reportedAt;
+    redraw();
+    await new Promise((resolve) => setTimeout(resolve, pause));
+  }
+}
+
+/**
+ * Applies the messages of one connection. Resolves when it has closed or fallen silent.
+ * @returns {Promise<void>}
+ */
+function receive() {
+  return new Promise((resolve) => {
+    const address = new URL(url("feed"), location.href);
+    address.protocol = address.protocol.replace("http", "ws");
+    const socket = new WebSocket(address);
+    let watchdog = setTimeout(end, SILENCE_MS);
+    let first = true;
+    function end() {
+      clearTimeout(watchdog);
+      socket.onmessage = socket.onclose = null;
+      socket.close();
+      resolve();
+    }
+    socket.onclose = end;
+    socket.onmessage = ({ data }) => {
+      clearTimeout(watchdog);
+      watchdog = setTimeout(end, SILENCE_MS);
+      if (first) {
+        for (const table of [jobs, nodes, machines]) table.reconnected();
+        farm.events = [];
+      }
+      first = false;
+      apply(JSON.parse(data));
+    };
+  });
+}
+
+/** @param {Api.FeedMessage} message */
+function apply(message) {
+  const { complete, removed } = message;
+  farm.jobs = jobs.apply(message.jobs, removed.jobs, complete);
+  farm.nodes = nodes.apply(message.nodes, removed.nodes, complete);
+  farm.machines = machines.apply(message.machines, removed.machines, complete);
+  farm.events = [...farm.events, ...message.events].sort((a, b) => a.unix_ms - b.unix_ms).slice(-MAX_EVENTS);
+  farm.name = message.farm.name;
+  farm.framesPerMinute = message.farm.frames_a_minute;
+  farm.alone = message.farm.alone;
+  farm.loaded = true;
+  farm.complete ||= complete;
+  farm.revision++;
+  farm.staleSince = 0;
+  reportedAt = Date.now();
+  redraw();
 }

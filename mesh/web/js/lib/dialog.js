@@ -1,6 +1,8 @@
 /** One modal dialog at a time. The browser's `dialog` element keeps the focus inside it and closes it on Escape. */
 
+import { ApiError } from "./api.js";
 import { h, redraw } from "./dom.js";
+import { callout } from "./widgets.js";
 
 /** @import { Child } from "./dom.js" */
 
@@ -9,9 +11,11 @@ import { h, redraw } from "./dom.js";
  * @property {string} title
  * @property {() => Child} draw Text, and form controls that have a `name`.
  * @property {string} [confirm] The label of the button that accepts. Without it, the dialog can only be closed.
+ * @property {(form: FormData) => Promise<unknown>} [submit] Runs before the dialog closes. If it throws an ApiError,
+ *   the dialog shows the message and keeps what the user has entered.
  */
 
-/** @type {{question: Question, answer: (form: FormData | null) => void} | undefined} */
+/** @type {{question: Question, answer: (form: FormData | null) => void, busy?: boolean, error?: string} | undefined} */
 let shown;
 
 /**
@@ -29,7 +33,24 @@ export function ask(question) {
 
 export function drawDialog() {
   if (!shown) return null;
-  const { question, answer } = shown;
+  const state = shown;
+  const { question, answer } = state;
+  /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
+  async function onsubmit(event) {
+    if (!question.submit) return;
+    event.preventDefault();
+    if (state.busy) return;
+    const form = event.currentTarget;
+    Object.assign(state, { busy: true, error: "" });
+    try {
+      await question.submit(new FormData(form));
+      form.closest("dialog")?.close("yes");
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      state.error = error.message;
+    }
+    state.busy = false;
+  }
   /** @param {{currentTarget: HTMLDialogElement}} event */
   function onclose({ currentTarget: dialog }) {
     shown = undefined;
@@ -48,15 +69,16 @@ export function drawDialog() {
     { key: question.title, "aria-labelledby": "dialog-title", drawn, onclose },
     h(
       "form.stack",
-      { method: "dialog" },
+      { method: "dialog", onsubmit },
       h("h2.text", { id: "dialog-title" }, question.title),
       question.draw(),
+      state.error && h("div", { key: "error", role: "alert" }, callout("bad", state.error)),
       h(
         "div.row",
-        {},
+        { key: "buttons" },
         h("span.grow"),
         h("button", { type: "button", onclick: cancel }, question.confirm ? "Back" : "Close"),
-        question.confirm && h("button.primary", { value: "yes" }, question.confirm),
+        question.confirm && h("button.primary", { value: "yes", "aria-busy": Boolean(state.busy) }, question.confirm),
       ),
     ),
   );

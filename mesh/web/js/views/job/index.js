@@ -40,7 +40,7 @@ export function open(signal, id) {
     title: () => find()?.name ?? "Unknown job",
     draw() {
       const job = find();
-      if (!job) return drawUnknown();
+      if (!job) return farm.complete ? drawUnknown() : h("h1", {}, "Loading the job…");
       sheet.follow(job);
       return [
         drawHeader(job),

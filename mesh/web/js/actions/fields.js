@@ -1,0 +1,111 @@
+/** The controls of the actions' dialogs. They keep what the user has typed when the page is redrawn. */
+
+import { h } from "../lib/dom.js";
+
+/**
+ * @param {string} name
+ * @param {string} label
+ * @param {string} hint
+ * @param {string} initial
+ * @param {import("../lib/dom.js").Attributes} attributes
+ */
+export function textField(name, label, hint, initial = "", attributes = {}) {
+  /** @param {HTMLInputElement} input */
+  function drawn(input) {
+    if (input.defaultValue !== initial) input.defaultValue = initial;
+  }
+  const id = `action-${name}`;
+  const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
+  return h(
+    "div.action-field",
+    {},
+    h("label", { for: id }, label),
+    h("input", { id, name, "aria-describedby": `${id}-hint`, drawn, ...plain, ...attributes }),
+    h("small.muted", { id: `${id}-hint` }, hint),
+  );
+}
+
+/**
+ * @param {string} name
+ * @param {string} label
+ * @param {[value: string, text: string][]} options The first is selected at first.
+ */
+export function choiceField(name, label, options) {
+  const id = `action-${name}`;
+  return h(
+    "div.action-field",
+    {},
+    h("label", { for: id, class: "text" }, label),
+    h(
+      "select",
+      { id, name },
+      options.map(([value, text]) => h("option", { value }, text)),
+    ),
+  );
+}
+
+/**
+ * @param {string} name
+ * @param {string} label
+ * @param {string} value
+ */
+export function checkField(name, label, value = "yes") {
+  return h("label.action-check", {}, h("input", { type: "checkbox", name, value }), h("span.text", {}, label));
+}
+
+/**
+ * @param {FormData} form
+ * @param {string} name
+ */
+export function textOf(form, name) {
+  return String(form.get(name) ?? "").trim();
+}
+
+/** @param {string} text Words that are separated by commas. */
+export function words(text) {
+  return text
+    .split(",")
+    .map((word) => word.trim())
+    .filter(Boolean);
+}
+
+/**
+ * A text field that edits a setting of several items at once.
+ * @template T
+ * @typedef {object} Setting
+ * @property {string} name The field of the request.
+ * @property {string} label
+ * @property {string} hint
+ * @property {(item: T) => string} current
+ * @property {(text: string) => unknown} [parse]
+ * @property {import("../lib/dom.js").Attributes} [attributes]
+ */
+
+/**
+ * Fields that start with the items' common values, and a function that reads those that the user has changed.
+ * @template T
+ * @param {Setting<T>[]} settings
+ * @param {T[]} items
+ */
+export function settingFields(settings, items) {
+  const fields = settings.map((setting) => {
+    const values = new Set(items.map(setting.current));
+    return { ...setting, mixed: values.size > 1, initial: values.size > 1 ? "" : [...values][0] };
+  });
+  return {
+    draw: () =>
+      fields.map(({ name, label, hint, initial, mixed, attributes }) =>
+        textField(name, label, hint, initial, { ...attributes, placeholder: mixed ? "Several values" : undefined }),
+      ),
+    /**
+     * @param {FormData} form
+     * @returns {Record<string, unknown>}
+     */
+    changes: (form) =>
+      Object.fromEntries(
+        fields
+          .filter(({ name, initial }) => textOf(form, name) !== initial)
+          .map(({ name, parse = String }) => [name, parse(textOf(form, name))]),
+      ),
+  };
+}
