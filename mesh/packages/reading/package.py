@@ -1,0 +1,208 @@
+"""A package together with the originals that it supplements, and the frames and sound that its playlists play."""
+
+from __future__ import annotations
+
+import os
+from array import array
+from bisect import bisect_right
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+from uuid import UUID
+
+from mesh.packages.reading.assets import (
+    AssetMap,
+    ListedAsset,
+    PackingList,
+    find_asset_map,
+    read_asset_map,
+    read_packing_list,
+)
+from mesh.packages.reading.codestreams import MAX_FRAME_BYTES
+from mesh.packages.reading.errors import Malformed, UnreadablePackage, reading
+from mesh.packages.reading.essence import EssenceWalk
+from mesh.packages.reading.playlists import Playlist, Resource, read_playlist
+from mesh.packages.reading.track_files import SoundDescriptor, TrackFile, read_track_file
+
+_SAMPLES_A_READ = 1 << 14
+
+
+@dataclass(frozen=True, slots=True)
+class PackageFolder:
+    """The XML files of one folder."""
+
+    asset_map: AssetMap
+    packing_lists: tuple[PackingList, ...]
+    playlists: Mapping[UUID, Playlist]
+    """By the ID under which the packing list has each."""
+
+
+@dataclass(frozen=True, slots=True)
+class FrameSpan:
+    path: Path
+    offset: int
+    size: int
+
+    def read(self) -> bytes:
+        with reading(self.path), self.path.open("rb") as file:
+            if self.size > MAX_FRAME_BYTES:
+                raise Malformed(f"a frame is larger than {MAX_FRAME_BYTES >> 20} MiB")
+            file.seek(self.offset)
+            return file.read(self.size)
+
+
+def read_folder(folder: Path, report: Callable[[UnreadablePackage], None] | None = None) -> PackageFolder:
+    """Raises UnreadablePackage. With `report`, an unreadable packing list or playlist is reported and left out."""
+
+    @contextmanager
+    def reported() -> Iterator[None]:
+        try:
+            yield
+        except UnreadablePackage as error:
+            if report is None:
+                raise
+            report(error)
+
+    asset_map = read_asset_map(find_asset_map(folder))
+    present = {key: one for key, one in asset_map.assets.items() if os.path.isfile(one.path)}
+    packing_lists, playlists = [], {}
+    for path in dict.fromkeys(one.path for one in present.values() if one.is_packing_list):
+        with reported():
+            packing_lists.append(read_packing_list(path))
+    listed = {key: asset for one in packing_lists for key, asset in one.assets.items() if key in present}
+    for path, key in {present[key].path: key for key, asset in listed.items() if "xml" in asset.type}.items():
+        with reported():
+            if playlist := read_playlist(path):
+                playlists[key] = playlist
+    return PackageFolder(asset_map, tuple(packing_lists), playlists)
+
+
+def read_package(folder: Path, originals: Sequence[Path] = ()) -> Package:
+    """Raises UnreadablePackage, as do the package's methods."""
+    return Package([read_folder(one) for one in (folder, *originals)])
+
+
+class Package:
+    def __init__(self, folders: Sequence[PackageFolder]) -> None:
+        """The first folder is the package itself, and the others are its originals."""
+        self.folders = tuple(folders)
+        self.path = folders[0].asset_map.path.parent
+        self.paths: Mapping[UUID, Path] = {
+            key: asset.path for one in reversed(folders) for key, asset in one.asset_map.assets.items()
+        }
+        self.listed: Mapping[UUID, ListedAsset] = {
+            key: asset
+            for one in reversed(folders)
+            for packing_list in one.packing_lists
+            for key, asset in packing_list.assets.items()
+        }
+        self._tracks: dict[UUID, TrackFile] = {}
+        self._elements: dict[UUID, tuple[array[int], array[int]]] = {}
+
+    def playlist(self, prefix: str = "") -> Playlist:
+        """Return the only playlist, or the only one whose ID starts with `prefix`."""
+        every = list(self.folders[0].playlists.values())
+        found = [one for one in every if str(one.id).startswith(prefix.lower().removeprefix("urn:uuid:"))]
+        if len(found) == 1:
+            return found[0]
+        if not every:
+            raise UnreadablePackage(self.path, "it has no composition playlist")
+        names = ", ".join(f"{str(one.id)[:8]} ({one.title[:80]})" for one in every[:20])
+        raise UnreadablePackage(self.path, f"its playlists are {names}", "Choose one with --playlist.")
+
+    def track_file(self, key: UUID) -> TrackFile:
+        if key not in self._tracks:
+            if key not in self.paths:
+                remedy = "If it is a supplemental package, add its original with --original DIR."
+                raise UnreadablePackage(self.path, f"it does not contain the track file {key}", remedy)
+            if not os.path.isfile(self.paths[key]):
+                raise UnreadablePackage(self.paths[key], "it is missing")
+            self._tracks[key] = read_track_file(self.paths[key])
+        return self._tracks[key]
+
+    def frames(self, playlist: Playlist, start: int = 0, stop: int | None = None) -> Iterator[FrameSpan]:
+        """Yield the frames from `start` to before `stop`, counted from 0. Of two eyes, the left one is read."""
+        for resource, first, last in _stretches(playlist.pictures, start, stop, lambda _one: Fraction(1)):
+            track = self.track_file(resource.file)
+            offsets, sizes = self._walk(resource.file)
+            eyes = track.picture.eyes if track.picture else 0
+            if not eyes or last * eyes > len(offsets):
+                raise UnreadablePackage(track.path, "it lacks frames that the playlist uses")
+            for index in range(first * eyes, last * eyes, eyes):
+                yield FrameSpan(track.path, offsets[index], sizes[index])
+
+    def sound_format(self, playlist: Playlist, track: int = 0) -> SoundDescriptor | None:
+        """Return the format of a sound track, or None if the playlist has no such track."""
+        sequences = [one for each in playlist.sound_tracks()[track : track + 1] for one in each if one]
+        found = {self.track_file(one.file).sound for sequence in sequences for one in sequence.resources}
+        if None in found or len(found) > 1:
+            raise UnreadablePackage(playlist.path, "its sound files are not all PCM of one format")
+        return found.pop() if found else None
+
+    def samples(
+        self, playlist: Playlist, track: int = 0, start: int = 0, stop: int | None = None
+    ) -> Iterator[bytes]:
+        """Yield a sound track's interleaved little-endian samples, counted from 0. A reel without sound is silent."""
+        sound = self.sound_format(playlist, track)
+        if sound is None:
+            return
+        resources = [
+            resource
+            for segment, sequence in zip(playlist.segments, playlist.sound_tracks()[track], strict=True)
+            for one in ([sequence] if sequence else segment.pictures[:1])
+            for resource in one.resources
+        ]
+        for resource, first, last in _stretches(
+            resources, start, stop, lambda one: sound.sample_rate / one.rate
+        ):
+            is_silent = self.track_file(resource.file).sound is None
+            for at in range(first, last, _SAMPLES_A_READ):
+                size = min(last - at, _SAMPLES_A_READ) * sound.block
+                yield bytes(size) if is_silent else self._sound_bytes(resource.file, at * sound.block, size)
+
+    def _sound_bytes(self, key: UUID, start: int, size: int) -> bytes:
+        path, (offsets, ends) = self.track_file(key).path, self._walk(key)
+        data, index = b"", bisect_right(ends, start)
+        with reading(path), path.open("rb") as file:
+            while len(data) < size:
+                if index == len(ends):
+                    raise Malformed("it lacks samples that the playlist uses")
+                at = start + len(data)
+                file.seek(offsets[index] + at - (ends[index - 1] if index else 0))
+                data += file.read(min(size - len(data), ends[index] - at))
+                index += 1
+        return data
+
+    def _walk(self, key: UUID) -> tuple[array[int], array[int]]:
+        """Return the offset and the size of each element. The sizes of sound are running totals."""
+        if key not in self._elements:
+            track, offsets, sizes = self.track_file(key), array("Q"), array("Q")
+            if track.is_encrypted:
+                raise UnreadablePackage(
+                    track.path, "it is encrypted", "Use an unencrypted copy of the package."
+                )
+            with reading(track.path), track.path.open("rb") as file:
+                for element in EssenceWalk(file, track.path.stat().st_size):
+                    offsets.append(element.offset)
+                    sizes.append(element.size + (sizes[-1] if track.sound and sizes else 0))
+            self._elements[key] = offsets, sizes
+        return self._elements[key]
+
+
+def _stretches(
+    resources: Sequence[Resource], start: int, stop: int | None, scale: Callable[[Resource], Fraction]
+) -> Iterator[tuple[Resource, int, int]]:
+    """Yield the parts of track files that play from `start` to `stop`. `scale` converts edit units to those positions."""
+    position = 0
+    for resource in resources:
+        entry, length = round(resource.entry * scale(resource)), round(resource.duration * scale(resource))
+        end = position + length * resource.repeat
+        at, until = max(start, position), end if stop is None else min(stop, end)
+        while at < until:
+            first = (at - position) % length
+            count = min(length - first, until - at)
+            yield resource, entry + first, entry + first + count
+            at += count
+        position = end

@@ -1,0 +1,179 @@
+"""Reads composition playlists. A DCP's reel is read as an IMF segment whose sequences have one resource each."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from fractions import Fraction
+from pathlib import Path
+from typing import Literal
+from uuid import UUID
+from xml.etree.ElementTree import Element
+
+from mesh.packages.reading.assets import hash_of
+from mesh.packages.reading.errors import Malformed, reading
+from mesh.packages.reading.xml_files import children, count, identifier, name_of, rate, read_xml, text
+
+Kind = Literal["picture", "sound", "other"]
+
+_ROOT = "CompositionPlaylist"
+_KINDS: Mapping[str, Kind] = {
+    "MainPicture": "picture",
+    "MainStereoscopicPicture": "picture",
+    "MainImageSequence": "picture",
+    "MainSound": "sound",
+    "MainAudioSequence": "sound",
+}
+_WITHOUT_FILE = ("MainMarkers", "CompositionMetadataAsset", "MarkerSequence")
+
+
+@dataclass(frozen=True, slots=True)
+class Resource:
+    """A stretch of a track file. Its lengths are in edit units of `rate`: frames, or samples for IMF sound."""
+
+    file: UUID
+    rate: Fraction
+    intrinsic: int
+    """The length of the whole file."""
+    entry: int
+    duration: int
+    repeat: int
+    hash: str
+    descriptor: UUID | None
+
+    @property
+    def seconds(self) -> Fraction:
+        return self.duration * self.repeat / self.rate
+
+
+@dataclass(frozen=True, slots=True)
+class TrackSequence:
+    kind: Kind
+    track: UUID | None
+    """The virtual track of an IMF sequence."""
+    resources: tuple[Resource, ...]
+
+    @property
+    def seconds(self) -> Fraction:
+        return sum((one.seconds for one in self.resources), Fraction())
+
+
+@dataclass(frozen=True, slots=True)
+class Segment:
+    id: UUID
+    sequences: tuple[TrackSequence, ...]
+
+    @property
+    def pictures(self) -> tuple[TrackSequence, ...]:
+        return tuple(one for one in self.sequences if one.kind == "picture")
+
+    @property
+    def sounds(self) -> tuple[TrackSequence, ...]:
+        return tuple(one for one in self.sequences if one.kind == "sound")
+
+
+@dataclass(frozen=True, slots=True)
+class Playlist:
+    id: UUID
+    path: Path
+    is_imf: bool
+    title: str
+    rate: Fraction
+    segments: tuple[Segment, ...]
+    descriptors: Mapping[UUID, Element]
+
+    @property
+    def pictures(self) -> tuple[Resource, ...]:
+        """The resources of the picture track, in order."""
+        sequences = (sequence for segment in self.segments for sequence in segment.pictures[:1])
+        return tuple(one for sequence in sequences for one in sequence.resources)
+
+    @property
+    def duration(self) -> int:
+        return sum(one.duration * one.repeat for one in self.pictures)
+
+    def sound_tracks(self) -> list[list[TrackSequence | None]]:
+        """Return each sound track's sequence in every segment. A DCP has one track, which a reel may lack."""
+        by_track = [{one.track: one for one in segment.sounds} for segment in self.segments]
+        tracks = dict.fromkeys(track for sequences in by_track for track in sequences)
+        return [[sequences.get(track) for sequences in by_track] for track in tracks]
+
+
+def read_playlist(path: Path) -> Playlist | None:
+    """Return None if the file is something else, such as subtitles. Raises UnreadablePackage."""
+    with reading(path):
+        with path.open("rb") as file:
+            if _ROOT.encode() not in file.read(1 << 16):
+                return None
+        root = read_xml(path)
+        if name_of(root) != _ROOT:
+            return None
+        playlist = _imf(root, path) if children(root, "SegmentList") else _dcp(root, path)
+        rates = {one.rate for segment in playlist.segments for s in segment.sequences for one in s.resources}
+        if len(rates) > 16:  # their common denominator would grow with each of them
+            raise Malformed(f"it has {len(rates)} different edit rates")
+        return playlist
+
+
+def _dcp(root: Element, path: Path) -> Playlist:
+    reels = tuple(
+        Segment(
+            identifier(reel),
+            tuple(
+                TrackSequence(_kind(asset), None, (_resource(asset, "Id", "Duration", None),))
+                for asset in _with_files(reel, "AssetList")
+            ),
+        )
+        for reel in children(root, "ReelList/Reel")
+    )
+    rates = [one.resources[0].rate for reel in reels for one in (*reel.pictures, *reel.sequences)]
+    if not rates:
+        raise Malformed("it has no reel with a track file")
+    return Playlist(identifier(root), path, False, text(root, "ContentTitleText"), rates[0], reels, {})
+
+
+def _imf(root: Element, path: Path) -> Playlist:
+    edit_rate = rate(root, "EditRate")
+    segments = tuple(
+        Segment(
+            identifier(one), tuple(_sequence(each, edit_rate) for each in _with_files(one, "SequenceList"))
+        )
+        for one in children(root, "SegmentList/Segment")
+    )
+    if not segments:
+        raise Malformed("it has no segment")
+    descriptors = {identifier(one): one for one in children(root, "EssenceDescriptorList/EssenceDescriptor")}
+    return Playlist(
+        identifier(root), path, True, text(root, "ContentTitle"), edit_rate, segments, descriptors
+    )
+
+
+def _with_files(parent: Element, list_name: str) -> list[Element]:
+    return [
+        one for listed in children(parent, list_name) for one in listed if name_of(one) not in _WITHOUT_FILE
+    ]
+
+
+def _kind(element: Element) -> Kind:
+    return _KINDS.get(name_of(element), "other")
+
+
+def _sequence(element: Element, edit_rate: Fraction) -> TrackSequence:
+    # Of a stereoscopic resource, the left eye is read.
+    found = ([*children(one, "LeftEye"), one][0] for one in children(element, "ResourceList/Resource"))
+    resources = tuple(_resource(one, "TrackFileId", "SourceDuration", edit_rate) for one in found)
+    return TrackSequence(_kind(element), identifier(element, "TrackId"), resources)
+
+
+def _resource(element: Element, file_tag: str, duration_tag: str, edit_rate: Fraction | None) -> Resource:
+    intrinsic, entry = count(element, "IntrinsicDuration"), count(element, "EntryPoint", 0)
+    return Resource(
+        identifier(element, file_tag),
+        rate(element, "EditRate", edit_rate),
+        intrinsic,
+        entry,
+        count(element, duration_tag, max(intrinsic - entry, 0)),
+        count(element, "RepeatCount", 1),
+        hash_of(element),
+        identifier(element, "SourceEncoding") if text(element, "SourceEncoding") else None,
+    )

@@ -1,0 +1,160 @@
+"""Reads what the header of an MXF track file states about its picture or sound."""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Mapping
+from dataclasses import dataclass
+from fractions import Fraction
+from itertools import islice
+from pathlib import Path
+from uuid import UUID
+
+from mesh.packages.labels import JPEG_2000_FRAME_WRAPPED, SET_KEYS, PartitionKind, universal_label
+from mesh.packages.reading.errors import Malformed, reading
+from mesh.packages.reading.klv import ByteSource, LocalSet, packets, significant, value_of
+
+MAX_HEADER_PACKETS = 4096
+MAX_HEADER_BYTES = 4 * 1024**2
+
+_LOCAL_SET = significant(SET_KEYS["Preface"])[:3]
+_CRYPTOGRAPHIC_SET = significant(universal_label("02530101.0d010401.02"))
+_JPEG_2000_CONTAINER = significant(JPEG_2000_FRAME_WRAPPED)[:-2]
+
+
+@dataclass(frozen=True, slots=True)
+class PictureDescriptor:
+    width: int
+    height: int
+    bits: int
+    """0 if the header does not state it."""
+    is_jpeg_2000: bool
+    is_ycbcr: bool
+    is_full_range: bool
+    is_interlaced: bool
+    eyes: int
+    transfer: bytes
+    """This and the next two are universal labels, or empty."""
+    primaries: bytes
+    matrix: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class SoundDescriptor:
+    """Linear PCM."""
+
+    channels: int
+    bits: int
+    sample_rate: int
+
+    @property
+    def block(self) -> int:
+        """The bytes of one sample of all channels."""
+        return self.channels * -(-self.bits // 8)
+
+
+@dataclass(frozen=True, slots=True)
+class TrackFile:
+    path: Path
+    id: UUID
+    rate: Fraction
+    duration: int
+    picture: PictureDescriptor | None
+    sound: SoundDescriptor | None
+    is_encrypted: bool
+
+
+def read_track_file(path: Path) -> TrackFile:
+    """Read the header only. Raises UnreadablePackage."""
+    with reading(path), path.open("rb") as file:
+        sets, is_encrypted = _header_sets(file, path.stat().st_size)
+        package, track = _file_package(sets)
+        descriptor = _follow(sets, package.raw("EssenceDescription"))
+        rate = _ratio(track, "EditRate")
+        return TrackFile(
+            path,
+            UUID(bytes=package.raw("PackageID")[16:]),
+            rate,
+            _follow(sets, track.raw("TrackSegment")).number("ComponentLength"),
+            _picture(descriptor, rate) if "StoredWidth" in descriptor else None,
+            _sound(descriptor) if "BlockAlign" in descriptor else None,
+            is_encrypted,
+        )
+
+
+def _header_sets(file: ByteSource, size: int) -> tuple[dict[bytes, LocalSet], bool]:
+    """Return the header's sets by their instance IDs, and whether the essence is encrypted."""
+    found = packets(file, size)
+    first = next(found, None)
+    if first is None or first.partition is not PartitionKind.HEADER:
+        raise Malformed("it does not start with an MXF header")
+    (length,) = struct.unpack_from(">Q", value_of(file, first, 1 << 16), 32)
+    sets, is_encrypted, allowance = {}, False, MAX_HEADER_BYTES
+    end = None
+    for packet in islice(found, MAX_HEADER_PACKETS):
+        if packet.partition or packet.start >= (end or size):
+            break
+        is_encrypted |= packet.name.startswith(_CRYPTOGRAPHIC_SET)
+        if packet.name.startswith(_LOCAL_SET):
+            end = end or packet.start + length
+            fields = LocalSet(value_of(file, packet, allowance))
+            sets[fields.raw("InstanceID")] = fields
+            allowance -= packet.size
+    return sets, is_encrypted
+
+
+def _follow(sets: Mapping[bytes, LocalSet], reference: bytes) -> LocalSet:
+    if reference not in sets:
+        raise Malformed("its header refers to metadata that it does not contain")
+    return sets[reference]
+
+
+def _file_package(sets: Mapping[bytes, LocalSet]) -> tuple[LocalSet, LocalSet]:
+    """Return the package that describes the file's essence, and its track. Only subtitles have no track number."""
+    packages = (
+        one for one in sets.values() if "EssenceDescription" in one and len(one.raw("PackageID")) == 32
+    )
+    found = [(one, _follow(sets, track)) for one in packages for track in one.items("PackageTracks")]
+    if not found:
+        raise Malformed("its header describes no essence")
+    return max(found, key=lambda pair: pair[1].number("EssenceTrackNumber"))
+
+
+def _ratio(fields: LocalSet, name: str) -> Fraction:
+    numerator, denominator = struct.unpack(">ii", fields.raw(name))
+    if numerator <= 0 or denominator <= 0:
+        raise Malformed(f"its header has the rate {numerator}/{denominator}")
+    return Fraction(numerator, denominator)
+
+
+def _picture(fields: LocalSet, rate: Fraction) -> PictureDescriptor:
+    is_ycbcr = "ComponentDepth" in fields
+    bits = fields.number("ComponentDepth") if is_ycbcr else sum(fields.raw("PixelLayout")[1:2])
+    black = fields.number("BlackRefLevel", 1) if is_ycbcr else fields.number("ComponentMinRef")
+    is_interlaced = fields.number("FrameLayout") != 0
+    return PictureDescriptor(
+        fields.number("StoredWidth"),
+        fields.number("StoredHeight"),
+        bits,
+        significant(fields.raw("ContainerFormat")).startswith(_JPEG_2000_CONTAINER),
+        is_ycbcr,
+        black == 0,
+        is_interlaced,
+        2 if not is_interlaced and _ratio(fields, "SampleRate") == 2 * rate else 1,
+        fields.raw("TransferCharacteristic"),
+        fields.raw("ColorPrimaries"),
+        fields.raw("CodingEquations"),
+    )
+
+
+def _sound(fields: LocalSet) -> SoundDescriptor:
+    sound = SoundDescriptor(
+        fields.number("ChannelCount"),
+        fields.number("QuantizationBits"),
+        round(_ratio(fields, "AudioSampleRate")),
+    )
+    if not (0 < sound.channels <= 256 and 0 < sound.bits <= 32 and 0 < sound.sample_rate <= 384_000):
+        raise Malformed(f"it states {sound.channels} channels of {sound.bits} bits at {sound.sample_rate} Hz")
+    if fields.number("BlockAlign") != sound.block:
+        raise Malformed(f"its block alignment does not fit {sound.channels} channels of {sound.bits} bits")
+    return sound

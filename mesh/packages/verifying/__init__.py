@@ -1,0 +1,14 @@
+"""Checks a DCP or an IMF package, whichever program wrote it. docs/packages.md lists the checks.
+
+verifier       runs every check, and reads each file once
+findings       the result
+listings       compares the asset map, the packing lists and the folder
+compositions   a playlist's references and durations
+tracks         a track file's frames or samples
+profiles       the JPEG 2000 profiles, and their limits on the bit rate
+schemas        validates the XML files, if their schemas are installed
+"""
+
+from mesh.packages.verifying.verifier import verify
+
+__all__ = ["verify"]

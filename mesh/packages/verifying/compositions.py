@@ -1,0 +1,120 @@
+"""Checks a composition playlist against the track files that it plays."""
+
+from __future__ import annotations
+
+import os
+from fractions import Fraction
+
+from mesh.packages.reading.errors import UnreadablePackage
+from mesh.packages.reading.package import Package
+from mesh.packages.reading.playlists import Kind, Playlist, Resource, Segment
+from mesh.packages.reading.track_files import TrackFile
+from mesh.packages.reading.xml_files import descendant_text
+from mesh.packages.standards import CINEMA_2K, DCP_RATES
+from mesh.packages.verifying.findings import FindingLog, PackageCheck
+
+_REFERENCES, _DURATION = PackageCheck.REFERENCES, PackageCheck.DURATION
+
+
+class CompositionCheck:
+    def __init__(self, package: Package, playlist: Playlist, log: FindingLog) -> None:
+        self._package, self._playlist, self._log = package, playlist, log
+        self._formats: dict[object, str] = {}
+        """The format of each track's first file."""
+        self._where = ""
+
+    def run(self) -> None:
+        playlist = self._playlist
+        if not playlist.is_imf and playlist.rate not in DCP_RATES[CINEMA_2K]:
+            message = f"many cinemas cannot play its rate of {float(playlist.rate):.5g} fps"
+            self._log.warning(_DURATION, playlist.path, message)
+        tracks = {one.track for one in playlist.segments[0].sequences}
+        for number, segment in enumerate(playlist.segments, 1):
+            self._where = f"{'segment' if playlist.is_imf else 'reel'} {number}"
+            if playlist.is_imf and {one.track for one in segment.sequences} != tracks:
+                self._error(_REFERENCES, "does not have the same tracks as the first segment")
+            self._check_lengths(segment)
+            for sequence in segment.sequences:
+                for resource in sequence.resources:
+                    track = self._find(resource, sequence.kind)
+                    if track is not None:
+                        self._check_resource(resource, track, sequence.kind)
+                        self._check_format(resource, track, (sequence.kind, sequence.track))
+
+    def _error(self, check: PackageCheck, message: str) -> None:
+        self._log.error(check, self._playlist.path, f"{self._where} {message}")
+
+    def _check_lengths(self, segment: Segment) -> None:
+        playlist = self._playlist
+        if not segment.pictures:
+            self._error(_REFERENCES, "has no picture")
+            return
+        seconds = segment.pictures[0].seconds
+        for sound in segment.sounds:
+            if sound.seconds != seconds:
+                lengths = f"{float(seconds):.5f} s of picture, but {float(sound.seconds):.5f} s of sound"
+                self._error(_DURATION, f"has {lengths}")
+        if any(one.rate != playlist.rate for one in segment.pictures[0].resources):
+            self._error(_DURATION, f"has a picture whose rate is not the playlist's {playlist.rate}")
+        if not playlist.is_imf and seconds < 1:
+            self._error(_DURATION, "is shorter than one second")
+        if not playlist.is_imf and not segment.sounds:
+            message = f"{self._where} has no sound, which some cinema servers refuse"
+            self._log.warning(PackageCheck.SOUND, playlist.path, message)
+
+    def _find(self, resource: Resource, kind: Kind) -> TrackFile | None:
+        """Check that a resource's file is there, and return it if it is a readable picture or sound."""
+        package, key = self._package, resource.file
+        if resource.entry + resource.duration > resource.intrinsic or not resource.seconds:
+            span = f"{resource.duration} edit units from {resource.entry}"
+            self._error(_DURATION, f"plays {span} of {key}, which has {resource.intrinsic}")
+        if key not in package.listed or key not in package.paths:
+            remedy = "If this is a supplemental package, add its original with --original DIR"
+            self._error(_REFERENCES, f"needs the track file {key}, which is not in the package. {remedy}")
+            return None
+        path, listed = package.paths[key], package.listed[key]
+        if resource.hash not in ("", listed.hash):
+            self._error(PackageCheck.HASH, f"has another hash for {path.name} than the packing list")
+        if key not in package.folders[0].asset_map.assets and (
+            not os.path.isfile(path) or path.stat().st_size != listed.size
+        ):
+            self._log.error(
+                PackageCheck.FILES, path, "this file of the original is missing or has changed in size"
+            )
+        if kind == "other" or not os.path.isfile(path):
+            return None
+        try:
+            return package.track_file(key)
+        except UnreadablePackage as error:
+            self._log.error(PackageCheck.FORMAT, error.path, error.reason)
+            return None
+
+    def _check_resource(self, resource: Resource, track: TrackFile, kind: Kind) -> None:
+        name = track.path.name
+        if (track.picture if kind == "picture" else track.sound) is None:
+            self._error(_REFERENCES, f"plays {name} as {kind}, but it holds something else")
+        elif kind == "picture" and resource.rate != track.rate:
+            self._error(_DURATION, f"plays {name} at {resource.rate} fps, but it has {track.rate} fps")
+        elif (length := Fraction(track.duration * resource.rate, track.rate)) != resource.intrinsic:
+            self._error(_DURATION, f"states {resource.intrinsic} edit units for {name}, which has {length}")
+
+    def _check_format(self, resource: Resource, track: TrackFile, virtual_track: object) -> None:
+        if track.picture:
+            stated = {"StoredWidth": track.picture.width, "StoredHeight": track.picture.height}
+            found = f"{track.picture.width}x{track.picture.height}"
+        elif track.sound:
+            stated = {"ChannelCount": track.sound.channels, "QuantizationBits": track.sound.bits}
+            found = f"{track.sound.channels} channels at {track.sound.sample_rate} Hz"
+        else:
+            return
+        if (first := self._formats.setdefault(virtual_track, found)) != found:
+            self._error(_REFERENCES, f"changes from {first} to {found}")
+        if resource.descriptor is None or not self._playlist.descriptors:  # they are optional before 2016
+            return
+        descriptor = self._playlist.descriptors.get(resource.descriptor)
+        if descriptor is None:
+            self._error(_REFERENCES, f"needs the essence descriptor {resource.descriptor}, which is missing")
+            return
+        for name, value in stated.items():
+            if descendant_text(descriptor, name) != str(value):
+                self._error(_REFERENCES, f"describes {track.path.name} wrongly: its {name} is {value}")
