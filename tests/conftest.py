@@ -11,6 +11,7 @@ from collections.abc import Generator
 
 import pytest
 from hypothesis import HealthCheck, settings
+from xdist.scheduler import LoadFileScheduling
 
 from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
@@ -34,6 +35,18 @@ settings.load_profile("patient")
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sites", type=int, default=1, help="simulated nodes are dealt out to so many sites")
+
+
+class ByFile(LoadFileScheduling):
+    """Keeps each file on one worker, and all browser tests too, because they share a farm and a browser."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        return "web" if nodeid.startswith("tests/system/web/") else super()._split_scope(nodeid)
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> ByFile | None:
+    return ByFile(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.hookimpl(wrapper=True)

@@ -26,7 +26,15 @@ from tools.releases.install import install_all
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
-SLOWEST = ("test_sites", "test_addon", "test_manual", "test_blender_upgrade", "test_replay", "test_hostile")
+SLOWEST = (
+    "test_sites",
+    "test_addon",
+    "test_manual",
+    "test_blender_upgrade",
+    "test_replay",
+    "test_hostile",
+    "web",
+)
 END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
 WITH_SYSTEM = (
@@ -86,9 +94,14 @@ def groups() -> tuple[list[str], list[str]]:
 
 def system_files() -> list[str]:
     """The files of the system tests, the slowest first, so that the workers finish at about the same time."""
-    files = [file for name in (SYSTEM.name, *END_TO_END) for file in sorted((TESTS / name).glob("test_*.py"))]
+    files = [
+        file for name in (SYSTEM.name, *END_TO_END) for file in sorted((TESTS / name).rglob("test_*.py"))
+    ]
     files += [TESTS.parent / name for name in WITH_SYSTEM]
-    return [str(file) for file in sorted(files, key=lambda file: file.stem not in SLOWEST)]
+    return [
+        str(file)
+        for file in sorted(files, key=lambda file: {file.stem, file.parent.name}.isdisjoint(SLOWEST))
+    ]
 
 
 def compile_kernels() -> None:

@@ -1,0 +1,131 @@
+"""Opens the web page in a browser, and checks what every page must get right."""
+
+from __future__ import annotations
+
+import re
+from functools import cache
+from urllib.parse import urlsplit
+
+from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Locator, Page, Request, expect
+
+from tests.support.manual_pages import ROOT
+from tests.support.real_nodes import PATIENCE
+
+AXE = ROOT / "node_modules/axe-core/axe.min.js"
+PHONE = 390
+
+_REPORT_VIOLATIONS = """addEventListener("securitypolicyviolation", (event) =>
+    console.error(`CSP violation: ${event.violatedDirective} blocked ${event.blockedURI}`))"""
+
+expect.set_options(timeout=PATIENCE * 1000)
+
+
+class Pages:
+    """The pages of one test. Each has its own cookies.
+
+    `problems` collects console errors, uncaught exceptions, violations of the content security policy, and requests to
+    any other origin than the page's own.
+    """
+
+    def __init__(self, browser: Browser) -> None:
+        self._browser = browser
+        self._contexts: list[BrowserContext] = []
+        self._errors: list[str] = []
+        self._allowed: list[str] = []
+
+    @property
+    def problems(self) -> list[str]:
+        return [error for error in self._errors if not any(re.search(one, error) for one in self._allowed)]
+
+    def allow(self, pattern: str) -> None:
+        """Expect errors that match, such as `status of 400`, which Chromium logs for a request that the node refuses."""
+        self._allowed.append(pattern)
+
+    def new(self, origin: str, *, width: int = 1280, theme: str = "light", **options) -> Page:
+        """An empty page that may talk to the host and port of the URL `origin`. `options` go to `Browser.new_context`."""
+        viewport = {"width": width, "height": 844 if width == PHONE else width * 10 // 16}
+        context = self._browser.new_context(
+            viewport=viewport, color_scheme=theme, has_touch=width == PHONE, **options
+        )
+        self._contexts.append(context)
+        context.set_default_timeout(PATIENCE * 1000)
+        context.add_init_script(_REPORT_VIOLATIONS)
+        page = context.new_page()
+
+        def check_host(request: Request) -> None:
+            target = urlsplit(request.url)
+            if target.scheme not in ("blob", "data") and target.netloc != urlsplit(origin).netloc:
+                self._errors.append(f"request to another host: {request.url}")
+
+        def check_console(message: ConsoleMessage) -> None:
+            if message.type == "error":
+                self._errors.append(f"{message.text} ({message.location['url']})")
+
+        page.on("request", check_host)
+        page.on("websocket", check_host)
+        page.on("console", check_console)
+        page.on("pageerror", lambda error: self._errors.append(f"uncaught: {error.stack or error}"))
+        return page
+
+    def open(self, link: str, path: str = "/", **options) -> Page:
+        """Log in with a link, and show the view at `path`. `options` are those of `new`."""
+        return log_in(self.new(link, **options), link, path)
+
+    def close(self) -> None:
+        for context in self._contexts:
+            context.close()
+
+
+def log_in(page: Page, link: str, path: str = "/") -> Page:
+    page.goto(link)
+    expect(page.locator("main h1")).to_be_visible()
+    go(page, path)
+    return page
+
+
+def go(page: Page, path: str) -> None:
+    """Show another view, without loading the page again."""
+    page.evaluate(
+        """async (path) => {
+            location.hash = path;
+            for (let frame = 0; frame < 2; frame++) await new Promise(requestAnimationFrame);
+        }""",
+        path,
+    )
+    expect(page.locator("main h1")).to_be_visible()
+
+
+def choose(page: Page, action: str) -> Locator:
+    """Click an action, which may be in the menu. Returns the dialog that it may open."""
+    button = page.locator("main").get_by_role("button", name=action, exact=True, include_hidden=True)
+    expect(button).to_be_attached()
+    if not button.is_visible():
+        page.locator("main .menu summary").click()
+    button.click()
+    return page.get_by_role("dialog")
+
+
+def notices(page: Page) -> Locator:
+    return page.get_by_role("log", name="Notices")
+
+
+def check_accessibility(page: Page) -> None:
+    """Fail if axe finds a serious or critical violation, or if the page is wider than its window."""
+    if not page.evaluate("() => 'axe' in window"):
+        page.evaluate(_axe_source())
+    violations = page.evaluate(
+        "async () => (await axe.run({ preload: false, resultTypes: ['violations'] })).violations"
+    )
+    serious = [
+        f"{one['id']}: {node['html']}\n{node['failureSummary']}"
+        for one in violations
+        if one["impact"] in ("serious", "critical")
+        for node in one["nodes"][:3]
+    ]
+    assert not serious, "\n".join(serious)
+    assert page.evaluate("() => document.documentElement.scrollWidth") <= page.viewport_size["width"]
+
+
+@cache
+def _axe_source() -> str:
+    return f"() => {{ {AXE.read_text('utf-8')}\n }}"

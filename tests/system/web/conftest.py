@@ -1,0 +1,47 @@
+"""One farm and one browser for all tests in this folder. `tests/conftest.py` keeps them on one worker."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+
+import pytest
+from playwright.sync_api import Browser
+
+from mesh.control.bodies import JobAction
+from mesh.model.status import ENDED
+from tests.support.web_farm import WebFarm, web_farm
+from tests.support.web_pages import AXE, Pages
+from tools.harness.browser import chromium
+
+
+@pytest.fixture(scope="package")
+def browser() -> Iterator[Browser]:
+    if shutil.which("chromium") is None or not AXE.exists():
+        pytest.skip("chromium or axe-core missing: `make test-system` as root installs them")
+    with chromium() as browser:
+        yield browser
+
+
+@pytest.fixture(scope="package")
+def farm(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebFarm]:
+    with web_farm(tmp_path_factory.mktemp("web")) as farm:
+        yield farm
+
+
+@pytest.fixture
+def pages(browser: Browser) -> Iterator[Pages]:
+    pages = Pages(browser)
+    yield pages
+    problems = pages.problems
+    pages.close()
+    assert not problems
+
+
+@pytest.fixture(scope="module", autouse=True)
+def free_farm(farm: WebFarm) -> Iterator[None]:
+    """Cancels the jobs that a file's tests leave unfinished."""
+    yield
+    for job in farm.client.jobs():
+        if job.state not in ENDED:
+            farm.client.act(job.job, JobAction.CANCEL)
