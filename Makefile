@@ -2,6 +2,7 @@
 VENV    := .venv
 PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
+WEB     := node_modules/.ready
 
 .PHONY: help setup demo gallery reference screenshots test test-system lint format soak soak-tests soak-simulated soak-real bench clean
 help:            ## this list
@@ -10,6 +11,10 @@ help:            ## this list
 setup: $(READY)  ## the private environment in .venv
 $(READY): pyproject.toml constraints.txt tools/setup.sh
 	sh tools/setup.sh $(VENV)
+	@touch $@
+
+$(WEB): package.json package-lock.json tools/web_tools.sh
+	sh tools/web_tools.sh
 	@touch $@
 
 demo: $(READY)   ## three nodes render an animation, one is killed, no frame is lost
@@ -29,19 +34,24 @@ test: $(READY)   ## the test suite, with a sample of its seeds
 
 test-system: $(READY)  ## end-to-end tests, and those that need root or Debian packages, which it installs
 	sh tools/system_packages.sh
+	-@$(MAKE) -s $(WEB)  # without npm, the browser tests are skipped
 	$(PYTHON) -m tools.tests system
 
-lint: $(READY)   ## ruff and mypy
+lint: $(READY) $(WEB) ## ruff and mypy, and Biome and TypeScript for the web page
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
 	$(VENV)/bin/mypy
+	node_modules/.bin/biome check --error-on-warnings
+	$(PYTHON) -m tools.web_types
+	node_modules/.bin/tsc
 
-format: $(READY) ## what ruff can mend by itself
+format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff check --fix .
 	$(VENV)/bin/ruff format .
+	node_modules/.bin/biome check --write
 
 soak: soak-tests soak-simulated soak-real  ## many seeds, every planted bug, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
-soak-tests: $(READY)
+soak-tests: $(READY) $(WEB)
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	sh tools/system_packages.sh
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
@@ -62,5 +72,5 @@ bench: $(READY)  ## one benchmark beside its peers: make bench NAME=startup
 	$(PYTHON) -m tools.bench $(or $(NAME),startup)
 
 clean:           ## the environment and every cache inside this folder
-	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .hypothesis demo-output gallery .soak.json
+	rm -rf $(VENV) node_modules build .pytest_cache .mypy_cache .ruff_cache .hypothesis demo-output gallery .soak.json
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -204,3 +204,12 @@ def test_the_denoiser_is_added_and_the_mesh_uninstalled_as_printed(machines: Mac
     for command in INSTALLING.section("Uninstall").commands():
         second.does(command)
     assert not python.exists()
+
+
+def test_the_wheel_contains_the_whole_web_page(installed: Machines) -> None:
+    (wheel,) = installed[1].folder.glob("*.whl")
+    listing = ("git", "ls-tree", "-r", "--name-only", "HEAD", "mesh/web")
+    committed = set(subprocess.check_output(listing, cwd=ROOT, text=True).splitlines())
+    with zipfile.ZipFile(wheel) as archive:
+        packed = {name for name in archive.namelist() if name.startswith("mesh/web/")}
+    assert {"mesh/web/index.html", "mesh/web/js/lib/dom.js"} <= packed == committed

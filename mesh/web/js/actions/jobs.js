@@ -262,7 +262,8 @@ async function decideFiles(job) {
       /** @param {string} choice */
       const paths = (choice) => files.filter((_, index) => form.get(`file${index}`) === choice).map(({ path }) => path);
       const decision = { upload: paths("upload"), without: paths("without"), allow_outside: form.has("outside") };
-      if (decision.upload.length + decision.without.length > 0) await act([job], "missing-files", "Continuing", decision);
+      if (decision.upload.length + decision.without.length > 0)
+        await act([job], "missing-files", "Continuing", decision);
     },
   });
 }

@@ -8,7 +8,12 @@ import { callout, card, facts } from "../../lib/widgets.js";
 /** @param {Api.JobStatus} job */
 export function drawDetails(job) {
   const events = farm.events.filter((event) => event.job && job.job.startsWith(event.job)).reverse();
-  const problems = [...job.failures, ...job.verdicts, ...job.left_out, ...job.missing.map((file) => `Missing: ${file}`)];
+  const problems = [
+    ...job.failures,
+    ...job.verdicts,
+    ...job.left_out,
+    ...job.missing.map((file) => `Missing: ${file}`),
+  ];
   return h(
     "div.details",
     { key: "details" },
@@ -57,7 +62,9 @@ export function drawDetails(job) {
         h(
           "ul.plain.events",
           {},
-          events.map((event) => h("li", {}, h("span.muted", {}, moment(event.unix_ms)), h("span.text", {}, event.text))),
+          events.map((event) =>
+            h("li", {}, h("span.muted", {}, moment(event.unix_ms)), h("span.text", {}, event.text)),
+          ),
         ),
       ),
   );

@@ -91,7 +91,8 @@ export class Flipbook {
    * @param {Api.FrameTile[]} coming
    */
   #preload(job, coming) {
-    for (const { frame, version } of coming.slice(0, AHEAD)) this.#load(thumbnailUrl(job, frame, version), MAX_REQUESTS);
+    for (const { frame, version } of coming.slice(0, AHEAD))
+      this.#load(thumbnailUrl(job, frame, version), MAX_REQUESTS);
     if (coming.length > MAX_PREVIEWS) return;
     for (const { frame, version } of coming) {
       if (this.#requests >= MAX_REQUESTS / 2) return;

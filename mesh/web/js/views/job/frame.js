@@ -86,12 +86,7 @@ export class FrameView {
         ),
         src && this.#picture.error && callout("warn", this.#picture.error),
       ),
-      h(
-        "div.stack",
-        {},
-        drawFrameFacts(job, frame, this.#sheet, mapped),
-        drawLog(known?.log, this.#about.error),
-      ),
+      h("div.stack", {}, drawFrameFacts(job, frame, this.#sheet, mapped), drawLog(known?.log, this.#about.error)),
     );
   }
 
@@ -114,7 +109,11 @@ export class FrameView {
     const style = this.#zoom.style(width || 16, height || 9);
     return h(
       "div.stage",
-      { ...this.#zoom.stage, "aria-busy": this.#picture.loading, style: { "aspect-ratio": `${width || 16} / ${height || 9}` } },
+      {
+        ...this.#zoom.stage,
+        "aria-busy": this.#picture.loading,
+        style: { "aspect-ratio": `${width || 16} / ${height || 9}` },
+      },
       src || buckets.length > 0
         ? h(
             "div.canvas",
@@ -166,7 +165,10 @@ export class FrameView {
       "div.row.transport",
       {},
       iconButton("previous", "Previous frame", { onclick: this.#keys.ArrowLeft }),
-      iconButton(playing ? "pause" : "play", playing ? "Pause playback" : "Play", { onclick: toggle, disabled: !playable }),
+      iconButton(playing ? "pause" : "play", playing ? "Pause playback" : "Play", {
+        onclick: toggle,
+        disabled: !playable,
+      }),
       iconButton("next", "Next frame", { onclick: this.#keys.ArrowRight }),
       h("input.grow", { ...slider, "aria-label": "Frame", "aria-valuetext": `Frame ${frame}` }),
       h("strong.position", {}, frame),

@@ -20,7 +20,10 @@ export function drawFrameFacts(job, frame, sheet, buckets) {
   const tile = sheet.tiles.get(frame);
   const running = sheet.rendering.get(frame);
   const done = tile?.state === "done" ? tile : undefined;
-  const phases = sheet.phases.map((name, index) => [capitalised(name), done?.phases[index] && duration(done.phases[index])]);
+  const phases = sheet.phases.map((name, index) => [
+    capitalised(name),
+    done?.phases[index] && duration(done.phases[index]),
+  ]);
   const download = { href: url(`jobs/${job.job}/frames/${frame}/download`), download: true };
   return h(
     "section.card.stack",

@@ -63,7 +63,9 @@ export class Grid {
         h("div.row.grow", { role: "group", "aria-label": "Frames to show" }, buttons, drawParts(frames)),
         may("artist") && this.#drawRerender(job, filtered ?? flagged, show === "failed" ? "failed" : "flagged"),
       ),
-      frames.length > 0 ? this.#drawTiles(job, frames) : empty(`No frames ${show === "failed" ? "failed" : "look wrong"}.`),
+      frames.length > 0
+        ? this.#drawTiles(job, frames)
+        : empty(`No frames ${show === "failed" ? "failed" : "look wrong"}.`),
     ];
   }
 

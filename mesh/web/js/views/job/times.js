@@ -98,7 +98,8 @@ function drawBar(job, { frame, seconds, nodes, phases }, maxSeconds) {
     { href: href(`/jobs/${job.job}/frames/${frame}`), tabindex: -1, title },
     phases.map(
       (time, index) =>
-        time > 0 && h("span", { style: { height: `${(100 * time) / maxSeconds}%`, "--hue": HUES[index % HUES.length] } }),
+        time > 0 &&
+        h("span", { style: { height: `${(100 * time) / maxSeconds}%`, "--hue": HUES[index % HUES.length] } }),
     ),
   );
 }
@@ -108,7 +109,12 @@ function drawBar(job, { frame, seconds, nodes, phases }, maxSeconds) {
  * @param {Api.FrameTile} tile
  */
 function frameLink(job, { frame, seconds }) {
-  return h("p", {}, `${duration(seconds)}, `, h("a", { href: href(`/jobs/${job.job}/frames/${frame}`) }, `frame ${frame}`));
+  return h(
+    "p",
+    {},
+    `${duration(seconds)}, `,
+    h("a", { href: href(`/jobs/${job.job}/frames/${frame}`) }, `frame ${frame}`),
+  );
 }
 
 /** @param {Api.JobStatus} job */
