@@ -44,6 +44,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "leave": ("mesh.cli.members", "leave", "Stop this machine's node and hand its work to other nodes."),
     "service": ("mesh.cli.service", "service", "Start this machine's node at boot, as a systemd service."),
     "status": ("mesh.cli.status", "status", "Show a live view of nodes, jobs and events."),
+    "web": ("mesh.cli.web", "web", "Open the farm's web page in your browser, or share it."),
     "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show the details of one."),
     "machine": ("mesh.cli.machine", "machine", "Drain, resume, stop, restart, wake or configure machines."),
     "busy": ("mesh.cli.machine", "busy", "Stop rendering on this machine while you need it."),
@@ -100,7 +101,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
 _SECTIONS = {
     "Nodes": ("join", "leave", "service", "nodes", "machine", "busy", "free", "sites", "engines"),
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
-    "Rendering": ("submit", "collect", "encode", "status", "addon", "demo"),
+    "Rendering": ("submit", "collect", "encode", "status", "web", "addon", "demo"),
     "Jobs": (
         "jobs",
         "show",

@@ -33,16 +33,6 @@ def _group(value: object) -> str:
     return composed(value.strip())
 
 
-def _address(value: object) -> tuple[str, int] | None:
-    """A bare port listens on loopback."""
-    if value == "":
-        return None
-    match = re.fullmatch(r"(?:(\*|\[[\w:.%]+\]|[\w.-]+):)?(\d{1,5})", str(value).strip(), re.ASCII)
-    if match is None or not 0 < int(match[2]) < 65536:
-        raise ValueError("HOST:PORT, such as 127.0.0.1:9401, or *:9401 for all addresses")
-    return (match[1] or "127.0.0.1").strip("[]"), int(match[2])
-
-
 def _size(value: object) -> int:
     return int(values.size(0, "a size such as 20 GB")(value))
 
@@ -78,5 +68,5 @@ class NotifyConfig:
 
 @dataclass(frozen=True, slots=True)
 class MetricsConfig:
-    address: tuple[str, int] | None = setting(None, _address)
+    address: tuple[str, int] | None = setting(None, values.listen_address(9401))
     """Where `/metrics` is served to Prometheus, without a password. By default, no port is opened."""

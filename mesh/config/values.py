@@ -223,6 +223,20 @@ def read_endpoint(value: object) -> tuple[str, int]:
     return host, port
 
 
+def listen_address(example: int) -> Reader:
+    """Read the `HOST:PORT` of an optional server. A bare port listens on loopback."""
+
+    def read(value: object) -> tuple[str, int] | None:
+        if value == "":
+            return None
+        match = re.fullmatch(r"(?:(\*|\[[\w:.%]+\]|[\w.-]+):)?(\d{1,5})", str(value).strip(), re.ASCII)
+        if match is None or not 0 < int(match[2]) < 65536:
+            raise ValueError(f"HOST:PORT, such as 127.0.0.1:{example}, or *:{example} for all addresses")
+        return (match[1] or "127.0.0.1").strip("[]"), int(match[2])
+
+    return read
+
+
 def write_endpoint(address: tuple[str, int]) -> str:
     """The inverse of `read_endpoint`."""
     host, port = address

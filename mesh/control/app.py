@@ -32,6 +32,9 @@ from mesh.control.openapi import document
 from mesh.control.route import BYTES, Query, Route
 from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, PATH_PATTERNS, ROUTES
 from mesh.control.service import MeshService
+from mesh.control.web.checks import check_call, check_route
+from mesh.control.web.errors import WebRefusal
+from mesh.control.web.visitor import VISITOR
 from mesh.errors import ExitCode, MeshError
 
 MAX_JSON = 16 * 1024**2
@@ -44,6 +47,11 @@ _STATUS = {ExitCode.USAGE: 400, ExitCode.NO_MESH: 503, ExitCode.REFUSED: 409, Ex
 
 def build_app(service: MeshService) -> ASGIApp:
     """The application that answers whoever reaches it: see `server.py` and `guard.py` for who does."""
+    return HeardOut(build_api(service))
+
+
+def build_api(service: MeshService) -> ASGIApp:
+    """Like `build_app`, but it leaves the body of a refused request unread."""
     routes: list[BaseRoute] = [_bind(route, service) for route in ROUTES]
     document_body = json.dumps(document()).encode()
 
@@ -60,10 +68,12 @@ def build_app(service: MeshService) -> ASGIApp:
     routes.append(StarletteRoute(DOCUMENT_PATH, openapi))
     routes.append(WebSocketRoute(EVENTS_PATH, events))
     handlers = {MeshError: _on_error, HTTPException: _on_http, ClientDisconnect: _on_gone}
-    return HeardOut(Starlette(routes=routes, exception_handlers=handlers))
+    return Starlette(routes=routes, exception_handlers=handlers)
 
 
 async def _on_error(_request: Request, error: Exception) -> Response:
+    if isinstance(error, WebRefusal):
+        return answer_error(error, error.status)
     refusal = cast(MeshError, error)
     unknown = refusal.kind.startswith("Unknown")
     return answer_error(refusal, 404 if unknown else _STATUS[refusal.exit_code])
@@ -82,12 +92,18 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
     known = [one.name for one in route.query]
 
     async def endpoint(request: Request) -> Response:
+        visitor = request.scope.get(VISITOR)
+        if visitor is not None:
+            check_route(route, visitor)
         for name in request.query_params:
             if name not in known:  # to leave a filter out would answer another question than was asked
                 raise BadRequest(reason=f"{name} is not a parameter of {route.path}")
         query = {one.name: _query_value(one, request.query_params.get(one.name)) for one in route.query}
         body = await _body_of(request, route)
-        answer = await route.handler(Call(service, _path_of(request), query, body))
+        call = Call(service, _path_of(request), query, body, visitor)
+        if visitor is not None:
+            check_call(route, call, visitor)
+        answer = await route.handler(call)
         if route.answer is BYTES:
             chunks = cast(AsyncGenerator[bytes, None], answer)
             return _Bytes(await anext(chunks, b""), chunks)  # an error of the first is still a refusal

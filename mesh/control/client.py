@@ -60,6 +60,7 @@ from mesh.control.missing.client import MissingFilesClient
 from mesh.control.monitoring.client import MonitoringClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
+from mesh.control.web.client import WebClient
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest
 from mesh.model.site_status import SitesCheck, SitesStatus
@@ -69,7 +70,14 @@ __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released 
 
 
 class Client(
-    MissingFilesClient, MonitoringClient, DeliveryClient, MachineClient, JobsClient, UploadClient, BaseClient
+    MissingFilesClient,
+    MonitoringClient,
+    DeliveryClient,
+    MachineClient,
+    JobsClient,
+    UploadClient,
+    WebClient,
+    BaseClient,
 ):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 

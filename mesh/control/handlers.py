@@ -37,6 +37,7 @@ from mesh.control.bodies import (
 from mesh.control.choosing import JobChoice, choose
 from mesh.control.legacy.answers import with_frames, with_settings
 from mesh.control.service import MeshService
+from mesh.control.web.visitor import Visitor
 from mesh.model.ids import Digest
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import JobStatus, MeshStatus, NodeStatus
@@ -51,6 +52,8 @@ class Call:
     query: dict[str, Any]
     body: Any
     """The route's body type, or the chunks of a streamed one."""
+    visitor: Visitor | None = None
+    """The sender, if the request came through a port of the web page."""
 
 
 async def program(_call: Call) -> ProgramInfo:

@@ -44,6 +44,8 @@ from mesh.control.steering import Steering
 from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
 from mesh.control.uploads.service import Uploads
+from mesh.control.web.host import WebHost
+from mesh.control.web.service import WebService
 from mesh.engines.registry import engine
 from mesh.identity.roles import Right
 from mesh.model.features import SUPPORTED, feature_names
@@ -107,6 +109,7 @@ class NodeService:
         self.feed = StatusFeed(
             lambda: NodeSource(node, self.pending, self.machines, self.deliveries.describe)
         )
+        self.web: WebService = WebService(WebHost.of(node), self)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 
     # --- looking --------------------------------------------------------------------------------------

@@ -4,13 +4,26 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
+from enum import Enum
 from typing import Any
 
 from mesh.control.handlers import Call
+from mesh.control.web.visitor import Visitor
 
 Handler = Callable[[Call], Awaitable[object]]
+WebCheck = Callable[[Call, Visitor], None]
 BYTES = AsyncIterator[bytes]
 """As a route's body or answer: application/octet-stream, not JSON."""
+
+
+class Web(Enum):
+    """The lowest role with which a route may be called through the web page's ports."""
+
+    VIEWER = "viewer"
+    WORKER = "worker"
+    ARTIST = "artist"
+    ADMIN = "admin"
+    NEVER = "never"
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,3 +55,7 @@ class Route:
     """If set, the handler returns text of this type instead of a dataclass."""
     max_body: int = 0
     """The size limit of its JSON body, if that is not the usual one."""
+    web: Web | None = None
+    """Every route must set this. A route that does not is refused on the web, and fails a test."""
+    web_check: WebCheck | None = None
+    """Refuses a web request because of what it asks for: see `web/checks.py`."""

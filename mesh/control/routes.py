@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from mesh.config.web import WebPermission
 from mesh.control import handlers
 from mesh.control.bodies import (
     LONG_WAIT,
@@ -41,9 +42,11 @@ from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitR
 from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
 from mesh.control.monitoring.routes import MONITORING_ROUTES
-from mesh.control.route import BYTES, Query, Route
+from mesh.control.route import BYTES, Query, Route, Web
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES
+from mesh.control.web.checks import check_blob, check_pending_submission, check_submission, needs
+from mesh.control.web.routes import WEB_ROUTES
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import EventStatus, JobState, JobStatus, MeshStatus, NodeStatus
 
@@ -58,6 +61,7 @@ ROUTES: tuple[Route, ...] = (
         "Get this node's version and process ID.",
         handlers.program,
         ProgramInfo,
+        web=Web.VIEWER,
     ),
     Route(
         "status",
@@ -70,8 +74,9 @@ ROUTES: tuple[Route, ...] = (
             Query("after", int, 0, "The last revision that you have seen."),
             Query("wait", float, 0.0, "How long to wait for a change, in seconds.", high=MAX_WAIT),
         ),
+        web=Web.VIEWER,
     ),
-    Route("nodes", "GET", "/v1/nodes", "List all known nodes.", handlers.nodes, NodeList),
+    Route("nodes", "GET", "/v1/nodes", "List all known nodes.", handlers.nodes, NodeList, web=Web.VIEWER),
     Route(
         "node",
         "GET",
@@ -79,6 +84,7 @@ ROUTES: tuple[Route, ...] = (
         "Get one node. `id` is its name, its short ID or a prefix of its ID.",
         handlers.node,
         NodeStatus,
+        web=Web.VIEWER,
     ),
     Route(
         "sites",
@@ -87,6 +93,7 @@ ROUTES: tuple[Route, ...] = (
         "List the sites with their relays and the routes to them.",
         handlers.sites,
         SitesStatus,
+        web=Web.VIEWER,
     ),
     Route(
         "check_sites",
@@ -95,6 +102,7 @@ ROUTES: tuple[Route, ...] = (
         "Test whether this node and the nodes of other sites can reach each other.",
         handlers.check_sites,
         SitesCheck,
+        web=Web.WORKER,
     ),
     Route(
         "jobs",
@@ -108,6 +116,7 @@ ROUTES: tuple[Route, ...] = (
             Query("user", str, "", "Only jobs of this user: `ada` on any machine, or `ada@studio`."),
             Query("last", int, 0, "Only this many of the newest jobs. 0 lists all."),
         ),
+        web=Web.VIEWER,
     ),
     Route(
         "check",
@@ -117,6 +126,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.check,
         Nothing,
         body=CheckRequest,
+        web=Web.ARTIST,
     ),
     Route(
         "submit",
@@ -127,6 +137,8 @@ ROUTES: tuple[Route, ...] = (
         SubmitReceipt,
         body=SubmitRequest,
         legacy_body=SettingsSubmitRequest,
+        web=Web.ARTIST,
+        web_check=check_submission,
     ),
     Route(
         "submit_pending",
@@ -137,6 +149,8 @@ ROUTES: tuple[Route, ...] = (
         SubmitReceipt,
         body=PendingRequest,
         legacy_body=SettingsPendingRequest,
+        web=Web.ARTIST,
+        web_check=check_pending_submission,
     ),
     Route(
         "job",
@@ -145,6 +159,7 @@ ROUTES: tuple[Route, ...] = (
         f"Get one job. `id` is {_JOB}. `frames` is null if the job has more than {MAX_LISTED_FRAMES:,} frames.",
         handlers.job,
         JobDetail,
+        web=Web.VIEWER,
     ),
     Route(
         "frames",
@@ -154,6 +169,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.frames,
         FramePage,
         query=(Query("after", int, 0, "The value of `seen` on the previous page."),),
+        web=Web.VIEWER,
     ),
     Route(
         "frame_file",
@@ -166,6 +182,7 @@ ROUTES: tuple[Route, ...] = (
             Query("name", str, "", "One of the names in the job's `files`. The default is the first."),
             _WAIT,
         ),
+        web=Web.VIEWER,
     ),
     Route(
         "plan",
@@ -174,6 +191,7 @@ ROUTES: tuple[Route, ...] = (
         "Get a job's manifest and the list of its scene files, which you can download as blobs.",
         handlers.plan,
         JobPlan,
+        web=Web.ARTIST,
     ),
     Route(
         "results",
@@ -183,6 +201,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.results,
         ResultPage,
         query=(Query("after", int, 0, "The value of `cursor` on the previous page."),),
+        web=Web.VIEWER,
     ),
     Route(
         "attempts",
@@ -192,6 +211,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.attempts,
         AttemptList,
         query=(Query("frame", int, -1, "The frame number, from 0. Omit it for the whole job.", low=-1),),
+        web=Web.VIEWER,
     ),
     Route(
         "frame_attempts",
@@ -200,6 +220,7 @@ ROUTES: tuple[Route, ...] = (
         "List the attempts at one frame, whose number may be negative. Running attempts are included.",
         handlers.frame_attempts,
         AttemptList,
+        web=Web.VIEWER,
     ),
     Route(
         "change",
@@ -209,6 +230,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.change,
         JobStatus,
         body=JobChange,
+        web=Web.ARTIST,
     ),
     *JOB_ROUTES,
     *DELIVERY_ROUTES,
@@ -220,6 +242,7 @@ ROUTES: tuple[Route, ...] = (
         "Cancel, pause, resume or retry a job.",
         handlers.act,
         JobStatus,
+        web=Web.ARTIST,
     ),
     Route(
         "put_blob",
@@ -238,6 +261,8 @@ ROUTES: tuple[Route, ...] = (
             ),
         ),
         body=BYTES,
+        web=Web.ARTIST,
+        web_check=check_blob,
     ),
     Route(
         "known_blobs",
@@ -247,6 +272,8 @@ ROUTES: tuple[Route, ...] = (
         handlers.known_blobs,
         KnownBlobs,
         body=FileMarks,
+        web=Web.ARTIST,
+        web_check=needs(WebPermission.FILES),
     ),
     *UPLOAD_ROUTES,
     Route(
@@ -260,6 +287,7 @@ ROUTES: tuple[Route, ...] = (
             Query("job", str, "", f"The job that the blob belongs to: {_JOB}."),
             _WAIT,
         ),
+        web=Web.VIEWER,
     ),
     Route(
         "pixels",
@@ -274,6 +302,7 @@ ROUTES: tuple[Route, ...] = (
             Query("planes", str, "R,G,B,A", "A comma-separated list of planes."),
             _WAIT,
         ),
+        web=Web.VIEWER,
     ),
     Route(
         "invite",
@@ -283,6 +312,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.invite,
         InviteCode,
         body=InviteRequest,
+        web=Web.ADMIN,
     ),
     Route(
         "invites",
@@ -291,6 +321,7 @@ ROUTES: tuple[Route, ...] = (
         "List the invites that can still be used.",
         handlers.invites,
         InviteList,
+        web=Web.ADMIN,
     ),
     Route(
         "withdraw",
@@ -300,6 +331,7 @@ ROUTES: tuple[Route, ...] = (
         handlers.withdraw,
         Withdrawn,
         body=Withdrawal,
+        web=Web.ADMIN,
     ),
     Route(
         "remove",
@@ -309,8 +341,11 @@ ROUTES: tuple[Route, ...] = (
         handlers.remove,
         Removed,
         body=Removal,
+        web=Web.ADMIN,
     ),
-    Route("grant", "POST", "/v1/nodes/{id}/grant", "Make a node an admin.", handlers.grant, Named),
+    Route(
+        "grant", "POST", "/v1/nodes/{id}/grant", "Make a node an admin.", handlers.grant, Named, web=Web.ADMIN
+    ),
     Route(
         "revoke",
         "POST",
@@ -318,6 +353,7 @@ ROUTES: tuple[Route, ...] = (
         "Revoke a node's admin rights.",
         handlers.revoke,
         Named,
+        web=Web.ADMIN,
     ),
     Route(
         "log",
@@ -326,6 +362,7 @@ ROUTES: tuple[Route, ...] = (
         "Get the log of changes to membership and jobs, oldest first.",
         handlers.log,
         MeshLog,
+        web=Web.VIEWER,
     ),
     Route(
         "rotate_key",
@@ -334,9 +371,11 @@ ROUTES: tuple[Route, ...] = (
         "Replace the key that encrypts gossip, without interrupting the mesh.",
         handlers.rotate_key,
         RotatedKey,
+        web=Web.ADMIN,
     ),
     *MACHINE_ROUTES,
     *MONITORING_ROUTES,
+    *WEB_ROUTES,
     Route(
         "leave",
         "POST",
@@ -344,6 +383,7 @@ ROUTES: tuple[Route, ...] = (
         "Hand back this node's work, notify the other nodes and stop it.",
         handlers.leave,
         Nothing,
+        web=Web.WORKER,
     ),
 )
 

@@ -8,9 +8,12 @@ from __future__ import annotations
 import logging
 import secrets
 import socket
-from collections.abc import Iterator
+import ssl
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
+from functools import cache, partial
 from pathlib import Path
+from typing import Any
 
 import trio
 from hypercorn.app_wrappers import ASGIWrapper
@@ -100,17 +103,32 @@ def _loopback(port: int) -> Iterator[socket.socket]:
 
 
 async def _serve(listener: socket.socket, app: ASGIApp) -> None:
+    listeners = [trio.SocketListener(trio.socket.from_stdlib_socket(listener))]
+    await trio.serve_listeners(partial(serve_connection, app), listeners)
+
+
+async def serve_connection(
+    app: ASGIApp,
+    stream: trio.SocketStream,
+    tls: ssl.SSLContext | None = None,
+    state: Mapping[str, object] | None = None,
+) -> None:
+    """Answer the requests of one client. The application finds `state` in the scope of each."""
+    connection: Any = _Impatient(stream)
+    if tls is not None:
+        connection = trio.SSLStream(connection, tls, server_side=True, https_compatible=True)
+    wrapped = ASGIWrapper(app)  # type: ignore[arg-type]  # Starlette and hypercorn name the same things differently
+    await TCPServer(wrapped, _settings(), WorkerContext(None), LifespanState(state or {}), connection)
+
+
+@cache
+def _settings() -> Config:
     settings = Config()
     settings.errorlog = logging.getLogger("mesh.control.http")
     settings.include_server_header = False
     settings.websocket_max_message_size = 64 * 1024
-    wrapped = ASGIWrapper(app)  # type: ignore[arg-type]  # Starlette and hypercorn name the same things differently
-
-    async def answer(stream: trio.SocketStream) -> None:
-        connection = _Impatient(stream)
-        await TCPServer(wrapped, settings, WorkerContext(None), LifespanState(), connection)  # type: ignore[arg-type]
-
-    await trio.serve_listeners(answer, [trio.SocketListener(trio.socket.from_stdlib_socket(listener))])
+    settings.ssl_handshake_timeout = STALLED_SECONDS
+    return settings
 
 
 class _Impatient:

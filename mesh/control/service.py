@@ -7,7 +7,7 @@ them into HTTP statuses with the sentence in the body, and the client turns them
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Collection
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from mesh.control.bodies import (
     AttemptList,
@@ -43,6 +43,9 @@ from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import EventStatus, MeshStatus
+
+if TYPE_CHECKING:
+    from mesh.control.web.service import WebService
 
 
 class Administration(Protocol):
@@ -213,6 +216,9 @@ class MeshService(Protocol):
 
     @property
     def uploads(self) -> UploadService: ...
+
+    @property
+    def web(self) -> WebService: ...
 
     @property
     def machines(self) -> MachineControl: ...

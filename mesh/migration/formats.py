@@ -46,6 +46,7 @@ PARTS: Mapping[str, Part] = {
     "blocks": Part(2, ("blocks/**/*",)),
     "orders": Part(2, ("orders",)),
     "journal": Part(2, ("journal.sqlite*",)),
+    "web": Part(2, ("web/*",)),
     "boot": Part(2, ("boot",)),
     "runtime": Part(2, ("lock", "commands", "control/*", "control.*", "spool/*", "logs/*")),
     "engines": Part(2, ("engines/*", "kernels/*")),

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from mesh.config.web import WebPermission
 from mesh.control.bodies import Nothing
 from mesh.control.delivery.bodies import DeliveryDetail, WrittenFrames
 from mesh.control.handlers import Call
-from mesh.control.route import Query, Route
+from mesh.control.route import Query, Route, Web
+from mesh.control.web.checks import needs
 from mesh.model.delivery import Destination
 from mesh.model.status import JobStatus
 
@@ -34,6 +36,7 @@ DELIVERY_ROUTES = (
         delivery,
         DeliveryDetail,
         query=(Query("after", int, 0, "The value of `cursor` in the previous response."),),
+        web=Web.VIEWER,
     ),
     Route(
         "deliver",
@@ -43,6 +46,8 @@ DELIVERY_ROUTES = (
         deliver,
         JobStatus,
         body=Destination,
+        web=Web.ARTIST,
+        web_check=needs(WebPermission.FOLDERS),
     ),
     Route(
         "report_written",
@@ -52,5 +57,6 @@ DELIVERY_ROUTES = (
         report_written,
         Nothing,
         body=WrittenFrames,
+        web=Web.NEVER,
     ),
 )

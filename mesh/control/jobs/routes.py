@@ -11,7 +11,8 @@ from mesh.control.jobs.bodies import (
     Resubmission,
     ResubmitRequest,
 )
-from mesh.control.route import Route
+from mesh.control.route import Route, Web
+from mesh.control.web.checks import check_deletion
 from mesh.errors import Mistakes
 
 
@@ -41,6 +42,7 @@ JOB_ROUTES: tuple[Route, ...] = (
         resubmit,
         Resubmission,
         body=ResubmitRequest,
+        web=Web.ARTIST,
     ),
     Route(
         "rerender",
@@ -50,6 +52,7 @@ JOB_ROUTES: tuple[Route, ...] = (
         rerender,
         RerenderReceipt,
         body=RerenderRequest,
+        web=Web.ARTIST,
     ),
     Route(
         "delete_jobs",
@@ -59,5 +62,7 @@ JOB_ROUTES: tuple[Route, ...] = (
         delete_jobs,
         DeletedJobs,
         body=DeleteRequest,
+        web=Web.ARTIST,
+        web_check=check_deletion,
     ),
 )

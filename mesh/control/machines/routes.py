@@ -11,7 +11,8 @@ from mesh.control.machines.bodies import (
     OrderResults,
     SetMachinesRequest,
 )
-from mesh.control.route import Route
+from mesh.control.route import Route, Web
+from mesh.control.web.checks import check_order
 from mesh.wire.orders import OrderKind
 
 
@@ -32,7 +33,17 @@ def _order(kind: OrderKind, about: str, body: type = MachineRequest) -> Route:
         return OrderResults(await call.service.machines.order(kind, call.body))
 
     handler.__name__ = f"{kind}_machines"
-    return Route(handler.__name__, "POST", f"/v1/machines/{kind}", about, handler, OrderResults, body=body)
+    return Route(
+        handler.__name__,
+        "POST",
+        f"/v1/machines/{kind}",
+        about,
+        handler,
+        OrderResults,
+        body=body,
+        web=Web.WORKER,
+        web_check=check_order,
+    )
 
 
 MACHINE_ROUTES = (
@@ -43,6 +54,7 @@ MACHINE_ROUTES = (
         "List all machines, including those that are off.",
         _list,
         MachineList,
+        web=Web.VIEWER,
     ),
     _order(OrderKind.DRAIN, "Order machines to render nothing until they are resumed."),
     _order(
@@ -54,7 +66,22 @@ MACHINE_ROUTES = (
     _order(OrderKind.WAKE, "Have a node on each machine's network send it a Wake-on-LAN packet."),
     _order(OrderKind.SET, "Change the settings of machines.", SetMachinesRequest),
     Route(
-        "busy", "POST", "/v1/busy", "Stop rendering on this machine.", _busy, OrderResult, body=BusyRequest
+        "busy",
+        "POST",
+        "/v1/busy",
+        "Stop rendering on this machine.",
+        _busy,
+        OrderResult,
+        body=BusyRequest,
+        web=Web.WORKER,
     ),
-    Route("free", "POST", "/v1/free", "Let this machine render again after `busy`.", _free, OrderResult),
+    Route(
+        "free",
+        "POST",
+        "/v1/free",
+        "Let this machine render again after `busy`.",
+        _free,
+        OrderResult,
+        web=Web.WORKER,
+    ),
 )

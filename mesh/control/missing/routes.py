@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from mesh.control.handlers import Call
 from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
-from mesh.control.route import Route
+from mesh.control.route import Route, Web
+from mesh.control.web.checks import check_file_decision
 
 
 async def missing_files(call: Call) -> MissingList:
@@ -23,6 +24,7 @@ MISSING_FILE_ROUTES: tuple[Route, ...] = (
         "List the files that frames of a job wait for because they were not uploaded.",
         missing_files,
         MissingList,
+        web=Web.VIEWER,
     ),
     Route(
         "decide_files",
@@ -32,5 +34,7 @@ MISSING_FILE_ROUTES: tuple[Route, ...] = (
         decide_files,
         FilesDecided,
         body=FileDecision,
+        web=Web.ARTIST,
+        web_check=check_file_decision,
     ),
 )

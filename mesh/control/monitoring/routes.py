@@ -6,7 +6,7 @@ from mesh.control.errors import BadRequest
 from mesh.control.handlers import Call
 from mesh.control.monitoring.history_csv import to_csv
 from mesh.control.monitoring.interface import METRICS_TYPE
-from mesh.control.route import Query, Route
+from mesh.control.route import Query, Route, Web
 from mesh.model.alerts import NotifyStatus, SendResults
 from mesh.model.doctor import DoctorReport, DoctorRequest
 from mesh.model.history import FarmHistory, HistoryFilter, HistoryRows
@@ -58,6 +58,7 @@ MONITORING_ROUTES = (
         history,
         FarmHistory,
         query=_FILTERS,
+        web=Web.VIEWER,
     ),
     Route(
         "history_csv",
@@ -71,6 +72,7 @@ MONITORING_ROUTES = (
             Query("by", str, "job", "What a row stands for: `job`, `machine`, `both` or `cloud`."),
         ),
         media_type="text/csv; charset=utf-8",
+        web=Web.VIEWER,
     ),
     Route(
         "doctor",
@@ -80,6 +82,7 @@ MONITORING_ROUTES = (
         doctor,
         DoctorReport,
         body=DoctorRequest,
+        web=Web.WORKER,
     ),
     Route(
         "notifications",
@@ -88,6 +91,7 @@ MONITORING_ROUTES = (
         "List the nodes that send notifications, and the farm's latest alerts.",
         notifications,
         NotifyStatus,
+        web=Web.VIEWER,
     ),
     Route(
         "send_test_notification",
@@ -96,6 +100,7 @@ MONITORING_ROUTES = (
         "Send a test notification to each destination of this node.",
         send_test_notification,
         SendResults,
+        web=Web.WORKER,
     ),
     Route(
         "metrics",
@@ -105,5 +110,6 @@ MONITORING_ROUTES = (
         metrics,
         str,
         media_type=METRICS_TYPE,
+        web=Web.VIEWER,
     ),
 )

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from mesh.config.web import WebPermission
 from mesh.control.handlers import Call
-from mesh.control.route import Route
+from mesh.control.route import Route, Web
 from mesh.control.uploads.bodies import MAX_FILE_LIST, UploadRequest, UploadStatus
+from mesh.control.web.checks import needs
 
 
 async def start_upload(call: Call) -> UploadStatus:
@@ -25,6 +27,8 @@ UPLOAD_ROUTES: tuple[Route, ...] = (
         UploadStatus,
         body=UploadRequest,
         max_body=MAX_FILE_LIST,
+        web=Web.ARTIST,
+        web_check=needs(WebPermission.FILES),
     ),
     Route(
         "upload",
@@ -33,5 +37,7 @@ UPLOAD_ROUTES: tuple[Route, ...] = (
         "Get the progress of an upload. The response comes when the upload ends, or after half a second.",
         upload,
         UploadStatus,
+        web=Web.ARTIST,
+        web_check=needs(WebPermission.FILES),
     ),
 )

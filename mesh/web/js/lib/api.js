@@ -49,6 +49,7 @@ export async function request(address, options = {}) {
     throw new ApiError("The node does not answer. Check that it is running.", 0);
   }
   if (response.ok) return response;
+  if (response.status === 401) dispatchEvent(new Event("unauthorized"));
   const answer = await response.json().catch(() => null);
   throw new ApiError(answer?.error ?? `The request failed with status ${response.status}.`, response.status);
 }

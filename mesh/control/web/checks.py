@@ -1,0 +1,93 @@
+"""Decides whether a visitor may call a route. The public functions after the first two are values for `Route.web_check`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from mesh.config.web import WebPermission
+from mesh.control.handlers import Call
+from mesh.control.restrictions import allows_scripts, runs_template
+from mesh.control.route import Route, Web, WebCheck
+from mesh.control.terms import HERE, JobTerms
+from mesh.control.web.bodies import WebRole
+from mesh.control.web.errors import WebRefusal
+from mesh.control.web.visitor import Visitor
+from mesh.engines.options import unpack
+from mesh.engines.registry import engine
+
+
+def check_route(route: Route, visitor: Visitor) -> None:
+    """Call this before reading the request's body. Raises WebRefusal."""
+    if route.web is None or route.web is Web.NEVER:
+        raise WebRefusal(reason=f"{route.method} {route.path} is served only on the control socket")
+    visitor.require_role(WebRole(route.web.value), "do this")
+
+
+def check_call(route: Route, call: Call, visitor: Visitor) -> None:
+    """Raises WebRefusal, or the error for a job, node or engine that is unknown."""
+    if route.method != "GET" and route.path.startswith("/v1/jobs/{id}"):
+        _own_jobs([call.path["id"]], call, visitor)
+    if route.web_check is not None:
+        route.web_check(call, visitor)
+
+
+def needs(permission: WebPermission) -> WebCheck:
+    return lambda _call, visitor: visitor.require(permission)
+
+
+def check_submission(call: Call, visitor: Visitor) -> None:
+    if call.body.source is not None:
+        visitor.require(WebPermission.FILES)
+    _check_packed_job(call, visitor)
+
+
+def check_pending_submission(call: Call, visitor: Visitor) -> None:
+    visitor.require(WebPermission.FILES)
+    _check_packed_job(call, visitor)
+
+
+def check_blob(call: Call, visitor: Visitor) -> None:
+    """A mark stands for a file on the node's disk. A false one would replace that file in the owner's next job."""
+    if call.query["mark"]:
+        visitor.require(WebPermission.FILES)
+
+
+def check_file_decision(call: Call, visitor: Visitor) -> None:
+    if call.body.upload:
+        visitor.require(WebPermission.FILES)
+
+
+def check_deletion(call: Call, visitor: Visitor) -> None:
+    _own_jobs(call.body.jobs, call, visitor)
+
+
+def check_order(call: Call, visitor: Visitor) -> None:
+    chosen = call.body
+    if visitor.is_below_admin_node and (
+        chosen.all
+        or chosen.tags
+        or chosen.site
+        or any(name != HERE and call.service.find_node(name) != visitor.node for name in chosen.names)
+    ):
+        visitor.require_role(WebRole.ADMIN, "manage other machines")
+
+
+def check_job(engine_name: str, options: object, terms: JobTerms, visitor: Visitor) -> None:
+    """Raises NotAllowedOnWeb if a job would run code or choose a folder without the owner's permission."""
+    if runs_template(engine_name):
+        visitor.require(WebPermission.COMMANDS)
+    if allows_scripts(options):
+        visitor.require(WebPermission.SCRIPTS)
+    if terms.destination is not None:
+        visitor.require(WebPermission.FOLDERS)
+
+
+def _check_packed_job(call: Call, visitor: Visitor) -> None:
+    """The options of an engine that this node lacks cannot be checked, so such a job is refused."""
+    name = call.body.engine
+    check_job(name, unpack(engine(name).options, call.body.options, name), call.body.terms, visitor)
+
+
+def _own_jobs(jobs: Iterable[str], call: Call, visitor: Visitor) -> None:
+    if visitor.is_below_admin_node and not all(map(visitor.is_own_job, map(call.service.find_job, jobs))):
+        visitor.require_role(WebRole.ADMIN, "manage jobs that other machines submitted")
