@@ -103,6 +103,8 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         "policy": treatment(job),
         "copies": "on other nodes too" if job.durable else "not yet on other nodes",
     }
+    if job.source:
+        facts["source"] = str(job.source)
     if job.destination:
         facts["output"] = job.destination
     if job.usage > 0:

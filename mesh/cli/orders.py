@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import Protocol
+from typing import Any, Protocol
 
 from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
 from mesh.control.submission import JobWish, Prepared, job_name, submit, submit_when_complete
 from mesh.control.uploads.sending import Progress
-from mesh.model.delivery import Destination
 
 
 class JobOrder(Protocol):
@@ -47,7 +46,9 @@ class JobOrder(Protocol):
 
     def only(self, frames: tuple[int, ...]) -> JobOrder: ...
 
-    def to(self, destination: Destination) -> JobOrder: ...
+    def with_terms(self, **changes: Any) -> JobOrder:
+        """Return the order with these fields of its `JobTerms` replaced."""
+        ...
 
     def send(
         self, client: Client, submits: Callable[[], None], warn: Callable[[str], None], progress: Progress, /
@@ -92,8 +93,8 @@ class ReadyOrder:
     def output(self) -> str:
         return self.prepared.plan.output
 
-    def to(self, destination: Destination) -> ReadyOrder:
-        return ReadyOrder(replace(self.prepared, terms=replace(self.prepared.terms, destination=destination)))
+    def with_terms(self, **changes: Any) -> ReadyOrder:
+        return ReadyOrder(replace(self.prepared, terms=replace(self.prepared.terms, **changes)))
 
     def only(self, frames: tuple[int, ...]) -> ReadyOrder:
         return ReadyOrder(replace(self.prepared, plan=replace(self.prepared.plan, frames=frames)))
@@ -138,8 +139,8 @@ class LateOrder:
     def output(self) -> str:
         return ""
 
-    def to(self, destination: Destination) -> LateOrder:
-        return LateOrder(replace(self.job, terms=replace(self.job.terms, destination=destination)))
+    def with_terms(self, **changes: Any) -> LateOrder:
+        return LateOrder(replace(self.job, terms=replace(self.job.terms, **changes)))
 
     def only(self, frames: tuple[int, ...]) -> LateOrder:
         return LateOrder(replace(self.job, wish=replace(self.job.wish, frames=frames)))

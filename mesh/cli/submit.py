@@ -14,9 +14,10 @@ from mesh.cli.misuse import slips
 from mesh.cli.movies import movie_options
 from mesh.cli.submitting.command import Resolution, SubmitCommand
 from mesh.cli.submitting.flags import read_flags
-from mesh.cli.submitting.planning import plan_jobs
+from mesh.cli.submitting.planning import check_together, plan_jobs
+from mesh.cli.submitting.repository import repository_options
 from mesh.cli.submitting.scene_movie import notes_to_show
-from mesh.cli.submitting.sending import submit_and_follow, submit_detached
+from mesh.cli.submitting.sending import submit_jobs
 from mesh.cli.terms import terms_options
 
 
@@ -67,6 +68,7 @@ from mesh.cli.terms import terms_options
     is_flag=True,
     help="Also upload files outside the project folder that SCENE refers or links to.",
 )
+@repository_options
 @click.option(
     "--detach",
     is_flag=True,
@@ -97,7 +99,7 @@ from mesh.cli.terms import terms_options
 @movie_options
 @terms_options
 @output_options
-def submit(scene: tuple[Path, ...], **given: Any) -> None:
+def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **given: Any) -> None:
     """Render a scene on the mesh and save the frames here.
 
     SCENE is a file of type {kinds}. The files that it refers to are uploaded with it. Frames are written as they finish.
@@ -105,6 +107,9 @@ def submit(scene: tuple[Path, ...], **given: Any) -> None:
     temporary one, so it works without any setup. On a member of a mesh, that node uses the other machines.
 
     Each SCENE becomes a job of its own, and so does each --scene. Nothing is submitted unless all of them pass the checks.
+
+    SCENE can also be a job file (.toml), which holds these options for one job or many. Options on the command line replace
+    those in the file.
 
     Each renderer has its own options. To list them, name a scene: `mesh submit shot.blend --help`.
 
@@ -117,14 +122,16 @@ def submit(scene: tuple[Path, ...], **given: Any) -> None:
       {examples}
     """
     mistakes = slips()
-    flags = read_flags(given, mistakes)
-    planned = plan_jobs(scene, flags, mistakes)
+    if job_options is None:
+        planned = plan_jobs(scene, read_flags(given, mistakes), mistakes)
+        check_together(planned, mistakes)
+    else:
+        from mesh.cli.job_files.planning import plan_job_files
+
+        planned = plan_job_files(scene, job_options, mistakes)
     mistakes.tell()
     for job in planned:
         about = f"{job.order.name}: " if len(planned) > 1 else ""
         for warning in notes_to_show(job.order, job.movie):
             click.echo(f"Note: {about}{warning}", err=True)
-    if flags.detach:
-        submit_detached(planned, flags)
-    else:
-        sys.exit(submit_and_follow(planned, flags))
+    sys.exit(submit_jobs(planned))

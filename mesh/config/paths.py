@@ -71,6 +71,11 @@ class Paths:
         return self.home / "sources"
 
     @property
+    def checkouts(self) -> Path:
+        """Folder of the working copies that `mesh submit --git` and `--svn` keep."""
+        return self.home / "checkouts"
+
+    @property
     def logs(self) -> Path:
         return self.home / "logs"
 

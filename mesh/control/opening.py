@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import astuple, replace
 
 from mesh.blocks.tree import FILES_MAX_RELEASED, TreeEntry, check_limits
 from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.delivery.service import Deliveries
 from mesh.control.missing.bodies import Source
 from mesh.control.steering import BadTerms, Steering
+from mesh.control.terms import JobTerms
 from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
 from mesh.engines.registry import engines
@@ -19,6 +20,7 @@ from mesh.model.ids import Digest, JobId, short
 from mesh.model.inputs import Inputs
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.provenance import MAX_SOURCE_TEXT
 from mesh.model.traits import Picture
 from mesh.node.errors import SceneNotKept, TooMuchSubmitted, UnknownJob
 from mesh.node.runtime import Node
@@ -44,6 +46,11 @@ class Opening:
 
     def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
         """Its terms. Raises what `Steering.policy` raises."""
+        texts = (text for words in _provenance(request.terms).values() for text in words)
+        if not all(text.isprintable() and len(text.encode()) <= MAX_SOURCE_TEXT for text in texts):
+            raise BadTerms(
+                reason=f"its source and ticket must be printable texts of at most {MAX_SOURCE_TEXT} bytes"
+            )
         return self._steering.policy(request.terms)
 
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
@@ -98,6 +105,8 @@ class Opening:
             node.feed(sched.SubmitJob(job, manifest, node.me, node.rights.sign_job(job, policy), policy))
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
+            for name, words in _provenance(request.terms).items():
+                node.feed(sched.ActOnJob(job, name, words=words))
         await node.disk.records_written()
         return job
 
@@ -121,6 +130,12 @@ class Opening:
             )
         if source.policy.site not in ("", request.terms.site):
             raise BadTerms(reason=f"it must stay at the site {source.policy.site}, like {name}")
+
+
+def _provenance(terms: JobTerms) -> dict[EditName, tuple[str, ...]]:
+    """The registers that record where a job came from."""
+    source = {EditName.SOURCE: astuple(terms.source)} if terms.source else {}
+    return source | ({EditName.TICKET: (terms.ticket,)} if terms.ticket else {})
 
 
 def _options(request: SubmitRequest) -> object:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from mesh.model.delivery import Destination
 from mesh.model.policy import FrameOrder
+from mesh.model.provenance import SourceRevision
 
 HERE = "local"
 """Stands for the node that is asked, where nodes are named."""
@@ -33,6 +34,10 @@ class JobTerms:
     """Where the frames are written on the node's machine. It is not part of the policy, so other nodes never see it."""
     unlisted: bool = False
     """Leave the job out of lists for people once it is done or cancelled."""
+    source: SourceRevision | None = None
+    """The revision that the scene was checked out from."""
+    ticket: str = ""
+    """Any text by which a program can find the job again on any node, for example if it was killed before it got the job's ID."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
 from mesh.model.words import duration
 
@@ -275,6 +276,10 @@ class JobStatus:
     """Files were uploaded after the job had started."""
     warnings: tuple[str, ...] = ()
     """What renderers reported about frames that they rendered all the same, such as a script that failed."""
+    source: SourceRevision | None = None
+    """The revision that the scene was checked out from, if any."""
+    ticket: str = ""
+    """The text by which the submitting program recognises the job."""
 
     @property
     def hidden(self) -> bool:

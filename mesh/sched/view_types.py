@@ -10,6 +10,7 @@ from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.provenance import SourceRevision
 from mesh.model.status import JobState
 from mesh.model.units import Unit
 
@@ -226,6 +227,8 @@ class JobView:
     results_missing: bool = False
     """The job is done because it was delivered, but the ledger here lacks some of its results."""
     unlisted: bool = False
+    source: SourceRevision | None = None
+    ticket: str = ""
     rerendered: bool = False
     """Whether a user has asked to render frames again. Only nodes with that feature render the job from then on."""
     missing: tuple[MissingView, ...] = ()

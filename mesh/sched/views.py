@@ -332,6 +332,8 @@ class Views:
             delivery=job.delivered().summary(),
             results_missing=job.settled and not facts.complete,
             unlisted=job.edits.number(EditName.UNLISTED) == 1,
+            source=job.edits.source(),
+            ticket=job.edits.ticket(),
             rerendered=bool(facts.rerenders),
             missing=self.missing(job.id),
             has_added_files=job.has_added_files,

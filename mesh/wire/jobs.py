@@ -48,12 +48,23 @@ class EditName(OpenEnum):
     SUCCESSOR = "successor", Feature.SUCCESSORS  # words: the job that replaces this one, in hex
     # words: the root of the tree that replaces the manifest's, in hex; number: 1 if it has more files
     SCENE = "scene", Feature.ADDED_FILES
+    SOURCE = "source", Feature.PROVENANCE  # words: the four fields of a `SourceRevision`
+    TICKET = "ticket", Feature.PROVENANCE  # words: one, see `JobTerms.ticket`
 
 
 REVIVING = (EditName.RETRY, EditName.RERENDER)
 """Edits that bring back a job that some nodes have forgotten, if they were written after it ended."""
 
-BOOKKEEPING = frozenset({EditName.KEEPERS, EditName.DELIVERED, EditName.DURATION, EditName.UNLISTED})
+BOOKKEEPING = frozenset(
+    {
+        EditName.KEEPERS,
+        EditName.DELIVERED,
+        EditName.DURATION,
+        EditName.UNLISTED,
+        EditName.SOURCE,
+        EditName.TICKET,
+    }
+)
 """The registers that nodes write by themselves. They are not part of a job's history."""
 
 

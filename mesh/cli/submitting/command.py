@@ -12,6 +12,8 @@ import click
 
 from mesh.cli.common import Sectioned
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
+from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
+from mesh.cli.submitting.words import split_job_files, with_guessed_url
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
 
@@ -30,6 +32,8 @@ class PerhapsSubmitted(MeshError):
 
 _SUBMITS = "mesh.submits"
 """A key that is set in the command's context once the job may exist."""
+FROM_JOB_FILE = object()
+"""The `obj` of a context whose arguments come from a job file."""
 
 
 def note_submitting() -> None:
@@ -58,7 +62,7 @@ class Resolution(click.ParamType[tuple[int, int]]):
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
 _MOVIE = ("movie_file", "movie_preset", "movie_fps", "movie_sound", "movie_burn_in")
-_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output")
+_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output", *REPOSITORY_OPTIONS)
 """Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 
@@ -85,6 +89,12 @@ class SubmitCommand(Sectioned):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         try:
             choose_engine(ctx, args)
+            args = with_guessed_url(args, self.get_params(ctx))
+            if ctx.obj is not FROM_JOB_FILE and not ctx.resilient_parsing:
+                files, options = split_job_files(args, self.params)
+                if files:  # the options are parsed for each job, because they depend on its renderer
+                    ctx.params = {"scene": files, "job_options": options}
+                    return []
             return super().parse_args(ctx, args)
         except KeyboardInterrupt:
             raise NothingSubmitted() from None

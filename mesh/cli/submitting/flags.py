@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from mesh.cli.collect import existing_policy
 from mesh.cli.look import read_look
+from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
 from mesh.cli.terms import read_terms
 from mesh.control.outputs import Format
 from mesh.control.terms import JobTerms
@@ -17,6 +19,9 @@ from mesh.engines.protocol import Existing
 from mesh.errors import Mistakes
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
+
+if TYPE_CHECKING:
+    from mesh.control.checkouts.working_copies import Checkout
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +48,16 @@ class SubmitFlags:
     as_json: bool
     given: Mapping[str, Any]
     """All parameters as click parsed them, including the renderer's own options."""
+    folder: Path
+    """Where relative paths in the renderer's options and in --with start."""
+    checkout: Checkout | None = None
+    """The working copy that holds the scenes, once they are checked out."""
+    may_guess: bool = True
+    """Whether git or svn may be run in the scene's folder, to find out about the user's working copy."""
+
+    @property
+    def checks_out(self) -> bool:
+        return any(self.given.get(name) is not None for name in REPOSITORY_OPTIONS)
 
     @property
     def detach_flag(self) -> str:
@@ -81,4 +96,5 @@ def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
         existing=existing,
         as_json=given["as_json"],
         given=given,
+        folder=Path.cwd(),
     )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import click
 
 from mesh.cli.movies import read_movie
@@ -45,5 +47,8 @@ def plan_movie(order: JobOrder, frames: tuple[int, ...], flags: SubmitFlags) -> 
     return wish
 
 
-def attach_movie(client: Client, job: JobId, wish: MovieWish | None) -> MovieJobs | None:
-    return None if wish is None else submit_movie(client, job_frames(client, job.hex()), wish)
+def attach_movie(client: Client, job: JobId, wish: MovieWish | None, ticket: str = "") -> MovieJobs | None:
+    if wish is None:
+        return None
+    frames = job_frames(client, job.hex())
+    return submit_movie(client, replace(frames, terms=replace(frames.terms, ticket=ticket)), wish)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -15,6 +16,7 @@ from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
 from mesh.cli.solo import is_farm_member
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.movie import plan_movie
+from mesh.cli.submitting.repository import check_out
 from mesh.cli.submitting.scene_movie import plan_scene_movie
 from mesh.cli.submitting.targets import SceneTarget, scene_targets
 from mesh.config.load import load_config
@@ -62,30 +64,41 @@ class SameFileNames(MeshError):
     exit_code = ExitCode.USAGE
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class PlannedJob:
     """A scene that is ready to be submitted, and where its frames go."""
 
     order: JobOrder
+    flags: SubmitFlags
     pattern: OutputPattern
     frames: tuple[int, ...]
     """The frames to render. With --skip-existing, those that are already on disk are left out."""
     output: str | None
     """The user's -o, or the scene's own output path."""
     movie: MovieWish | None = None
+    after: tuple[PlannedJob, ...] = ()
+    """The jobs of the same command that it waits for."""
 
 
 def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> list[PlannedJob]:
     """Check everything about all scenes, and add each error to `mistakes`. The result is valid only if there are none."""
+    if flags.checks_out:
+        with mistakes:
+            files, flags = check_out(files, flags)
+        if flags.checkout is None:
+            return []
     scenes = chosen_scenes(chosen_engine(click.get_current_context()), flags.given)
     planned = [_plan_job(target, flags, mistakes) for target in scene_targets(files, scenes, flags.name)]
-    jobs = [job for job in planned if job is not None]
+    return [job for job in planned if job is not None]
+
+
+def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
+    """Add an error to `mistakes` if several of the jobs would write the same file."""
     with mistakes:
         _check_names_differ(jobs)
     movies = [job.movie.output for job in jobs if job.movie is not None]
     if len(set(movies)) < len(movies):
         mistakes.add(BadMovie(file=movies[0], reason="several jobs would write it. Submit them one by one"))
-    return jobs
 
 
 def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:
@@ -93,7 +106,7 @@ def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:
     writers: dict[str, list[PlannedJob]] = {}
     for job in jobs:
         for pattern in (job.pattern, *map(job.pattern.beside, job.order.beside)):
-            others = writers.setdefault(str(pattern.folder / pattern.stem).casefold(), [])
+            others = writers.setdefault(os.path.abspath(pattern.folder / pattern.stem).casefold(), [])
             for other in others:
                 if other is not job and not set(job.order.frames).isdisjoint(other.order.frames):
                     raise SameFileNames(first=other.order.name, second=job.order.name, pattern=pattern)
@@ -119,7 +132,7 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
                 movie = plan_movie(order, frames, flags)
                 if flags.given.get("movie_file") is None:
                     movie = plan_scene_movie(order, frames, flags, pattern.folder)
-                planned = PlannedJob(order, pattern, frames, output, movie)
+                planned = PlannedJob(order, flags, pattern, frames, output, movie)
     with mistakes:
         _ask_node(job, order, flags)
     return planned
@@ -141,19 +154,28 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
         read_options(renderer, flags.given, target.scene),
         flags.frames,
         flags.resolution,
-        Path.cwd(),
+        flags.folder,
         flags.allow_missing,
         config.engines.get(renderer.name, {}),
         name_after_scene=by_scene,
     )
-    return JobWish(renderer, wish, name, flags.terms, flags.allow_outside, config.libraries, flags.extra)
+    terms, libraries = flags.terms, config.libraries
+    if checkout := flags.checkout:
+        path = scene.relative_to(checkout.root).as_posix()
+        terms, libraries = (
+            replace(terms, source=replace(checkout.source, path=path)),
+            (*libraries, str(checkout.root)),
+        )
+    return JobWish(renderer, wish, name, terms, flags.allow_outside, libraries, flags.extra)
 
 
 def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:
     scene = job.wish.scene
     if not flags.wait_for_files:
         with telling(f"Scanning {scene.name}."):
-            return ReadyOrder(prepare(job))
+            prepared = prepare(job)
+        # The node must not add files from a working copy by itself, because that may hold another revision by then.
+        return ReadyOrder(replace(prepared, source=None) if flags.checkout else prepared)
     if flags.frames is None and job.engine.knows_frames:
         raise FramesUnknown(scene=scene.name)
     job_name(job)

@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 
 import click
 
 from mesh.cli.collect import nothing_to_write
 from mesh.cli.delivering import destination_of, where_frames_go
 from mesh.cli.movies import report_submitted, wait_for_movie
-from mesh.cli.orders import JobOrder
 from mesh.cli.printed import collect_command
 from mesh.cli.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.command import note_submitting
 from mesh.cli.submitting.farm import find_farm, hand_over
-from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.movie import attach_movie
 from mesh.cli.submitting.planning import PlannedJob
+from mesh.cli.submitting.repository import release_checkouts
 from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
 from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
+from mesh.control.movies.submitting import MovieJobs
 from mesh.errors import ExitCode, MeshError
-from mesh.model.ids import short
+from mesh.model.ids import JobId, short
 
 
 class FarmUnreachable(MeshError):
@@ -38,47 +38,101 @@ class NodeCannotDeliver(MeshError):
     node, then run: {command} --deliver"""
 
 
-def submit_detached(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> None:
-    """Submit the jobs, print the commands that collect their frames, and return without waiting for them."""
-    jobs = _with_frames(jobs, flags)
+@dataclass(frozen=True, slots=True)
+class _Submitted:
+    planned: PlannedJob
+    receipt: SubmitReceipt
+    movie: MovieJobs | None = None
+
+
+def submit_jobs(jobs: Sequence[PlannedJob]) -> ExitCode:
+    """Submit the frames that are needed. All jobs render at once, and those that do not detach are followed in turn."""
+    jobs = _with_frames(jobs)
     if not jobs:
-        return
+        return ExitCode.DONE
     with any_node(Paths.locate()) as (client, temporary):
-        started_for_farm = temporary and is_farm_member(Paths.locate())
-        if started_for_farm and not find_farm(client, flags.terms.after):
-            raise FarmUnreachable(flag=flags.detach_flag)
-        for planned in jobs:
-            receipt = _send(_detached_order(planned, flags), client)
-            movie = attach_movie(client, receipt.job, planned.movie)
-            stranded = temporary and not (started_for_farm and hand_over(client, receipt.job.hex()))
-            _report_detached(client, planned, receipt, flags, stranded=stranded)
-            if movie is not None:
-                report_submitted(client, movie, as_json=flags.as_json)
+        farm = temporary and is_farm_member(Paths.locate())
+        if farm:
+            _join_farm(client, jobs)
+        ids: dict[PlannedJob, JobId] = {}
+        waiting: list[_Submitted] = []
+        code = ExitCode.DONE
+        try:
+            for planned in jobs:
+                receipt = send_job(client, planned, ids)
+                ids[planned] = receipt.job
+                if planned.flags.detach:
+                    _detach(client, planned, receipt, temporary=temporary, farm=farm)
+                else:
+                    waiting.append(_Submitted(planned, receipt))
+            release_checkouts()
+            waiting = [
+                replace(one, movie=attach_movie(client, one.receipt.job, one.planned.movie))
+                for one in waiting
+            ]
+            followed = [one.receipt.job.hex() for one in waiting]
+            while waiting and code is not ExitCode.INTERRUPTED:
+                code = max(code, _follow(client, waiting.pop(0), temporary=temporary, farm=farm))
+        finally:
+            for one in waiting:
+                _report_left(one.planned, one.receipt)
+        if farm and not all([hand_over(client, job) for job in followed]):  # noqa: C419 - each must run
+            click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
+        return code
 
 
-def _with_frames(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> list[PlannedJob]:
+def send_job(
+    client: Client, planned: PlannedJob, ids: Mapping[PlannedJob, JobId], ticket: str = ""
+) -> SubmitReceipt:
+    """Upload and submit one job. `ids` has those of its dependencies that had anything to render."""
+    flags = planned.flags
+    after = (*flags.terms.after, *(ids[other].hex() for other in planned.after if other in ids))
+    order = planned.order.only(planned.frames).with_terms(after=after, ticket=ticket)
+    # With --detach, the node only remembers the place, and only if the user chose one.
+    if flags.deliver or (flags.detach and planned.output is not None):
+        destination = destination_of(planned.output, flags.formats, flags.look, flags.existing)
+        order = order.with_terms(destination=replace(destination, deliver=flags.deliver))
+    warnings: list[str] = []
+    with storing_progress() as progress:
+        receipt = order.send(client, note_submitting, warnings.append, progress)
+    for warning in warnings:
+        click.echo(f"Note: {warning}", err=True)
+    return receipt
+
+
+def _with_frames(jobs: Sequence[PlannedJob]) -> list[PlannedJob]:
     """The jobs that have anything to render. The others are reported."""
     for planned in jobs:
         if not planned.frames:
-            nothing_to_write(None, planned.pattern, flags.as_json)
+            nothing_to_write(None, planned.pattern, planned.flags.as_json)
     return [planned for planned in jobs if planned.frames]
 
 
-def _detached_order(planned: PlannedJob, flags: SubmitFlags) -> JobOrder:
-    """With --detach, the node only remembers the place, and only if the user chose one."""
-    if not flags.deliver and planned.output is None:
-        return planned.order
-    destination = destination_of(planned.output, flags.formats, flags.look, flags.existing)
-    return planned.order.only(planned.frames).to(replace(destination, deliver=flags.deliver))
+def _join_farm(client: Client, jobs: Sequence[PlannedJob]) -> None:
+    """Have a member's temporary node find the other machines. Raises FarmUnreachable if a job is to be left with them."""
+    if find_farm(client, [name for planned in jobs for name in planned.flags.terms.after]):
+        return
+    for planned in jobs:
+        if planned.flags.detach:
+            raise FarmUnreachable(flag=planned.flags.detach_flag)
+    click.echo("Note: no other machine of the mesh answers. They join in when they are back.", err=True)
 
 
-def _report_detached(
-    client: Client, planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags, *, stranded: bool
+def _detach(
+    client: Client, planned: PlannedJob, receipt: SubmitReceipt, *, temporary: bool, farm: bool
 ) -> None:
+    movie = attach_movie(client, receipt.job, planned.movie)
+    stranded = temporary and not (farm and hand_over(client, receipt.job.hex()))
+    _report_detached(client, planned, receipt, stranded=stranded)
+    if movie is not None:
+        report_submitted(client, movie, as_json=planned.flags.as_json)
+
+
+def _report_detached(client: Client, planned: PlannedJob, receipt: SubmitReceipt, *, stranded: bool) -> None:
     """`stranded` means that only a temporary node has the job."""
     from mesh.cli.reports import JsonReport
 
-    order, name = planned.order, short(receipt.job)
+    order, flags, name = planned.order, planned.flags, short(receipt.job)
     status = client.job(receipt.job.hex()).status
     waiting = status.waiting
     command = collect_command(name, planned.output, flags.formats, flags.look, flags.existing)
@@ -100,44 +154,9 @@ def _report_detached(
     click.echo(f"{order.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
 
 
-def submit_and_follow(jobs: Sequence[PlannedJob], flags: SubmitFlags) -> ExitCode:
-    """Submit the frames that are needed, and wait until they are written. All jobs render at once, and are followed in turn."""
-    jobs = _with_frames(jobs, flags)
-    if not jobs:
-        return ExitCode.DONE
-    with any_node(Paths.locate()) as (client, temporary):
-        farm = temporary and is_farm_member(Paths.locate())
-        if farm and not find_farm(client, flags.terms.after):
-            click.echo(
-                "Note: no other machine of the mesh answers. They join in when they are back.", err=True
-            )
-        receipts: list[SubmitReceipt] = []
-        code, followed = ExitCode.DONE, 0
-        try:
-            receipts.extend(_send(planned.order.only(planned.frames), client) for planned in jobs)
-            movies = [
-                attach_movie(client, one.job, job.movie) for job, one in zip(jobs, receipts, strict=True)
-            ]
-            while followed < len(jobs) and code is not ExitCode.INTERRUPTED:
-                followed += 1
-                planned, receipt = jobs[followed - 1], receipts[followed - 1]
-                ended = _follow(client, planned, receipt, flags, temporary=temporary, farm=farm)
-                if (movie := movies[followed - 1]) is not None and ended is not ExitCode.INTERRUPTED:
-                    ended = max(
-                        ended, wait_for_movie(client, movie, receipt.job.hex(), as_json=flags.as_json)
-                    )
-                code = max(code, ended)
-        finally:
-            for planned, receipt in list(zip(jobs, receipts, strict=False))[followed:]:
-                _report_left(planned, receipt, flags)
-        if farm and not all([hand_over(client, receipt.job.hex()) for receipt in receipts]):  # noqa: C419 - each must run
-            click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
-        return code
-
-
-def _report_left(planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags) -> None:
+def _report_left(planned: PlannedJob, receipt: SubmitReceipt) -> None:
     """Name a job that was submitted, but that the command ended before following."""
-    name = short(receipt.job)
+    flags, name = planned.flags, short(receipt.job)
     command = collect_command(name, planned.output, flags.formats, flags.look, flags.existing)
     click.echo(
         f"{planned.order.name} stays submitted. Stop it with `mesh cancel {name}`, or fetch its frames with: {command}",
@@ -145,28 +164,12 @@ def _report_left(planned: PlannedJob, receipt: SubmitReceipt, flags: SubmitFlags
     )
 
 
-def _send(order: JobOrder, client: Client) -> SubmitReceipt:
-    warnings: list[str] = []
-    with storing_progress() as progress:
-        receipt = order.send(client, note_submitting, warnings.append, progress)
-    for warning in warnings:
-        click.echo(f"Note: {warning}", err=True)
-    return receipt
-
-
-def _follow(
-    client: Client,
-    planned: PlannedJob,
-    receipt: SubmitReceipt,
-    flags: SubmitFlags,
-    *,
-    temporary: bool,
-    farm: bool,
-) -> ExitCode:
+def _follow(client: Client, job: _Submitted, *, temporary: bool, farm: bool) -> ExitCode:
     from mesh.cli.follow import Following, follow
     from mesh.cli.reports import choose_report
 
-    return follow(
+    planned, receipt, flags = job.planned, job.receipt, job.planned.flags
+    code = follow(
         Following(
             client,
             receipt.job.hex(),
@@ -183,3 +186,6 @@ def _follow(
             encodes=not planned.order.files,
         )
     )
+    if job.movie is None or code is ExitCode.INTERRUPTED:
+        return code
+    return max(code, wait_for_movie(client, job.movie, receipt.job.hex(), as_json=flags.as_json))

@@ -54,4 +54,5 @@ def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:
         after=tuple(job.hex() for job in after),
         site=old.policy.site,
         memory_bytes=old.policy.memory_bytes,
+        source=old.source,
     )

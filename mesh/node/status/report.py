@@ -308,6 +308,8 @@ def job_status(
         delivered_ms=view.delivery.unix_ms if view.delivery.state is DeliveryState.DELIVERED else 0,
         delivery_waiting=told.why_undelivered(view),
         unlisted=view.unlisted,
+        source=view.source,
+        ticket=view.ticket,
         preparing=preparing,
         missing=missing_paths(view)[:SHOWN_MISSING],
         has_added_files=view.has_added_files,

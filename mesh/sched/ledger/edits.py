@@ -16,6 +16,7 @@ from mesh.model.extensible import features_of
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
+from mesh.model.provenance import SourceRevision
 from mesh.model.rerenders import Rerender, Rerenders
 from mesh.wire.codec import encode_record
 from mesh.wire.jobs import BOOKKEEPING, MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
@@ -42,6 +43,8 @@ _WORDS = {
     EditName.RERENDER: 1,
     EditName.SUCCESSOR: 1,
     EditName.SCENE: 1,
+    EditName.SOURCE: 4,
+    EditName.TICKET: 1,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""
@@ -71,6 +74,14 @@ class Edits:
     def number(self, name: EditName, default: int = 0, subject: bytes = b"") -> int:
         edit = self._registers.get((name, subject))
         return default if edit is None else edit.number
+
+    def source(self) -> SourceRevision | None:
+        edit = self.get(EditName.SOURCE)
+        return SourceRevision(*edit.words) if edit and len(edit.words) == _WORDS[EditName.SOURCE] else None
+
+    def ticket(self) -> str:
+        edit = self.get(EditName.TICKET)
+        return "".join(edit.words) if edit else ""
 
     def written_since(self, names: Iterable[EditName], counter: int) -> bool:
         """Whether any of these registers has a write that is newer than `counter`."""

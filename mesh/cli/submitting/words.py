@@ -1,0 +1,68 @@
+"""Examines the words of a submit command before click parses them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from itertools import pairwise
+from pathlib import Path
+
+import click
+
+from mesh.cli.engine_options import options_of
+from mesh.cli.submitting.repository import GUESS
+from mesh.engines.registry import engines
+
+JOB_FILE = ".toml"
+
+
+def split_job_files(
+    words: Sequence[str], params: Sequence[click.Parameter]
+) -> tuple[tuple[Path, ...], list[str]]:
+    """Return the job files among `words`, and the other words. With --engine, a .toml is a scene. Raises click.UsageError."""
+    files = files_of_type(JOB_FILE, words, params)
+    if not files or not {"-h", "--help"}.isdisjoint(words):
+        return (), list(words)
+    if scenes := [word for word in _arguments(words, params) if word not in files and _is_scene(word)]:
+        raise click.UsageError(
+            f"{scenes[0]} cannot be submitted together with a job file. Add it to {files[0]}."
+        )
+    return tuple(map(Path, files)), [word for word in words if word not in (*files, "--")]
+
+
+def files_of_type(extension: str, words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+    """Return the arguments with this file extension, unless --engine is given or an engine renders such files."""
+    if not any(word.lower().endswith(extension) for word in words):
+        return []
+    if any(word.partition("=")[0] == "--engine" for word in words) or any(
+        extension in one.endings for one in engines()
+    ):
+        return []
+    return [word for word in _arguments(words, params) if word.lower().endswith(extension)]
+
+
+def with_guessed_url(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+    """Give --git and --svn the value GUESS if no URL follows them, as in `--git shot.blend`."""
+    flags = [flag for param in params if param.name in ("git", "svn") for flag in param.opts]
+    return [
+        f"{word}={GUESS}" if word in flags and (following.startswith("--") or _is_scene(following)) else word
+        for word, following in pairwise((*words, "--"))
+    ]
+
+
+def _arguments(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+    """Return the words that are neither options nor their values, whichever engine is chosen."""
+    options = (*params, *(option for one in engines() for option in options_of(one)))
+    with_value = {
+        flag for one in options if isinstance(one, click.Option) and not one.is_flag for flag in one.opts
+    }
+    return [
+        word
+        for before, word in pairwise(("", *words))
+        if before not in with_value and not word.startswith("-")
+    ]
+
+
+def _is_scene(word: str) -> bool:
+    endings = (JOB_FILE, *(ending for one in engines() for ending in one.endings))
+    return "://" not in word and (os.path.isfile(word) or word.lower().endswith(endings))
