@@ -70,7 +70,7 @@ def test_a_frame_that_is_not_done_is_never_shown_as_whole() -> None:
 def test_frames_that_find_no_place_are_told_with_the_command_that_writes_the_rest_there(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: OSError, said: str, own: bool, first: str
 ) -> None:
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: JoiningWriter(error=error))
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: JoiningWriter(error=error))
     paths, output = Paths(tmp_path / "home", tmp_path / "home"), str(tmp_path / "out")
     job = JobId(bytes(range(32)))
     settings = RenderSettings(width=16, height=16)

@@ -23,7 +23,7 @@ def test_how_files_are_written_is_told_to_the_writer(
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     writer = JoiningWriter()
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: writer)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
 
     mesh("submit", "triangle.gltf", "--exr-bits", "32", "--view", "filmic", "--exposure", "1")
     mesh("collect", "triangle", "--overwrite", "--ocio", "ocio://default", "--view", "Un-tone-mapped")

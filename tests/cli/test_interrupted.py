@@ -31,7 +31,7 @@ def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_
 ) -> None:
     interrupted = JoiningWriter()
     interrupted.error = KeyboardInterrupt()  # type: ignore[assignment]
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: interrupted)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: interrupted)
 
     outcome = mesh("submit", "triangle.gltf", "-o", "out")
 
@@ -62,7 +62,7 @@ def test_what_is_proposed_after_overwrite_leaves_no_frame_of_an_earlier_render(
     old = Path("old.png")
     old.write_text("earlier")
     writer = JoiningWriter(error=None if isinstance(end, str) else end)
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: writer)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
 
     outcome = mesh(
         "submit", "triangle.gltf", "-o", "old.png", "--overwrite", *([] if writer.error else [str(end)])
@@ -87,7 +87,7 @@ def test_a_mesh_that_ends_with_its_command_leaves_nothing_to_collect(
     interrupted = JoiningWriter()
     interrupted.error = KeyboardInterrupt()  # type: ignore[assignment]
     pattern = parse_output("out", "triangle", (), 1)
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: interrupted)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: interrupted)
     monkeypatch.setattr("mesh.cli.follow._can_ask", lambda: True)
 
     with Client.connect(home) as client:
@@ -151,7 +151,7 @@ def test_an_answer_that_is_none_is_asked_for_again(
     writer = JoiningWriter()
     writer.error = KeyboardInterrupt()  # type: ignore[assignment]
     answers = iter(["x", "", "cancel"])
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: writer)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
     monkeypatch.setattr("mesh.cli.follow._can_ask", lambda: True)
     monkeypatch.setattr("click.prompt", lambda *_, **__: next(answers))
 
@@ -207,7 +207,7 @@ def test_ctrl_c_on_a_terminal_asks_what_to_do(
         writer.error = None
         return answer
 
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: writer)
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
     monkeypatch.setattr("mesh.cli.follow._can_ask", lambda: True)
     monkeypatch.setattr("click.prompt", reply)
 

@@ -48,7 +48,7 @@ def test_a_picture_without_tones_comes_with_the_command_that_gives_it_some() -> 
 def test_it_is_told_once_for_all_frames(
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda: JoiningWriter(remark=Remark.UNLIT))
+    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: JoiningWriter(remark=Remark.UNLIT))
     outcome = mesh("submit", "triangle.gltf", "--frames", "1-3")
     assert outcome.out.count("is black: no light reaches") == 1
     assert outcome.out.count("written (") == 3

@@ -18,6 +18,7 @@ class JoiningWriter:
     error: Exception | None = None
     remark: Remark | None = None
     """On every frame."""
+    preload: bool = False
 
     def __enter__(self) -> JoiningWriter:
         return self
