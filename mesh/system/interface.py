@@ -181,6 +181,9 @@ class Locations(Protocol):
     def python_of(self, environment: Path) -> Path:
         """Return the interpreter of a virtual environment."""
 
+    def linked_library(self, extension: str, name: str) -> str:
+        """Return the file to load in order to call the C library `name`, which a Python extension module uses."""
+
     def distribution(self) -> str:
         """Return the system's name and version, such as `debian12`."""
 

@@ -31,6 +31,11 @@ def python_of(environment: Path) -> Path:
     return environment / "bin" / "python"
 
 
+def linked_library(extension: str, name: str) -> str:  # noqa: ARG001 - other platforms must search for it
+    """The dynamic linker also looks for a symbol in the libraries that a file depends on."""
+    return extension
+
+
 def distribution() -> str:
     release = platform.freedesktop_os_release() if os.path.exists("/etc/os-release") else {}
     return f"{release.get('ID', 'own')}{release.get('VERSION_ID', '')}"

@@ -1,0 +1,102 @@
+"""Encodes the frames of a package, each within the bit rate limit."""
+
+from __future__ import annotations
+
+import struct
+from dataclasses import replace
+
+import numpy as np
+from blake3 import blake3
+
+from mesh.media.frames import SourceImage
+from mesh.packages import standards
+from mesh.packages.encoding.openjpeg import CodingChoices, compress
+from mesh.packages.encoding.pixels import code_values
+from mesh.packages.errors import FrameNotEncoded
+from mesh.packages.frame_format import FINGERPRINT_BYTES, ColorModel, FrameFormat, frame_comment
+from mesh.packages.reading.codestreams import Marker
+
+_MARGIN_BYTES = 256
+"""Covers the headers that OpenJPEG does not count, and the key and length in MXF, which some validators count."""
+_ATTEMPTS = 4
+_MIN_DCP_BYTES = 16_384
+"""Dolby's DSS200 server is reported to crash on smaller frames, such as black ones."""
+
+
+def fingerprint(image: SourceImage) -> bytes:
+    """Return a hash of what an image shows. It involves no floating-point arithmetic, which differs among processors."""
+    is_linear = image.pixels.dtype.kind == "f"
+    pixels = image.pixels if is_linear else image.shown(keep_alpha=False)
+    hasher = blake3(f"{image.size} {pixels.dtype}".encode())
+    hasher.update(np.ascontiguousarray(pixels[..., :3]).view(np.uint8).data)
+    if is_linear:
+        hasher.update(f"{image.view.view} {float(image.view.exposure)}".encode())
+        hasher.update(b"" if image.table is None else image.table.tobytes())
+    return hasher.digest(FINGERPRINT_BYTES)
+
+
+class FrameEncoder:
+    """Encodes images one after another. An image that repeats the one before it is not encoded again."""
+
+    def __init__(self, frames: FrameFormat, threads: int = 1) -> None:
+        self._format, self._threads = frames, threads
+        self._last_source = self._last_frame = b""
+
+    def encode(self, image: SourceImage) -> bytes:
+        """Return a JPEG 2000 codestream. Raises FrameNotEncoded and NoJpeg2000Encoder."""
+        source = fingerprint(image)
+        if source != self._last_source:
+            self._last_source, self._last_frame = source, self._encode(image, source)
+        return self._last_frame
+
+    def _encode(self, image: SourceImage, source: bytes) -> bytes:
+        frames = self._format
+        planes = code_values(image.shown(keep_alpha=False), frames)
+        choices = _choices(frames, frame_comment(frames, source))
+        limit = frames.max_bytes - _MARGIN_BYTES // 2
+        for _ in range(_ATTEMPTS):
+            codestream = compress(planes, choices, self._threads)
+            if not frames.max_bytes or len(codestream) <= limit:
+                return codestream if frames.is_imf else _padded(codestream, choices.comment)
+            excess = len(codestream) - limit + _MARGIN_BYTES
+            choices = replace(choices, max_bytes=max(1, choices.max_bytes - excess))
+        raise FrameNotEncoded(reason=f"it does not fit into {frames.max_bytes} bytes")
+
+
+def _choices(frames: FrameFormat, comment: bytes) -> CodingChoices:
+    max_bytes = max(0, frames.max_bytes - _MARGIN_BYTES)
+    # Without a limit for each component, OpenJPEG applies the frame's limit to the first component only.
+    component_bytes = max_bytes
+    if not frames.is_imf:
+        allowed = standards.frame_bytes(standards.DCP_MAX_COMPONENT_BIT_RATE, frames.rate)
+        component_bytes = min(max_bytes, allowed - _MARGIN_BYTES)
+    return CodingChoices(
+        rsiz=frames.rsiz,
+        bits=frames.bits,
+        wavelet_levels=_wavelet_levels(frames),
+        guard_bits=1 if frames.rsiz == standards.CINEMA_2K else 2,
+        transforms_colors=frames.color is not ColorModel.YCBCR,
+        comment=comment,
+        max_bytes=max_bytes,
+        max_component_bytes=component_bytes,
+    )
+
+
+def _wavelet_levels(frames: FrameFormat) -> int:
+    """Return as many levels as the profile and the frame's size allow."""
+    if frames.megabits:
+        levels = 6 if frames.width > 2048 else 5
+    else:
+        levels = 6 if frames.width >= 4096 else 5 if frames.width >= 2048 else 4
+    return min(levels, min(frames.size).bit_length() - 1)
+
+
+def _padded(codestream: bytes, comment: bytes) -> bytes:
+    """Enlarge a small frame with a second comment of zeros, after the first."""
+    missing = _MIN_DCP_BYTES - len(codestream)
+    if missing <= 0:
+        return codestream
+    end = codestream.index(comment) + len(comment)
+    return (
+        codestream[:end] + struct.pack(">HHH", Marker.COM, 4 + missing, 0) + bytes(missing) + codestream[end:]
+    )

@@ -1,0 +1,131 @@
+"""How the frames of a package are encoded, and the comment in each frame that records this.
+
+The comment also holds a fingerprint of the frame's source image. A supplemental package reads the comments of the original
+to learn its format, and to find the frames that have changed without encoding the others.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from enum import StrEnum
+from fractions import Fraction
+from typing import Annotated
+
+from mesh.model.bounds import Range
+from mesh.packages.standards import frame_bytes
+
+FINGERPRINT_BYTES = 16
+COMMENT_WITHIN = 1024
+"""The comment is among this many bytes at the start of a codestream."""
+
+
+class FrameFit(StrEnum):
+    """What happens to images of another size than the package's. They are centred, and never distorted."""
+
+    FIT = "fit"
+    """Scale to fit inside, and pad with black."""
+    FILL = "fill"
+    """Scale to cover, and crop."""
+    PAD = "pad"
+    """Pad with black without scaling."""
+
+
+class ColorModel(StrEnum):
+    XYZ = "xyz"
+    RGB = "rgb"
+    YCBCR = "ycbcr"
+
+
+class SourceGamma(StrEnum):
+    """The display that the source images were made for. It matters only for the conversion to XYZ."""
+
+    BT1886 = "2.4"
+    GAMMA_22 = "2.2"
+    SRGB = "srgb"
+
+
+@dataclass(frozen=True, slots=True)
+class FrameFormat:
+    width: Annotated[int, Range(1, 4096)]
+    height: Annotated[int, Range(1, 3112)]
+    rate_numerator: Annotated[int, Range(1, 60_000)]
+    rate_denominator: Annotated[int, Range(1, 1001)]
+    rsiz: Annotated[int, Range(0, 0xFFFF)]
+    """The JPEG 2000 profile, which for IMF includes the levels."""
+    bits: Annotated[int, Range(10, 12)]
+    color: ColorModel
+    megabits: Annotated[int, Range(0, 6400)]
+    """The bit rate that no frame exceeds, in Mbit/s. 0 means lossless."""
+    fit: FrameFit = FrameFit.FIT
+    gamma: SourceGamma = SourceGamma.BT1886
+
+    @property
+    def is_imf(self) -> bool:
+        return self.color is not ColorModel.XYZ
+
+    @property
+    def size(self) -> tuple[int, int]:
+        return self.width, self.height
+
+    @property
+    def rate(self) -> Fraction:
+        return Fraction(self.rate_numerator, self.rate_denominator)
+
+    @property
+    def max_bytes(self) -> int:
+        """The size of the largest frame, or 0 if the frames are lossless."""
+        return frame_bytes(self.megabits * 1_000_000, self.rate)
+
+    def __str__(self) -> str:
+        color = {ColorModel.XYZ: "XYZ", ColorModel.RGB: "RGB", ColorModel.YCBCR: "YCbCr 4:2:2"}[self.color]
+        quality = f"at most {self.megabits} Mbit/s" if self.megabits else "lossless"
+        return f"{self.width}x{self.height}, {float(self.rate):.5g} fps, {self.bits}-bit {color}, {quality}"
+
+
+_COMMENT = re.compile(
+    rb"render-mesh size=(\d{1,4})x(\d{1,4}) rate=(\d{1,5})/([1-9]\d{0,3}) rsiz=(\d{1,5}) bits=(\d\d) "
+    rb"color=(?P<color>xyz|rgb|ycbcr) mbps=(?P<megabits>\d{1,4}) fit=(?P<fit>fit|fill|pad) "
+    rb"gamma=(?P<gamma>2\.4|2\.2|srgb) source=(?P<source>[0-9a-f]{32})"
+)
+
+
+def frame_comment(frames: FrameFormat, fingerprint: bytes) -> bytes:
+    """Packages outlive releases, so later releases must be able to read this text."""
+    return (
+        f"render-mesh size={frames.width}x{frames.height} rate={frames.rate_numerator}/{frames.rate_denominator} "
+        f"rsiz={frames.rsiz} bits={frames.bits} color={frames.color} mbps={frames.megabits} fit={frames.fit} "
+        f"gamma={frames.gamma} source={fingerprint.hex()}"
+    ).encode()
+
+
+def read_comment(codestream: bytes) -> tuple[FrameFormat, bytes] | None:
+    """Return a frame's format and fingerprint, or None if another program encoded it."""
+    found = _COMMENT.search(codestream, 0, COMMENT_WITHIN)
+    if found is None:
+        return None
+    width, height, numerator, denominator, rsiz, bits = map(int, found.groups()[:6])
+    text = {name: value.decode() for name, value in found.groupdict().items()}
+    color, fit, gamma = ColorModel(text["color"]), FrameFit(text["fit"]), SourceGamma(text["gamma"])
+    frames = FrameFormat(
+        width, height, numerator, denominator, rsiz, bits, color, int(text["megabits"]), fit, gamma
+    )
+    return frames, bytes.fromhex(text["source"])
+
+
+@dataclass(frozen=True, slots=True)
+class Fingerprints:
+    """The fingerprints of a package's frames in their order, joined into one string of bytes."""
+
+    data: bytes = b""
+
+    def is_at(self, fingerprint: bytes, position: int) -> bool:
+        return self.data.startswith(fingerprint, position * FINGERPRINT_BYTES)
+
+    def find(self, fingerprint: bytes, *likely: int) -> int | None:
+        """Return a position that has this fingerprint, if possible the first of the `likely` ones."""
+        for position in likely:
+            if self.is_at(fingerprint, position):
+                return position
+        position, remainder = divmod(self.data.find(fingerprint), FINGERPRINT_BYTES)
+        return None if remainder else position

@@ -1,0 +1,256 @@
+"""What a user chooses for a package. A choice that is None gets a default, or the original's value in a supplement."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass, fields, replace
+from datetime import datetime
+from fractions import Fraction
+from typing import TypeVar
+
+from mesh.errors import Mistakes
+from mesh.packages import standards
+from mesh.packages.errors import BadPackageRequest
+from mesh.packages.frame_format import ColorModel, FrameFit, FrameFormat, SourceGamma
+
+Size = tuple[int, int]
+
+DCP_RESOLUTIONS = {"2k": standards.CINEMA_2K, "4k": standards.CINEMA_4K}
+DCP_CONTAINERS = tuple(standards.DCP_SIZES[standards.CINEMA_2K])
+_DCP_MEGABITS = 200
+"""Some servers stutter near the standard's limit."""
+_MIN_DCP_MEGABITS = 10
+_IMF_MEGABITS = {4: 200, 5: 800}
+"""By profile."""
+_MIN_IMF_SIDE = 32
+_MAX_TEXT = 1000
+_CONTROL_CHARACTER = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff\ufffe\uffff]")
+
+
+@dataclass(frozen=True, slots=True)
+class DcpSettings:
+    resolution: str | None = None
+    """`2k` or `4k`."""
+    container: str | None = None
+    """`flat`, `scope` or `full`."""
+    fit: FrameFit | None = None
+    gamma: SourceGamma | None = None
+    megabits: int | None = None
+    """The bit rate that no frame exceeds, in Mbit/s."""
+
+    def frame_format(self, source: Size, rate: Fraction) -> FrameFormat:
+        """Return the format for images of the size `source`. Raises every validation error together."""
+        _check_choice("--resolution", self.resolution, DCP_RESOLUTIONS)
+        _check_choice("--container", self.container, DCP_CONTAINERS)
+        is_large = (source[0] >= 3840 or source[1] >= 2160) and rate in standards.DCP_RATES[
+            standards.CINEMA_4K
+        ]
+        resolution = self.resolution or ("4k" if is_large else "2k")
+        rsiz = DCP_RESOLUTIONS[resolution]
+        sizes = standards.DCP_SIZES[rsiz]
+        nearest = "scope" if source[0] > 2.1 * source[1] else "flat"
+        size = sizes[self.container or next((name for name in sizes if sizes[name] == source), nearest)]
+        megabits = _DCP_MEGABITS if self.megabits is None else self.megabits
+        mistakes = Mistakes()
+        with mistakes:
+            _check_rate(f"a {resolution.upper()} DCP", rate, standards.DCP_RATES[rsiz])
+        with mistakes:
+            _check_megabits("a DCP", megabits, _MIN_DCP_MEGABITS, standards.DCP_MAX_BIT_RATE)
+        with mistakes:
+            _check_fit(self.fit, source, size)
+        mistakes.tell()
+        fit, gamma = FrameFit(self.fit or FrameFit.FIT), SourceGamma(self.gamma or SourceGamma.BT1886)
+        return FrameFormat(
+            *size, *rate.as_integer_ratio(), rsiz, standards.DCP_BITS, ColorModel.XYZ, megabits, fit, gamma
+        )
+
+    def completed_from(self, original: FrameFormat) -> DcpSettings:
+        resolution = next((name for name, rsiz in DCP_RESOLUTIONS.items() if rsiz == original.rsiz), "2k")
+        sizes = standards.DCP_SIZES[DCP_RESOLUTIONS[resolution]]
+        container = next((name for name in sizes if sizes[name] == original.size), None)
+        return _completed(
+            self, DcpSettings(resolution, container, original.fit, original.gamma, original.megabits)
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class ImfSettings:
+    size: Size | None = None
+    fit: FrameFit | None = None
+    color: ColorModel | None = None
+    bits: int | None = None
+    lossless: bool | None = None
+    main_level: int | None = None
+    sub_level: int | None = None
+    megabits: int | None = None
+    """The bit rate that no frame exceeds, in Mbit/s."""
+
+    def frame_format(self, source: Size, rate: Fraction) -> FrameFormat:
+        """Return the format for images of the size `source`. Raises every validation error together."""
+        _check_choice("--color", self.color, (ColorModel.RGB, ColorModel.YCBCR))
+        _check_choice("--bits", self.bits, (10, 12))
+        size, color = self.size or source, ColorModel(self.color or ColorModel.RGB)
+        mistakes = Mistakes()
+        with mistakes:
+            highest = standards.IMF_MAX_YCBCR_RATE if color is ColorModel.YCBCR else standards.IMF_RATES[-1]
+            name = "IMF in YCbCr" if color is ColorModel.YCBCR else "IMF"
+            _check_rate(name, rate, [one for one in standards.IMF_RATES if one <= highest])
+        with mistakes:
+            profile = self._profile(size, color)
+        with mistakes:
+            _check_fit(self.fit, source, size)
+        mistakes.tell()
+        samples = size[0] * size[1] * (2 if color is ColorModel.YCBCR else 3) * rate
+        main_level, sub_level, megabits = self._levels(profile, samples)
+        rsiz, fit = standards.imf_rsiz(profile, main_level, sub_level), FrameFit(self.fit or FrameFit.FIT)
+        return FrameFormat(*size, *rate.as_integer_ratio(), rsiz, self.bits or 10, color, megabits, fit)
+
+    def completed_from(self, original: FrameFormat) -> ImfSettings:
+        _, main_level, sub_level = standards.imf_levels(original.rsiz)
+        same = ImfSettings(
+            original.size, original.fit, original.color, original.bits, not original.megabits, main_level
+        )
+        return _completed(
+            self, replace(same, sub_level=sub_level or None, megabits=original.megabits or None)
+        )
+
+    def _profile(self, size: Size, color: ColorModel) -> int:
+        width, height = size
+        small, large = (
+            number
+            for number, one in standards.IMF_PROFILES.items()
+            if one.is_reversible == bool(self.lossless)
+        )
+        # Application 2E chooses the profile by the width alone.
+        profile = small if width <= standards.IMF_PROFILES[small].max_size[0] else large
+        max_width, max_height = standards.IMF_PROFILES[profile].max_size
+        if color is ColorModel.YCBCR:
+            max_width, max_height = map(min, (max_width, max_height), standards.IMF_MAX_YCBCR_SIZE)
+        if width > max_width or height > max_height:
+            needs = f"at most {max_width}x{max_height}"
+        elif min(size) < _MIN_IMF_SIDE:
+            needs = f"at least {_MIN_IMF_SIDE}x{_MIN_IMF_SIDE}"
+        elif color is ColorModel.YCBCR and width % 2:
+            needs = "an even width"
+        else:
+            return profile
+        raise BadPackageRequest(
+            reason=f"the frames are {width}x{height}, but this kind of IMF needs {needs}. "
+            "Choose a size such as --resolution 1920x1080"
+        )
+
+    def _levels(self, profile: int, samples: Fraction) -> tuple[int, int, int]:
+        """Return the main level, the sub level and the bit rate. Levels that are not specified are as low as possible."""
+        highest = standards.IMF_PROFILES[profile].max_main_level
+        allowed = [level for level in range(1, highest + 1) if samples <= standards.MAIN_LEVEL_SAMPLES[level]]
+        _check_choice("--main-level", self.main_level, allowed, " for frames of this size and rate")
+        if self.main_level:
+            allowed = [self.main_level]
+        if self.lossless:
+            if self.sub_level is not None or self.megabits is not None:
+                reason = "lossless frames have no bit rate limit. Leave out --sub-level and --bit-rate"
+                raise BadPackageRequest(reason=reason)
+            return allowed[0], 0, 0
+        sub_levels = range(1, standards.max_sub_level(allowed[-1]) + 1)
+        _check_choice("--sub-level", self.sub_level, sub_levels, f" at main level {allowed[-1]}")
+        top = self.sub_level or sub_levels[-1]
+        limit = standards.SUB_LEVEL_BIT_RATES[top]
+        megabits = self.megabits
+        if megabits is None:
+            megabits = (
+                limit // 1_000_000 if self.sub_level else min(limit // 1_000_000, _IMF_MEGABITS[profile])
+            )
+        _check_megabits(f"IMF at main level {allowed[-1]} and sub level {top}", megabits, 1, limit)
+        sub_level = self.sub_level or next(
+            level for level in sub_levels if megabits * 1_000_000 <= standards.SUB_LEVEL_BIT_RATES[level]
+        )
+        return (
+            next(main for main in allowed if sub_level <= standards.max_sub_level(main)),
+            sub_level,
+            megabits,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedSound:
+    channels: int
+    language: str = "und"
+    """A tag of RFC 5646. `und` means undetermined."""
+
+
+@dataclass(frozen=True, slots=True)
+class PackageMetadata:
+    title: str | None = None
+    issuer: str | None = None
+    issue_date: datetime | None = None
+    """Without a time zone, it is local time."""
+    content_kind: str | None = None
+    version_label: str | None = None
+    annotation: str | None = None
+
+    def check(self, *, is_imf: bool) -> None:
+        """Raises every validation error together."""
+        mistakes = Mistakes()
+        for name in ("title", "issuer", "version_label", "annotation"):
+            text, flag = getattr(self, name), "--" + name.replace("_", "-")
+            if text is not None and (
+                not text.strip() or len(text) > _MAX_TEXT or _CONTROL_CHARACTER.search(text)
+            ):
+                reason = f"{flag} must be one line of 1 to {_MAX_TEXT} characters, without control characters"
+                mistakes.add(BadPackageRequest(reason=reason))
+        with mistakes:
+            kinds = standards.IMF_CONTENT_KINDS if is_imf else standards.DCP_CONTENT_KINDS
+            _check_choice("--content-kind", self.content_kind, kinds)
+        if not is_imf and self.issue_date and self.issue_date.astimezone() > datetime.now().astimezone():
+            reason = (
+                "its issue date is in the future, which DCP validators refuse. Choose an earlier --issue-date"
+            )
+            mistakes.add(BadPackageRequest(reason=reason))
+        mistakes.tell()
+
+
+_Settings = TypeVar("_Settings", DcpSettings, ImfSettings)
+
+
+def _completed(chosen: _Settings, defaults: _Settings) -> _Settings:
+    given = {one.name: value for one in fields(chosen) if (value := getattr(chosen, one.name)) is not None}
+    return replace(defaults, **given)
+
+
+def _either(choices: Iterable[object]) -> str:
+    *others, last = map(str, choices)
+    return f"{', '.join(others)} or {last}" if others else last
+
+
+def _check_choice(flag: str, value: object, choices: Iterable[object], condition: str = "") -> None:
+    choices = tuple(choices)
+    if value is not None and value not in choices:
+        raise BadPackageRequest(reason=f"{flag} must be {_either(choices)}{condition}, not {value!r}")
+
+
+def _check_rate(package: str, rate: Fraction, rates: Iterable[Fraction | int]) -> None:
+    names = {one: f"{float(one):.5g}" for one in rates}
+    if rate not in names:
+        nearest = min(names, key=lambda one: abs(one - rate))
+        raise BadPackageRequest(
+            reason=f"{package} has {_either(names.values())} frames per second, not {float(rate):.5g}. "
+            f"Use --fps {names[nearest]} to play the same frames at that rate, with sound that matches it"
+        )
+
+
+def _check_megabits(package: str, megabits: int, lowest: int, limit: int) -> None:
+    if not lowest <= megabits <= limit // 1_000_000:
+        reason = (
+            f"--bit-rate must be from {lowest} to {limit // 1_000_000} Mbit/s for {package}, not {megabits}"
+        )
+        raise BadPackageRequest(reason=reason)
+
+
+def _check_fit(fit: FrameFit | None, source: Size, size: Size) -> None:
+    _check_choice("--fit", fit, FrameFit)
+    if fit == FrameFit.PAD and (source[0] > size[0] or source[1] > size[1]):
+        raise BadPackageRequest(
+            reason=f"frames of {source[0]}x{source[1]} cannot be padded to {size[0]}x{size[1]}. "
+            "Use --fit fit to scale them down, or --fit fill to crop them"
+        )

@@ -1,0 +1,13 @@
+"""Writes a package from frames that are already encoded, one frame at a time.
+
+    package       the entry point: cuts frames and sound into reels, and reuses what an original already has
+    original      the package that a supplement refers to
+    essence       what distinguishes each kind of track file: its keys, labels and descriptor
+    track_files   the layout of an MXF file
+    metadata      MXF's sets and properties, as bytes and as XML
+    playlists     the composition playlists of DCP and IMF
+    inventory     the packing list and the asset map
+    documents     building and saving XML
+
+Here, "reel" also means an IMF segment.
+"""

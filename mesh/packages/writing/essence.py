@@ -1,0 +1,175 @@
+"""Describes the pictures or the sound of a track file, with the keys, labels and descriptor that its standard requires."""
+
+from __future__ import annotations
+
+import struct
+from dataclasses import dataclass
+from fractions import Fraction
+from typing import Any
+from uuid import uuid4
+
+from mesh.packages import labels, standards
+from mesh.packages.frame_format import ColorModel, FrameFormat
+from mesh.packages.reading.codestreams import Marker, marker_segments
+from mesh.packages.standards import SAMPLE_BYTES, SAMPLE_RATE
+from mesh.packages.writing.metadata import MetadataSet, NamedValue
+
+_SIZ_FIELDS = ("Rsiz", "Xsiz", "Ysiz", "XOsiz", "YOsiz", "XTsiz", "YTsiz", "XTOsiz", "YTOsiz", "Csiz")
+_SIZ = struct.Struct(">H8IH")
+
+
+@dataclass(frozen=True, slots=True)
+class TrackEssence:
+    is_imf: bool
+    rate: Fraction
+    """Edit units per second. An edit unit is a frame, but in IMF's sound it is a sample of every channel."""
+    key: bytes
+    container: bytes
+    descriptor: MetadataSet
+    """Without the properties that depend on the file."""
+    unit_bytes: int = 0
+    """The size of every edit unit of sound. Those of pictures vary."""
+
+    @property
+    def is_sound(self) -> bool:
+        return self.unit_bytes > 0
+
+    @property
+    def is_clip_wrapped(self) -> bool:
+        """Whether all edit units share one key and length."""
+        return self.key == labels.WAVE_CLIP
+
+
+def picture_essence(frames: FrameFormat, codestream: bytes) -> TrackEssence:
+    """Describe frames that are encoded like `codestream` (ST 422, with ST 429-4 or ST 2067-21)."""
+    common: dict[str, Any] = {
+        "FrameLayout": NamedValue(0, "FullFrame"),
+        "StoredWidth": frames.width,
+        "StoredHeight": frames.height,
+        "ImageAspectRatio": Fraction(*frames.size),
+        "PictureCompression": _coding_label(frames),
+    }
+    coding = _coding_parameters(codestream)
+    if frames.is_imf:
+        descriptor = _imf_picture(frames, common, coding)
+    else:
+        descriptor = MetadataSet(
+            "RGBADescriptor",
+            **common,
+            ComponentMaxRef=(1 << frames.bits) - 1,
+            ComponentMinRef=0,
+            PixelLayout=(),
+            SubDescriptors=[MetadataSet("JPEG2000SubDescriptor", **coding)],
+        )
+    container = (
+        labels.JPEG_2000_PROGRESSIVE_FRAME_WRAPPED if frames.is_imf else labels.JPEG_2000_FRAME_WRAPPED
+    )
+    return TrackEssence(frames.is_imf, frames.rate, labels.JPEG_2000_FRAME, container, descriptor)
+
+
+def _imf_picture(frames: FrameFormat, common: dict[str, Any], coding: dict[str, Any]) -> MetadataSet:
+    layout = [(letter, frames.bits) for letter in ("RGB" if frames.color is ColorModel.RGB else "YUV")]
+    common = common | {
+        "VideoLineMap": (0, 0),
+        "TransferCharacteristic": labels.BT709_TRANSFER,
+        "ColorPrimaries": labels.BT709_PRIMARIES,
+        "SubDescriptors": [MetadataSet("JPEG2000SubDescriptor", **coding, J2CLayout=layout)],
+    }
+    if frames.color is ColorModel.RGB:
+        return MetadataSet(
+            "RGBADescriptor",
+            **common,
+            ComponentMaxRef=(1 << frames.bits) - 1,
+            ComponentMinRef=0,
+            PixelLayout=layout,
+            ScanningDirection=NamedValue(0, "ScanningDirection_LeftToRightTopToBottom"),
+        )
+    step = 1 << (frames.bits - 8)
+    return MetadataSet(
+        "CDCIDescriptor",
+        **common,
+        CodingEquations=labels.BT709_CODING_EQUATIONS,
+        ComponentDepth=frames.bits,
+        HorizontalSubsampling=2,
+        VerticalSubsampling=1,
+        ColorSiting=NamedValue(0, "CoSiting"),
+        BlackRefLevel=16 * step,
+        WhiteRefLevel=235 * step,
+        ColorRange=224 * step + 1,
+    )
+
+
+def _coding_parameters(codestream: bytes) -> dict[str, Any]:
+    """Return the parts of the main header that the sub-descriptor repeats."""
+    segments = marker_segments(codestream)
+    siz = segments[Marker.SIZ]
+    return dict(zip(_SIZ_FIELDS, _SIZ.unpack_from(siz), strict=True)) | {
+        "PictureComponentSizing": list(struct.iter_unpack("BBB", siz[_SIZ.size :])),
+        "CodingStyleDefault": segments[Marker.COD],
+        "QuantizationDefault": segments[Marker.QCD],
+    }
+
+
+def _coding_label(frames: FrameFormat) -> bytes:
+    if not frames.is_imf:
+        return labels.CINEMA_CODING_PREFIX + bytes([frames.rsiz])
+    profile, main_level, sub_level = standards.imf_levels(frames.rsiz)
+    # The register numbers the profiles from 2, and the pairs of levels from 1. Main level 0 has only sub level 0.
+    earlier_pairs = 1 + sum(standards.max_sub_level(level) + 1 for level in range(1, main_level))
+    return labels.IMF_CODING_PREFIX + bytes([profile - 2, earlier_pairs + sub_level + 1])
+
+
+def sound_essence(frames: FrameFormat, channels: int, language: str, title: str) -> TrackEssence:
+    """Describe 24-bit PCM at 48 kHz (ST 382, with ST 429-3 or ST 2067-2)."""
+    block = channels * SAMPLE_BYTES
+    descriptor = MetadataSet(
+        "WAVEPCMDescriptor",
+        AudioSampleRate=Fraction(SAMPLE_RATE),
+        Locked=True,
+        ChannelCount=channels,
+        QuantizationBits=8 * SAMPLE_BYTES,
+        BlockAlign=block,
+        AverageBytesPerSecond=SAMPLE_RATE * block,
+        ChannelAssignment=labels.IMF_CHANNEL_ASSIGNMENT if frames.is_imf else labels.DCP_CHANNEL_ASSIGNMENT,
+        SubDescriptors=_channel_labels(channels, language, title, is_imf=frames.is_imf),
+    )
+    if frames.is_imf:
+        return TrackEssence(
+            True, Fraction(SAMPLE_RATE), labels.WAVE_CLIP, labels.WAVE_CLIP_WRAPPED, descriptor, block
+        )
+    unit_bytes = SAMPLE_RATE // frames.rate * block
+    return TrackEssence(
+        False, frames.rate, labels.WAVE_FRAME, labels.WAVE_FRAME_WRAPPED, descriptor, unit_bytes
+    )
+
+
+def _channel_labels(channels: int, language: str, title: str, *, is_imf: bool) -> list[MetadataSet]:
+    """Cinemas have no stereo soundfield, so a DCP's stereo is the left and right channels of 5.1."""
+    soundfield = labels.STEREO_SOUNDFIELD if is_imf and channels == 2 else labels.SURROUND_SOUNDFIELD
+    group = MetadataSet(
+        "SoundfieldGroupLabelSubDescriptor",
+        **_label_properties(soundfield),
+        RFC5646SpokenLanguage=language,
+        MCATitle=title,
+        MCATitleVersion="1",
+        MCAAudioContentKind="PRM",  # the primary programme
+        MCAAudioElementKind="FCMP",  # a final, complete mix
+    )
+    return [group] + [
+        MetadataSet(
+            "AudioChannelLabelSubDescriptor",
+            **_label_properties(channel),
+            MCAChannelID=number,
+            SoundfieldGroupLinkID=group.values["MCALinkID"],
+        )
+        for number, channel in enumerate(labels.CHANNELS[:channels], 1)
+    ]
+
+
+def _label_properties(label: labels.AudioLabel) -> dict[str, Any]:
+    return {
+        "MCALabelDictionaryID": label.label,
+        "MCALinkID": uuid4(),
+        "MCATagSymbol": label.symbol,
+        "MCATagName": label.name,
+    }

@@ -1,0 +1,92 @@
+"""The package that a supplement refers to: its format, its reels, and which frames and sound it already has."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from mesh.model.frames import MAX_FRAMES
+from mesh.packages.errors import BadPackageRequest
+from mesh.packages.frame_format import COMMENT_WITHIN, Fingerprints, FrameFormat, read_comment
+from mesh.packages.reading.package import Package
+from mesh.packages.reading.playlists import Resource
+from mesh.packages.reading.xml_files import read_xml, text
+from mesh.packages.settings import PackageMetadata, PlannedSound
+from mesh.packages.standards import SAMPLE_BYTES, SAMPLE_RATE
+
+
+class Original:
+    def __init__(self, package: Package) -> None:
+        """Read the start of every frame. Raises UnreadablePackage and BadPackageRequest."""
+        self._package, self.playlist = package, package.playlist()
+        if not 0 < self.playlist.duration <= MAX_FRAMES:
+            raise self._unusable(f"has {self.playlist.duration} frames")
+        formats, fingerprints = set[FrameFormat](), bytearray()
+        for frame in package.frames(self.playlist):
+            comment = read_comment(replace(frame, size=min(frame.size, COMMENT_WITHIN)).read())
+            if comment is None:
+                raise self._unusable(
+                    "has frames that `mesh package` did not encode, so changes cannot be found"
+                )
+            formats.add(comment[0])
+            fingerprints += comment[1]
+        if len(formats) > 1:
+            raise self._unusable("has frames of several formats")
+        self.format, self.fingerprints = formats.pop(), Fingerprints(bytes(fingerprints))
+        self.reels = tuple(
+            round(sum(one.seconds for one in segment.pictures[:1]) * self.playlist.rate)
+            for segment in self.playlist.segments
+        )
+        """The number of frames in each."""
+        self._root = read_xml(self.playlist.path)
+        self.sounds = tuple(map(self._sound_track, range(len(self.playlist.sound_tracks()))))
+
+    def _sound_track(self, track: int) -> PlannedSound:
+        found, first = self._package.sound_format(self.playlist, track), self.sound(track, 0)
+        if found is None or (found.bits, found.sample_rate) != (8 * SAMPLE_BYTES, SAMPLE_RATE):
+            raise self._unusable("has sound that is not 24-bit PCM at 48 kHz")
+        if first and first.descriptor in self.playlist.descriptors:
+            language = self.playlist.descriptors[first.descriptor].findtext(".//{*}RFC5646SpokenLanguage")
+        else:
+            language = self._root.findtext(".//{*}MainSound/{*}Language")
+        return (
+            PlannedSound(found.channels, language)
+            if language and language.isascii()
+            else PlannedSound(found.channels)
+        )
+
+    def _unusable(self, problem: str) -> BadPackageRequest:
+        return BadPackageRequest(
+            reason=f"{self._package.path} {problem}. Leave out --supplement-to to write a complete package"
+        )
+
+    def inherited(self, metadata: PackageMetadata) -> PackageMetadata:
+        """Fill in the metadata that all versions of a film share."""
+        return replace(
+            metadata,
+            title=metadata.title or self.playlist.title or None,
+            issuer=metadata.issuer or text(self._root, "Issuer") or None,
+            content_kind=metadata.content_kind or text(self._root, "ContentKind") or None,
+        )
+
+    def frame(self, position: int) -> bytes:
+        return next(self._package.frames(self.playlist, position, position + 1)).read()
+
+    def pictures(self, start: int, count: int) -> list[Resource]:
+        """Return the parts of track files that play these frames, as far as the original has them."""
+        parts, position = [], 0
+        for resource in (one for one in self.playlist.pictures if one.duration for _ in range(one.repeat)):
+            first, stop = max(start - position, 0), min(start + count - position, resource.duration)
+            if first < stop:
+                parts.append(replace(resource, entry=resource.entry + first, duration=stop - first, repeat=1))
+            position += resource.duration
+        return parts
+
+    def samples(self, track: int, start: int = 0, stop: int | None = None) -> Iterator[bytes]:
+        return self._package.samples(self.playlist, track, start, stop)
+
+    def sound(self, track: int, reel: int) -> Resource | None:
+        """Return the part of a track file that is the whole sound of a reel, if there is one."""
+        sequence = self.playlist.sound_tracks()[track][reel] if reel < len(self.reels) else None
+        is_single = sequence is not None and [one.repeat for one in sequence.resources] == [1]
+        return sequence.resources[0] if sequence and is_single else None

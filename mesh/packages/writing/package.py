@@ -1,0 +1,239 @@
+"""Writes a whole or a supplemental package into a folder. Each reel has its own track files."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from itertools import islice
+from pathlib import Path
+from uuid import UUID, uuid4
+
+from blake3 import blake3
+
+from mesh.packages.errors import UnfitEssence
+from mesh.packages.frame_format import FINGERPRINT_BYTES, FrameFormat, read_comment
+from mesh.packages.reading.errors import Malformed
+from mesh.packages.reading.playlists import Resource
+from mesh.packages.settings import PackageMetadata, PlannedSound
+from mesh.packages.standards import SAMPLE_BYTES, SAMPLE_RATE
+from mesh.packages.writing.documents import save_document
+from mesh.packages.writing.essence import TrackEssence, picture_essence, sound_essence
+from mesh.packages.writing.inventory import Credits, WrittenAsset, write_inventory
+from mesh.packages.writing.metadata import descriptor_xml
+from mesh.packages.writing.original import Original
+from mesh.packages.writing.playlists import Reel, dcp_playlist, essence_descriptor, imf_playlist
+from mesh.packages.writing.track_files import TrackFileWriter
+
+
+@dataclass(frozen=True, slots=True)
+class PackagePlan:
+    format: FrameFormat
+    metadata: PackageMetadata
+    reels: tuple[int, ...]
+    """The number of frames in each."""
+    sounds: tuple[PlannedSound, ...] = ()
+    """A DCP has exactly one."""
+
+    def samples(self, frames: int) -> int:
+        """Return the number of sound samples that play during these frames."""
+        return round(frames * SAMPLE_RATE / self.format.rate)
+
+
+@dataclass(frozen=True, slots=True)
+class WrittenPackage:
+    playlist: UUID
+    frames: int
+    """Those in its own track files."""
+    size: int
+    """The bytes of its playlist and track files."""
+
+
+def write_package(
+    folder: Path,
+    plan: PackagePlan,
+    frames: Iterable[bytes],
+    sounds: Sequence[Iterable[bytes]] = (),
+    original: Original | None = None,
+) -> WrittenPackage:
+    """Write a package into an empty folder, which is created if necessary.
+
+    `frames` are JPEG 2000 codestreams. For a frame that the original has, its fingerprint is enough. Each of `sounds`
+    yields interleaved little-endian samples of 24 bits, in pieces of any size. Raises UnfitEssence and OSError.
+    """
+    folder.mkdir(exist_ok=True)
+    with ExitStack() as open_files:
+        writer = _PackageWriter(folder, plan, original, open_files)
+        remaining, readers = iter(frames), [_SampleReader(iter(one)) for one in sounds]
+        reels, start = [], 0
+        for index, length in enumerate(plan.reels):
+            pictures = writer.pictures(islice(remaining, length), start, length)
+            if sum(one.duration for one in pictures) != length:
+                raise UnfitEssence(reason="frames are missing")
+            tracks = [writer.sound(reader, track, index, start) for track, reader in enumerate(readers)]
+            reels.append(Reel(pictures, tracks))
+            start += length
+        return writer.finish(reels)
+
+
+class _SampleReader:
+    def __init__(self, pieces: Iterator[bytes]) -> None:
+        self._pieces, self._buffer = pieces, bytearray()
+
+    def read(self, size: int) -> bytes:
+        while len(self._buffer) < size:
+            if (piece := next(self._pieces, None)) is None:
+                raise UnfitEssence(reason="the sound ends before the frames")
+            self._buffer += piece
+        data = bytes(self._buffer[:size])
+        del self._buffer[:size]
+        return data
+
+
+@dataclass(slots=True)
+class _Run:
+    """Consecutive frames of the original, or of the reel's new track file."""
+
+    is_new: bool
+    start: int
+    stop: int
+
+
+class _PackageWriter:
+    def __init__(
+        self, folder: Path, plan: PackagePlan, original: Original | None, open_files: ExitStack
+    ) -> None:
+        self._folder, self._plan, self._original, self._open_files = folder, plan, original, open_files
+        self._about = Credits.of(plan.metadata)
+        self._assets: list[WrittenAsset] = []
+        self._descriptors = dict(original.playlist.descriptors) if original else {}
+        self._new_frames = 0
+
+    def pictures(self, frames: Iterator[bytes], start: int, length: int) -> list[Resource]:
+        """Write what is new in a reel, and return the parts of track files that play it."""
+        if self._original is None:
+            return self._picture_file(frames)
+        if self._plan.format.is_imf:
+            return self._changed_frames(self._original, frames, start)
+        return self._whole_reel_if_changed(self._original, frames, start, length)
+
+    def _changed_frames(self, original: Original, frames: Iterator[bytes], start: int) -> list[Resource]:
+        """Refer to the original for every frame that it has, even if an edit has moved that frame."""
+        runs: list[_Run] = []
+
+        def new_frames() -> Iterator[bytes]:
+            written = 0
+            for position, frame in enumerate(frames, start):
+                following = [runs[-1].stop] if runs and not runs[-1].is_new else []
+                found = original.fingerprints.find(_fingerprint(frame), *following, position)
+                is_new, index = found is None, written if found is None else found
+                if runs and (runs[-1].is_new, runs[-1].stop) == (is_new, index):
+                    runs[-1].stop += 1
+                else:
+                    runs.append(_Run(is_new, index, index + 1))
+                if is_new:
+                    written += 1
+                    yield frame
+
+        new_file = self._picture_file(new_frames())
+        parts = []
+        for run in runs:
+            if run.is_new:
+                parts.append(replace(new_file[0], entry=run.start, duration=run.stop - run.start))
+            else:
+                parts += original.pictures(run.start, run.stop - run.start)
+        return parts
+
+    def _whole_reel_if_changed(
+        self, original: Original, frames: Iterator[bytes], start: int, length: int
+    ) -> list[Resource]:
+        """A DCP's reel plays a single file, so the unchanged frames of a changed reel are copied from the original."""
+        same = original.pictures(start, length)
+        is_reusable = [one.duration for one in same] == [length]
+
+        def reel() -> Iterator[bytes]:
+            is_changed = not is_reusable
+            for position, frame in enumerate(frames, start):
+                fingerprint = _fingerprint(frame)
+                if not is_changed and not original.fingerprints.is_at(fingerprint, position):
+                    is_changed = True
+                    yield from map(original.frame, range(start, position))
+                if is_changed:
+                    found = original.fingerprints.find(fingerprint, position)
+                    yield frame if found is None else original.frame(found)
+
+        return self._picture_file(reel()) or same
+
+    def _picture_file(self, frames: Iterator[bytes]) -> list[Resource]:
+        """Write a track file and return its resource, unless there are no frames."""
+        track = None
+        for frame in frames:
+            if track is None:
+                try:
+                    track = self._open(picture_essence(self._plan.format, frame))
+                except (Malformed, KeyError) as error:
+                    raise UnfitEssence(reason="a frame is not a JPEG 2000 codestream") from error
+            track.write(frame)
+            self._new_frames += 1
+        return [self._added(track)] if track else []
+
+    def sound(self, reader: _SampleReader, number: int, reel: int, start: int) -> Resource:
+        """Write a reel of one sound track. If it turns out to equal the original's, refer to that instead."""
+        plan, planned = self._plan, self._plan.sounds[number]
+        track = self._open(sound_essence(plan.format, planned.channels, planned.language, self._about.title))
+        written = blake3()
+        for frame in range(start, start + plan.reels[reel]):
+            data = reader.read(
+                (plan.samples(frame + 1) - plan.samples(frame)) * planned.channels * SAMPLE_BYTES
+            )
+            track.write(data)
+            written.update(data)
+        original = self._original
+        is_comparable = original and original.sounds[number : number + 1] == (planned,)
+        if original and is_comparable and original.reels[reel : reel + 1] == plan.reels[reel : reel + 1]:
+            existing, stored = original.sound(number, reel), blake3()
+            first = sum(original.reels[:reel])
+            for piece in original.samples(
+                number, plan.samples(first), plan.samples(first + plan.reels[reel])
+            ):
+                stored.update(piece)
+            if existing and stored.digest() == written.digest():
+                track.close()
+                track.path.unlink()
+                return existing
+        return self._added(track)
+
+    def _open(self, essence: TrackEssence) -> TrackFileWriter:
+        track = TrackFileWriter(self._folder, essence, self._about.issued)
+        self._open_files.callback(track.close)
+        return track
+
+    def _added(self, track: TrackFileWriter) -> Resource:
+        track.finish()
+        asset, descriptor = WrittenAsset.of(track.id, track.path), track.essence.descriptor
+        self._assets.append(asset)
+        if track.essence.is_imf:
+            self._descriptors[descriptor.id] = essence_descriptor(descriptor.id, descriptor_xml(descriptor))
+        return Resource(
+            track.id, track.essence.rate, track.duration, 0, track.duration, 1, asset.hash, descriptor.id
+        )
+
+    def finish(self, reels: Sequence[Reel]) -> WrittenPackage:
+        frames, playlist_id = self._plan.format, uuid4()
+        if frames.is_imf:
+            playlist = imf_playlist(playlist_id, reels, frames.rate, self._descriptors, self._about)
+        else:
+            playlist = dcp_playlist(playlist_id, reels, frames, self._plan.sounds[0], self._about)
+        path = self._folder / f"CPL_{playlist_id}.xml"
+        save_document(playlist, path)
+        assets = [WrittenAsset.of(playlist_id, path), *self._assets]
+        write_inventory(self._folder, assets, self._about, is_imf=frames.is_imf)
+        return WrittenPackage(playlist_id, self._new_frames, sum(one.size for one in assets))
+
+
+def _fingerprint(frame: bytes) -> bytes:
+    if len(frame) == FINGERPRINT_BYTES:
+        return frame
+    if (comment := read_comment(frame)) is None:
+        raise UnfitEssence(reason="a frame has no fingerprint")
+    return comment[1]

@@ -1,0 +1,160 @@
+"""Builds the composition playlist of a DCP (SMPTE ST 429-7, ST 429-16) or of an IMF package (ST 2067-2, ST 2067-3)."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+from uuid import UUID, uuid4
+from xml.etree.ElementTree import Element
+
+from mesh.packages import labels, namespaces
+from mesh.packages.frame_format import FrameFormat
+from mesh.packages.reading.playlists import Resource
+from mesh.packages.settings import PlannedSound
+from mesh.packages.standards import SAMPLE_RATE
+from mesh.packages.writing.documents import XmlNamespace
+from mesh.packages.writing.inventory import Credits, hash_algorithm
+
+_dcp, _meta = XmlNamespace(namespaces.DCP_PLAYLIST), XmlNamespace(namespaces.DCP_METADATA)
+_imf, _core = XmlNamespace(namespaces.IMF_PLAYLIST), XmlNamespace(namespaces.IMF_CORE)
+
+
+@dataclass(frozen=True, slots=True)
+class Reel:
+    pictures: Sequence[Resource]
+    """These play one after another. A DCP's reel has exactly one."""
+    sounds: Sequence[Resource]
+    """One for each sound track. A DCP's reel has exactly one."""
+
+
+def dcp_playlist(
+    playlist_id: UUID, reels: Sequence[Reel], frames: FrameFormat, track: PlannedSound, about: Credits
+) -> Element:
+    reel_list = _dcp("ReelList")
+    for index, reel in enumerate(reels):
+        (picture,), (sound,) = reel.pictures, reel.sounds
+        screen = _dcp("FrameRate", frames.rate), _dcp("ScreenAspectRatio", f"{frames.width} {frames.height}")
+        assets = _dcp(
+            "AssetList",
+            _markers(picture, is_first=index == 0, is_last=index == len(reels) - 1),
+            _dcp("MainPicture", *_dcp_track(picture), *screen),
+            _dcp("MainSound", *_dcp_track(sound), _dcp("Language", track.language)),
+            _composition_metadata(picture, frames, track.channels, about.title) if index == 0 else None,
+        )
+        reel_list.append(
+            _dcp("Reel", _dcp("Id", uuid4()), _dcp.optional("AnnotationText", about.annotation), assets)
+        )
+    return _dcp(
+        "CompositionPlaylist",
+        _dcp("Id", playlist_id),
+        _dcp("AnnotationText", about.title),  # validators expect the title here
+        *about.elements(_dcp),
+        _dcp("ContentTitleText", about.title),
+        _dcp("ContentKind", about.content_kind),
+        _content_version(_dcp, about),
+        _dcp("RatingList"),
+        reel_list,
+    )
+
+
+def _dcp_track(resource: Resource) -> tuple[Element, ...]:
+    return (
+        _dcp("Id", resource.file),
+        _dcp("EditRate", resource.rate),
+        _dcp("IntrinsicDuration", resource.intrinsic),
+        _dcp("EntryPoint", resource.entry),
+        _dcp("Duration", resource.duration),
+        _dcp("Hash", resource.hash),
+    )
+
+
+def _as_long_as(picture: Resource) -> tuple[Element, ...]:
+    """Return the first elements of an asset that has no file."""
+    return _dcp("Id", uuid4()), _dcp("EditRate", picture.rate), _dcp("IntrinsicDuration", picture.duration)
+
+
+def _markers(picture: Resource, *, is_first: bool, is_last: bool) -> Element | None:
+    """Mark the first and the last frame of the composition, at the offsets that SMPTE RDD 52 specifies."""
+    offsets = ({"FFOC": 1} if is_first else {}) | ({"LFOC": picture.duration - 1} if is_last else {})
+    markers = [_dcp("Marker", _dcp("Label", label), _dcp("Offset", at)) for label, at in offsets.items()]
+    return _dcp("MainMarkers", *_as_long_as(picture), _dcp("MarkerList", *markers)) if markers else None
+
+
+def _composition_metadata(picture: Resource, frames: FrameFormat, channels: int, title: str) -> Element:
+    names = ",".join(channel.symbol.removeprefix("ch") for channel in labels.CHANNELS[:channels])
+    return _meta(
+        "CompositionMetadataAsset",
+        *_as_long_as(picture),
+        _meta("FullContentTitleText", title),
+        _meta("MainSoundConfiguration", f"51/{names}"),
+        _meta("MainSoundSampleRate", Fraction(SAMPLE_RATE)),
+        *(
+            _meta(area, _meta("Width", frames.width), _meta("Height", frames.height))
+            for area in ("MainPictureStoredArea", "MainPictureActiveArea")
+        ),
+    )
+
+
+def imf_playlist(
+    playlist_id: UUID,
+    segments: Sequence[Reel],
+    rate: Fraction,
+    descriptors: Mapping[UUID, Element],
+    about: Credits,
+) -> Element:
+    """`descriptors` has an `EssenceDescriptor` element for every resource, and may have others."""
+    picture_track, sound_tracks = uuid4(), [uuid4() for _ in segments[0].sounds]
+    segment_list = _imf("SegmentList")
+    for segment in segments:
+        sounds = zip(sound_tracks, segment.sounds, strict=True)
+        sequences = _imf(
+            "SequenceList",
+            _sequence("MainImageSequence", picture_track, segment.pictures),
+            *(_sequence("MainAudioSequence", track, [sound]) for track, sound in sounds),
+        )
+        segment_list.append(_imf("Segment", _imf("Id", uuid4()), sequences))
+    used = {one.descriptor for segment in segments for one in (*segment.pictures, *segment.sounds)}
+    return _imf(
+        "CompositionPlaylist",
+        _imf("Id", playlist_id),
+        _imf.optional("Annotation", about.annotation),
+        *about.elements(_imf),
+        _imf("ContentTitle", about.title),
+        _imf("ContentKind", about.content_kind),
+        _imf("ContentVersionList", _content_version(_imf, about)),
+        _imf("EssenceDescriptorList", *(element for key, element in descriptors.items() if key in used)),
+        _imf("EditRate", rate),
+        _imf("ExtensionProperties", _core("ApplicationIdentification", namespaces.IMF_APPLICATION_2E)),
+        segment_list,
+    )
+
+
+def essence_descriptor(descriptor_id: UUID, descriptor: Element) -> Element:
+    return _imf("EssenceDescriptor", _imf("Id", descriptor_id), descriptor)
+
+
+def _sequence(name: str, track: UUID, resources: Sequence[Resource]) -> Element:
+    return _core(
+        name, _imf("Id", uuid4()), _imf("TrackId", track), _imf("ResourceList", *map(_imf_track, resources))
+    )
+
+
+def _imf_track(resource: Resource) -> Element:
+    return _imf(
+        "Resource",
+        _imf("Id", uuid4()),
+        _imf("EditRate", resource.rate),
+        _imf("IntrinsicDuration", resource.intrinsic),
+        _imf("EntryPoint", resource.entry),
+        _imf("SourceDuration", resource.duration),
+        _imf("SourceEncoding", resource.descriptor),
+        _imf("TrackFileId", resource.file),
+        _imf("Hash", resource.hash),
+        hash_algorithm(_imf),
+        attributes={f"{{{namespaces.SCHEMA_INSTANCE}}}type": "TrackFileResourceType"},
+    )
+
+
+def _content_version(xml: XmlNamespace, about: Credits) -> Element:
+    return xml("ContentVersion", xml("Id", uuid4()), xml("LabelText", about.version_label))
