@@ -12,6 +12,8 @@ is encoded in one piece during the join.
     encoding          encodes one segment, and joins segments
     encoder_options   the options of each encoder
     sound             checks and encodes a sound file
+    pcm               reads a sound file as the PCM of a package
+    movie_frames      reads a movie's frames by their index
     probing           opens a media file, and describes a movie
 
 Any process may import the first three. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.

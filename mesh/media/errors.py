@@ -63,3 +63,9 @@ class SegmentsMismatch(MeshError):
 
 class UnreadableMovie(MeshError):
     """The movie {path} cannot be read: {reason}. Encode it again."""
+
+
+class UnusableMovie(MeshError):
+    """No package can be made of {path}: {reason}. {remedy}."""
+
+    exit_code = ExitCode.USAGE

@@ -32,7 +32,7 @@ _MAX_KBPS = {AudioCodec.MP2: 384, AudioCodec.MP3: 320, AudioCodec.AC3: 640}
 
 def check_sound(path: Path, frames: int, settings: MovieSettings) -> None:
     """Raise an error unless the file holds sound that is as long as the movie, to within about one frame."""
-    sound = sum(Fraction(block.samples, block.sample_rate) for block in _decode(path))
+    sound = sum(Fraction(block.samples, block.sample_rate) for block in decode_sound(path))
     movie = frames / settings.rate
     if abs(sound - movie) > max(1 / settings.rate, _CODEC_PADDING):
         raise WrongSoundLength(
@@ -40,7 +40,8 @@ def check_sound(path: Path, frames: int, settings: MovieSettings) -> None:
         )
 
 
-def _decode(path: Path) -> Generator[av.AudioFrame, None, None]:
+def decode_sound(path: Path) -> Generator[av.AudioFrame, None, None]:
+    """Yield a file's first sound track. Raises UnusableSound."""
     if not path.is_file():
         raise UnusableSound(path=path, reason="it is not a file" if path.exists() else "it does not exist")
     try:
@@ -58,7 +59,7 @@ class SoundTrack:
     """Encodes a sound file in step with the video, so that the muxer never has to buffer either of them."""
 
     def __init__(self, path: Path, movie: OutputContainer, frames: int, settings: MovieSettings) -> None:
-        self._movie, self._source = movie, _decode(path)
+        self._movie, self._source = movie, decode_sound(path)
         first = next(self._source, None)
         if first is None:
             raise UnusableSound(path=path, reason="it is empty")

@@ -41,7 +41,7 @@ def test_where_no_node_runs_one_is_started_on_loopback_and_gone_afterwards(paths
         (node,) = client.status().nodes
         assert node.address.startswith("127.0.0.1:")
         engines = {engine.split()[0] for engine in node.engines}
-        assert engines - {"blender"} == {"builtin", "movie"}, "engines for tests are for tests"
+        assert engines - {"blender"} == {"builtin", "jpeg2000", "movie"}, "engines for tests are for tests"
         pid = client.program().pid
         listening = [one.laddr.ip for one in psutil.Process(pid).net_connections() if one.status == "LISTEN"]
         assert set(listening) == {"127.0.0.1"}

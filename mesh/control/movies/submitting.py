@@ -53,7 +53,7 @@ def submit_movie(
     build, _ = find_build(engine(ENGINE), options, (), client)
     name = wish.output.name
     with tempfile.TemporaryDirectory() as folder:
-        entry = _written(Path(folder), _ENTRY, b"movie\n")
+        entry = written_file(Path(folder), _ENTRY, b"movie\n")
 
         def request(title: str, options: MovieOptions, files: Sequence[LocalFile]) -> SubmitRequest:
             stored = store_scene(client, (entry, *files), lambda _size: None, progress)
@@ -62,7 +62,7 @@ def submit_movie(
                 title, submitter(), listed, _ENTRY, units, picture, ENGINE, build, pack(options), scene=root
             )
 
-        tables = wish.extra_files if wish.view else _view_files(client, source, Path(folder))
+        tables = wish.extra_files if wish.view else view_files(client, source, Path(folder))
         encoding = request(f"{name} segments", options, (*source.files, *tables))
         sound = [LocalFile("sound", wish.sound, wish.sound.stat().st_size)] if wish.sound else []
         joining = request(name, replace(options, joins=True, sound="sound" if sound else ""), sound)
@@ -75,14 +75,16 @@ def submit_movie(
     return MovieJobs(segments, client.submit(joining).job)
 
 
-def _view_files(client: Client, source: FrameSource, folder: Path) -> tuple[LocalFile, ...]:
+def view_files(client: Client, source: FrameSource, folder: Path) -> tuple[LocalFile, ...]:
     """Copy the files of the source's view transform out of its scene."""
     if source.job is None or not source.view.files:
         return ()
     job = source.job.hex()
     needed = [file for file in client.plan(job).files if file.path in source.view.files]
-    return tuple(_written(folder, file.path, b"".join(client.get_blob(file.blob, job))) for file in needed)
+    return tuple(
+        written_file(folder, file.path, b"".join(client.get_blob(file.blob, job))) for file in needed
+    )
 
 
-def _written(folder: Path, name: str, content: bytes) -> LocalFile:
+def written_file(folder: Path, name: str, content: bytes) -> LocalFile:
     return LocalFile(name, folder / name, (folder / name).write_bytes(content))

@@ -1,0 +1,75 @@
+"""Encodes a few frames of a package in the renderer process, one at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from fractions import Fraction
+
+from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, InputFrame, Scene, Session
+from mesh.engines.jpeg2000_options import FINGERPRINTS_FILE, MOVIE_FILE, Jpeg2000Options
+from mesh.engines.movie_options import frame_name
+from mesh.media.errors import MixedFrameSizes
+from mesh.media.frames import SourceImage, read_frame
+from mesh.model.units import Unit
+from mesh.packages.encoding.frames import FrameEncoder, fingerprint
+from mesh.packages.errors import NoJpeg2000Encoder
+from mesh.packages.frame_format import Fingerprints
+from mesh.scenes.folder import scene_file
+
+
+class Jpeg2000Session(Session):
+    def __init__(self, scene: Scene[Jpeg2000Options]) -> None:
+        self._scene, self._options = scene, scene.options
+        self._encoder = FrameEncoder(scene.options.format, scene.threads)
+        self._original = Fingerprints(scene_file(scene.folder, FINGERPRINTS_FILE).read_bytes())
+        self._read = self._scene_reader()
+
+    def render(self, unit: Unit, control: Control) -> Files:
+        return self._encode(unit, map(self._read, self._options.indices_of(unit.frame)), control)
+
+    def process(self, unit: Unit, inputs: Sequence[InputFrame], control: Control) -> Files:
+        return self._encode(unit, map(self._read_input, inputs), control)
+
+    def _scene_reader(self) -> Callable[[int], SourceImage]:
+        """Return a function that reads a frame of the scene by its index."""
+        folder, options, excerpt = self._scene.folder, self._options, self._options.movie
+        if excerpt is None:
+            return lambda index: read_frame(
+                scene_file(folder, frame_name(index, options.extension)), options.view, folder
+            )
+        from mesh.media.movie_frames import MovieReader
+
+        movie = MovieReader(scene_file(folder, MOVIE_FILE), Fraction(*excerpt.rate), Fraction(*excerpt.start))
+        return lambda index: movie.read(excerpt.first + index)
+
+    def _read_input(self, frame: InputFrame) -> SourceImage:
+        path = frame.image(self._options.look)
+        try:
+            return read_frame(path, self._options.view, self._scene.folder)
+        finally:
+            path.unlink(missing_ok=True)
+
+    def _encode(self, unit: Unit, images: Iterable[SourceImage], control: Control) -> Files:
+        files, count = [], len(self._options.indices_of(unit.frame))
+        for done, image in enumerate(images):
+            if control.limit() <= unit.start:
+                raise GivenUp
+            if done:
+                control.progress(done / count)
+            path = self._scene.work / f"{done}.j2c"
+            path.write_bytes(self._frame(image))
+            files.append(File(f"*.{done}.j2c" if done else "*.j2c", path))
+        return Files(unit, tuple(files))
+
+    def _frame(self, image: SourceImage) -> bytes:
+        """Return a codestream, or only the image's fingerprint if the original has that frame."""
+        picture = self._scene.picture
+        if image.size != (picture.width, picture.height):
+            found = "x".join(map(str, image.size))
+            raise MixedFrameSizes(name=image.name, found=found, expected=f"{picture.width}x{picture.height}")
+        if self._original.data and self._original.find(source := fingerprint(image)) is not None:
+            return source
+        try:
+            return self._encoder.encode(image)
+        except NoJpeg2000Encoder as error:
+            raise FailedHere(reason=str(error)) from error

@@ -1,0 +1,57 @@
+"""The options of the JPEG 2000 engine. They are outside its package because `mesh package` needs them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Annotated
+
+from mesh.media.settings import ViewTransform
+from mesh.model.bounds import Range
+from mesh.model.frames import MAX_FRAMES
+from mesh.model.look import Look
+from mesh.packages.frame_format import FrameFormat
+
+ENGINE = "jpeg2000"
+READS_MOVIES = "pyav"
+"""What a node offers if it can decode a movie."""
+MAX_GROUP = 24
+
+# The names of files in a job's scene.
+MOVIE_FILE = "movie"
+FINGERPRINTS_FILE = "fingerprints"
+"""The fingerprints of the original's frames. It is empty unless the package is a supplement."""
+
+
+@dataclass(frozen=True, slots=True)
+class MovieExcerpt:
+    """Locates the frames in a movie. Fractions are a numerator and a denominator."""
+
+    first: Annotated[int, Range(0, MAX_FRAMES)]
+    """The index of the first frame that is encoded."""
+    rate: tuple[int, int]
+    start: tuple[int, int]
+    """The time of the movie's first frame, in seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class Jpeg2000Options:
+    """The frames are the job's inputs if it has any, and otherwise a movie or images in its scene."""
+
+    format: FrameFormat
+    count: Annotated[int, Range(1, MAX_FRAMES)]
+    group: Annotated[int, Range(1, MAX_GROUP)]
+    """Frames in each unit but the last."""
+    view: ViewTransform = ViewTransform()  # noqa: RUF009 - frozen
+    look: Look = Look()  # noqa: RUF009 - frozen
+    """For frames of the built-in renderer."""
+    extension: str = ""
+    """The extension of the images in the scene."""
+    movie: MovieExcerpt | None = None
+
+    @property
+    def units(self) -> range:
+        return range(1, 1 + -(-self.count // self.group))
+
+    def indices_of(self, unit: int) -> range:
+        """Return the frames of a unit, counted from 0. Its result has one file for each."""
+        return range(self.count)[(unit - 1) * self.group : unit * self.group]
