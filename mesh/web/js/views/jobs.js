@@ -1,0 +1,101 @@
+/** The list of all jobs. */
+
+import { jobActions } from "../actions/jobs.js";
+import { farm } from "../farm.js";
+import { framesText, isHidden, jobProgress, latestThumbnailUrl, stateBadge, timeText } from "../job_status.js";
+import { h } from "../lib/dom.js";
+import { capitalised, count, moment } from "../lib/format.js";
+import { icon } from "../lib/icons.js";
+import { href } from "../lib/router.js";
+import { empty } from "../lib/widgets.js";
+import { may } from "../session.js";
+import { List, twoLines } from "./list.js";
+
+/** @type {Api.JobStatus["state"][]} */
+const STATES = ["running", "waiting", "paused", "failed", "done", "cancelled"];
+
+/** @type {import("./list.js").Column<Api.JobStatus>[]} */
+const COLUMNS = [
+  { name: "name", label: "Job", cell: drawName, order: (job) => job.name },
+  { name: "state", label: "State", cell: drawState, order: (job) => STATES.indexOf(job.state) },
+  { name: "done", label: "Progress", cell: drawProgress, order: (job) => job.fraction },
+  { name: "priority", label: "Priority", cell: (job) => job.priority, order: (job) => job.priority, descending: true },
+  {
+    name: "engine",
+    label: "Renderer",
+    cell: (job) => twoLines(job.engine, job.width > 0 && `${job.width} × ${job.height}`),
+    order: (job) => job.engine,
+  },
+  {
+    name: "submitted",
+    label: "Submitted",
+    cell: (job) => twoLines(moment(job.submitted_ms), job.submitter),
+    order: (job) => job.submitted_ms,
+    descending: true,
+  },
+];
+
+/**
+ * @param {AbortSignal} signal
+ * @returns {import("../lib/router.js").View}
+ */
+export function open(signal) {
+  const list = new List(
+    {
+      noun: "job",
+      id: (job) => job.job,
+      text: (job) => `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${job.tags.join(" ")}`,
+      state: (job) => job.state,
+      states: STATES.map((state) => [state, capitalised(state)]),
+      facets: [
+        { name: "category", label: "Category", all: "All categories", values: (job) => [job.category] },
+        { name: "user", label: "User", all: "All users", values: (job) => [job.submitter] },
+      ],
+      columns: COLUMNS,
+      sort: "-submitted",
+      actions: may("artist") && jobActions,
+    },
+    signal,
+  );
+  let all = farm.jobs;
+  let listed = all.filter((job) => !isHidden(job));
+  return {
+    title: () => "Jobs",
+    draw() {
+      if (all !== farm.jobs) listed = farm.jobs.filter((job) => !isHidden(job));
+      all = farm.jobs;
+      const submit = may("artist") && h("a.button", { href: href("/submit") }, "Submit a scene");
+      const nothing = h("div.card", {}, empty("There are no jobs yet.", submit));
+      return [h("h1", {}, "Jobs"), listed.length > 0 ? list.draw(listed) : nothing];
+    },
+  };
+}
+
+/** @param {Api.JobStatus} job */
+function drawName(job) {
+  const src = latestThumbnailUrl(job);
+  const message = job.waiting || job.preparing || job.delivery_waiting;
+  const detail = message && job.state !== "paused" ? capitalised(message) : `Frames ${job.frames}`;
+  return h(
+    "a.subject",
+    { href: href(`/jobs/${job.job}`) },
+    h("div.poster", {}, src ? h("img", { src, alt: "", decoding: "async" }) : icon("jobs")),
+    twoLines(h("strong", {}, job.name), detail),
+  );
+}
+
+/** @param {Api.JobStatus} job */
+function drawState(job) {
+  return [
+    twoLines(stateBadge(job), job.frames_flagged > 0 && count(job.frames_flagged, "flag")),
+    h("div.narrow-only", {}, jobProgress(job)),
+  ];
+}
+
+/** @param {Api.JobStatus} job */
+function drawProgress(job) {
+  return [
+    jobProgress(job),
+    h("div.beneath.muted", {}, h("span.grow.clip", {}, framesText(job)), h("span", {}, timeText(job))),
+  ];
+}
