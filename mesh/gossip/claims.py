@@ -74,9 +74,10 @@ def sign_claim(claim: Claim, keys: Keys) -> Record:
     """The record of one's own claim, slimmed until it fits a datagram."""
     data = encode_record(claim)
     if len(data) > MAX_CLAIM:
-        data = encode_record(replace(claim, meta=replace(claim.meta, doing=(), transfer=None)))
+        claim = replace(claim, meta=replace(claim.meta, doing=(), transfer=None, relay_traffic=0))
+        data = encode_record(claim)
     if len(data) > MAX_CLAIM:
-        data = encode_record(replace(claim, meta=replace(claim.meta, doing=(), transfer=None, release="")))
+        data = encode_record(replace(claim, meta=replace(claim.meta, release="")))
     return Record(data, keys.public_key, keys.warrant, keys.sign(b"claim" + data))
 
 

@@ -38,6 +38,8 @@ class SiteNode:
     pros: tuple[str, ...] = ()
     cons: tuple[str, ...] = ()
     """What speaks for and against it as a relay, in words; none where its owner has decided."""
+    relay_rate: int = 0
+    """As a relay, roughly the bytes per second that it exchanges with other sites or forwards. A low rate is reported as 0."""
 
 
 @dataclass(frozen=True, slots=True)

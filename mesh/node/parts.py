@@ -46,6 +46,7 @@ from mesh.node.monitoring.revision import Revision
 from mesh.node.network.isolation import IsolationDetector
 from mesh.node.network.monitor import NetworkMonitor
 from mesh.node.network.reachability import ReachabilityProber
+from mesh.node.network.relay_traffic import RelayTraffic
 from mesh.node.network.routing import Routing
 from mesh.node.network.transport import Transport
 from mesh.node.orders.agent import OrderAgent
@@ -206,6 +207,7 @@ class NodeParts(ABC):
             cancelled=self.core.scheduler.views.cancelled,
             room=self._stores.room,
         )
+        traffic = RelayTraffic(self._rate_with_other_sites, lambda: self._transport.flows)
         self._announcer = Announcer(
             self.presence,
             self.core,
@@ -216,6 +218,7 @@ class NodeParts(ABC):
             self.revision,
             self.feed,
             has_closed_link=self.routing.has_closed_link,
+            relay_traffic=lambda: traffic.level(trio.current_time()),
         )
         self.orders = OrderAgent(
             self.core,
@@ -349,6 +352,12 @@ class NodeParts(ABC):
 
     def _features(self, node: NodeId) -> int:
         return self.core.membership.features(node)
+
+    def _rate_with_other_sites(self) -> int:
+        membership = self.core.membership
+        me = membership.view(self.me)
+        near = set(membership.living_at(me.meta.site)) if me else set()
+        return sum(rate for node, rate in self._transport.rates().items() if node not in near)
 
     def _others(self) -> tuple[NodeId, ...]:
         return self.core.membership.others()

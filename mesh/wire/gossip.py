@@ -141,6 +141,8 @@ class Meta:
     notify_group: Annotated[int, Range(0, 2**32 - 1)] = added(0)
     """A hash of `group` under `[notify]`."""
     transfer: Transfer | None = added(None)
+    relay_traffic: Byte = added(0)
+    """As a relay: its traffic between sites, on the scale of `mesh/node/network/relay_traffic.py`."""
 
 
 @dataclass(frozen=True, slots=True)

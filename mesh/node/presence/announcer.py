@@ -32,6 +32,7 @@ class Announcer:
         revision: Revision,
         feed: Callable[[object], None],
         has_closed_link: Callable[[], bool],
+        relay_traffic: Callable[[], int],
     ) -> None:
         self._presence = presence
         self._core = core
@@ -42,6 +43,7 @@ class Announcer:
         self._revision = revision
         self._feed = feed
         self._has_closed_link = has_closed_link
+        self._relay_traffic = relay_traffic
         self._published = 0
 
     def offer(self, engines: Sequence[Installed]) -> None:
@@ -87,12 +89,13 @@ class Announcer:
         in_office = bool(membership.offices())
         root_key = has_root_key(self._credentials.identity.folder)
         round_trip = self._core.reach.round_trip
-        before = self._presence.transfer
+        before = self._presence.transfer, self._presence.relay_traffic
+        self._presence.relay_traffic = self._relay_traffic() if in_office else 0
         self._presence.transfer = self._stores.disk.transfers.current(self._core.fetcher.progress())
         changed = self._presence.refresh(
             mine, self._stage(busy=bool(mine)), round_trip, in_office=in_office, root_key=root_key
         )
-        if changed or self._presence.transfer != before:
+        if changed or (self._presence.transfer, self._presence.relay_traffic) != before:
             self._tell_others()
             self._revision.bump()
 

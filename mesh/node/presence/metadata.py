@@ -34,6 +34,7 @@ class NodeMetadata:
         self.offer(engines)
         self.hold = HoldChanged()
         self.transfer: Transfer | None = None
+        self.relay_traffic = 0
         self._fitness = RelayFitness(config.site.relay)
         self._reach = ReachChanged(config.site.path, NOWHERE, ())
         self._confined = replace(sandbox.confinement(), wrapped=sandbox.can_wrap()).to_byte()
@@ -150,4 +151,5 @@ class NodeMetadata:
             hold=self.hold.hold.value,
             hold_until_ms=self.hold.until_ms,
             transfer=self.transfer,
+            relay_traffic=self.relay_traffic,
         )

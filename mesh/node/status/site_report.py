@@ -20,6 +20,7 @@ from mesh.model.site_status import (
 )
 from mesh.model.sites import ALWAYS, MESH, NEVER, groups_of, site_group
 from mesh.model.status import NodeState
+from mesh.node.network.relay_traffic import rate_of
 from mesh.node.runtime import Node
 from mesh.sites.events import NOWHERE
 from mesh.sites.fitness import in_words
@@ -94,6 +95,7 @@ def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> Sit
         via=tuple(node.directory.node_name(relay) for relay in via if relay is not None),
         pros=pros if is_weighed else (),
         cons=cons if is_weighed else (),
+        relay_rate=rate_of(meta.relay_traffic),
     )
 
 

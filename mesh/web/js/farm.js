@@ -2,6 +2,7 @@
 
 import { url } from "./lib/api.js";
 import { redraw } from "./lib/dom.js";
+import { checkSession } from "./session.js";
 
 /** The node sends a message at least every 3 seconds. After this long without one, it counts as hung. */
 const SILENCE_MS = 8000;
@@ -46,7 +47,7 @@ export const farm = {
 };
 
 /** Orders names as people expect, with `render-9` before `render-10`. */
-export const compareNames = new Intl.Collator(undefined, { numeric: true }).compare;
+const compareNames = new Intl.Collator(undefined, { numeric: true }).compare;
 
 /** @template {object} T */
 class Table {
@@ -109,12 +110,16 @@ let reportedAt = Date.now();
 
 /** Connects to the node, and reconnects for as long as the page is open. */
 export async function followFarm() {
+  /** @type {Promise<unknown> | undefined} */
+  let checking;
   for (let pause = MIN_RETRY_MS; ; pause = Math.min(2 * pause, MAX_RETRY_MS)) {
     const before = farm.revision;
     await receive();
     if (farm.revision !== before) pause = MIN_RETRY_MS;
     farm.staleSince = reportedAt;
     redraw();
+    // Browsers do not report why a WebSocket was refused. This is not awaited, because a hung node would not answer.
+    checking ??= checkSession().finally(() => (checking = undefined));
     await new Promise((resolve) => setTimeout(resolve, pause));
   }
 }

@@ -19,7 +19,9 @@ const isOwn = (machine) => Boolean(machine.status?.is_me) && may("worker");
 const obeys = (machine) => isOwn(machine) || (may("admin") && machine.remote_control);
 /** @param {Machine} machine */
 const isEnding = ({ live, pending }) =>
-  live?.hold === "stopping" || live?.hold === "restarting" || pending.some((order) => /^(drain|stop|restart)/.test(order));
+  live?.hold === "stopping" ||
+  live?.hold === "restarting" ||
+  pending.some((order) => /^(drain|stop|restart)/.test(order));
 /** @param {Machine[]} machines */
 const named = (machines) => subject(machines, "machine");
 
@@ -227,7 +229,8 @@ function configure(machines) {
       const changes = fields.changes(form);
       const reset = [...form.getAll("reset"), ...Object.keys(changes).filter((name) => changes[name] === null)];
       if (textOf(form, "idle")) changes.only_when_idle = textOf(form, "idle") === "yes";
-      if (Object.keys(changes).length + reset.length > 0) await order("set", machines, { settings: { ...changes, reset } });
+      if (Object.keys(changes).length + reset.length > 0)
+        await order("set", machines, { settings: { ...changes, reset } });
     },
   });
 }
@@ -276,7 +279,8 @@ function remove(machines) {
   async function send(machine, with_root_key) {
     /** @type {Api.Removed} */
     const { final } = await post(`nodes/${machine.node}/remove`, { with_root_key });
-    if (!final) notify("bad", `${machine.name} was an admin. Remove it again where the root key is, to make that final.`);
+    if (!final)
+      notify("bad", `${machine.name} was an admin. Remove it again where the root key is, to make that final.`);
   }
   return ask({
     title: `Remove ${named(machines)} permanently?`,
