@@ -22,6 +22,13 @@ MUTANTS = (
         f"{_STORY}[farm-inputs-false]",
     ),
     Mutant(
+        "inputs-risk-two-segments",
+        "sched/running/runner",
+        "return job.layout.has_inputs and len(job.work.runs)",
+        "return False and len(job.work.runs)",
+        f"{_STORY}[farm-inputs-killed]",
+    ),
+    Mutant(
         "inputs-outlive-their-source",
         "sched/sources",
         "return source.cancelled and",

@@ -13,7 +13,7 @@ from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.sched.events import ActOnJob, RerenderFrames
-from mesh.sched.notifications import AuditDiffers, NodeConvicted
+from mesh.sched.notifications import AuditDiffers, NodeConvicted, UnitStarted
 from mesh.wire.effects import Render
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName
@@ -115,21 +115,34 @@ def inputs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def inputs_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A node dies while it makes a segment. With an odd seed it is the submitter, which also assigns the segments."""
+    """A node with two segments dies just after it has finished the first, which has no copy yet. With an odd seed it is
+    the submitter, which also assigns the segments."""
+    source = manifest("frames", 16 * nodes, 1)
+    frames = job_id(source)
     made = farm(
-        seed, nodes, config=IMPATIENT, log=log, check_every=check_every, bucket_seconds=lambda *_: 0.5
+        seed,
+        nodes,
+        config=IMPATIENT,
+        log=log,
+        check_every=check_every,
+        bucket_seconds=lambda _host, job, _frame: 0.1 if job == frames else 2.0,
     )
-    chain = Chain(made, manifest("frames", 8 * nodes, 1))
-    victim = 0 if seed % 2 else nodes - 1
-    views = made.scheduler(victim).views
-    while not any(one.job == chain.jobs[1] and one.node == made.node(victim) for one in views.activities()):
-        if made.everybody_done(chain.jobs[1]):
-            break  # it got no segment with this seed
-        chain.run(0.05)
+    chain, victim = Chain(made, source), 0 if seed % 2 else nodes - 1
+
+    def started() -> list[tuple[int, int]]:
+        notices = ((host, one) for _, host, one in made.events if isinstance(one, UnitStarted))
+        return [(host, one.unit.frame) for host, one in notices if one.job == chain.jobs[1]]
+
+    while victim not in dict(started()):
+        assert not made.everybody_done(chain.jobs[1]), "the node got no segment"
+        chain.run(0.25)
+    first = dict(started())[victim]
+    while first not in chain.pictures.units("segments"):
+        chain.run(0.002)
     made.kill(victim)
     seconds = chain.finish()
-    again = len(chain.pictures.units("segments")) - len(chain.segments.frames)
-    assert again <= 2, f"one death cost {again} segments"
+    again = len(started()) - len(chain.segments.frames)
+    assert again <= 1, f"one death cost {again} segments"
     return {"seconds": seconds}
 
 

@@ -32,6 +32,9 @@ from mesh.wire.effects import (
 _SAY_PROGRESS = 1.0
 """Seconds between two statements of progress to the keepers."""
 
+_KEEP_SLOT = 1.0
+"""Seconds for which a slot is kept at a time, for a unit that waits for the previous one's copy."""
+
 _SLACK = 0.001
 """Seconds by which a look ahead may come early, as it does where times are rounded."""
 
@@ -106,7 +109,9 @@ class Runner:
         for job in (*self._ranking.with_inputs(), *ranked):
             if job.work.last_steps and self.ready(job):
                 last_step = job.work.gathered()
-                if last_step is not None:
+                if last_step is not None and self._awaits_copy(job):
+                    kept_until = max(kept_until, core.now + _KEEP_SLOT)
+                elif last_step is not None:
                     return self._start_beside(job, (last_step, last_step + 1))
                 kept_until = max(kept_until, job.work.slot_kept_until())
         if core.now < kept_until:
@@ -120,6 +125,13 @@ class Runner:
                 if span is not None:
                     return self._start_beside(job, span)
         return None
+
+    def _awaits_copy(self, job: Job) -> bool:
+        """Return whether the next unit of a job with inputs must wait until the previous result has its second copy.
+
+        This node's death then costs such a job one unit for each slot.
+        """
+        return job.layout.has_inputs and len(job.work.runs) + job.work.stored.size >= self._core.at_once(job)
 
     def _start_beside(self, job: Job, span: Interval) -> Run | None:
         """Unless it has to wait for all that is being rendered: it is next then, and nothing else begins."""

@@ -158,6 +158,8 @@ class Victim:
     def _mine_next(self, job: Job) -> bool:
         """Whether this node would render the job's next unit itself, having nothing more deserving to do. It may hold nothing
         but units that it has failed at: whoever it passed them on to can have given them back before hearing of that."""
+        if any(other.work.last_steps for other in self._ranking.with_inputs()):
+            return False  # their units go first, and more of them may keep coming
         ranked = self._ranking.ranked()
         is_next = bool(ranked) and ranked[0] is job and self._core.i_can_render(job)
         return is_next and self._runner.first_to_try(job) is not None
