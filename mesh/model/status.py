@@ -276,6 +276,8 @@ class JobStatus:
     """Files were uploaded after the job had started."""
     warnings: tuple[str, ...] = ()
     """What renderers reported about frames that they rendered all the same, such as a script that failed."""
+    submitter_node: str = ""
+    """The ID of the node that submitted it. It is empty while the job waits for its files on this node."""
     source: SourceRevision | None = None
     """The revision that the scene was checked out from, if any."""
     ticket: str = ""

@@ -247,6 +247,7 @@ def job_status(
         short=short(view.job),
         name=manifest.name,
         submitter=manifest.submitter,
+        submitter_node=view.submitter.hex(),
         submitted_ms=manifest.submitted_ms,
         state=view.state,
         engine=manifest.engine,

@@ -1,5 +1,6 @@
 /** What users can do to jobs. */
 
+import { farm } from "../farm.js";
 import { hasEnded } from "../job_status.js";
 import { get, post } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
@@ -7,14 +8,21 @@ import { h } from "../lib/dom.js";
 import { capitalised } from "../lib/format.js";
 import { notify, report } from "../lib/notices.js";
 import { href, place } from "../lib/router.js";
-import { may } from "../session.js";
+import { may, session } from "../session.js";
 import { actionBar, applyToEach, nameList, subject } from "./bar.js";
 import { checkField, choiceField, settingFields, textField, textOf, words } from "./fields.js";
 
 /** @typedef {Api.JobStatus} Job */
 
+/**
+ * Whether the login may touch the job at all. On an admin's node, a lesser login is limited to that node's own jobs.
+ * @param {Job} job
+ */
+const reaches = (job) =>
+  may("admin") ||
+  (may("artist") && (farm.nodes[0]?.role !== "admin" || [session.node, ""].includes(job.submitter_node)));
 /** @param {Job} job */
-const manages = (job) => may("artist") && !job.steered_on;
+const manages = (job) => reaches(job) && !job.steered_on;
 /** @param {Job} job */
 const canChange = (job) => manages(job) && job.state !== "done" && job.state !== "cancelled";
 /** @param {Job[]} jobs */
@@ -39,7 +47,7 @@ const ACTIONS = [
     icon: "again",
     // A job that waits for offline machines proposes the command, and any artist may run it.
     applies: (job) =>
-      (canChange(job) && job.frames_failed > 0) || (may("artist") && job.waiting.includes(`mesh retry ${job.short}`)),
+      (canChange(job) && job.frames_failed > 0) || (reaches(job) && job.waiting.includes(`mesh retry ${job.short}`)),
     run: (jobs) => act(jobs, "retry", "Retrying"),
   },
   {
@@ -52,10 +60,11 @@ const ACTIONS = [
   { label: "Edit…", applies: canChange, run: edit },
   { label: "Exclude or include machines…", applies: canChange, run: chooseMachines },
   { label: "Render frames again…", applies: (job) => manages(job) && job.state !== "cancelled", run: chooseRerender },
-  { label: "Resubmit…", applies: () => may("artist"), run: resubmit },
+  { label: "Resubmit…", applies: reaches, run: resubmit },
   {
     label: "Restore deleted files",
-    applies: (job) => manages(job) && job.destination !== "" && job.frames_delivered > 0,
+    applies: (job) =>
+      manages(job) && session.allowed.includes("folders") && job.destination !== "" && job.frames_delivered > 0,
     run: (jobs) => applyToEach(jobs, restore, (done) => `Writing the missing files of ${named(done)}.`),
   },
   { label: "Cancel…", danger: true, applies: (job) => manages(job) && !hasEnded(job), run: cancel },
@@ -245,17 +254,18 @@ async function restore(job) {
 async function decideFiles(job) {
   /** @type {Api.MissingList} */
   const { files } = await get(`jobs/${job.job}/missing-files`);
+  const mayUpload = session.allowed.includes("files");
+  /** @type {[string, string][]} */
+  const choices = [
+    ["", "Keep waiting"],
+    ["without", "Render without it"],
+  ];
+  if (mayUpload) choices.push(["upload", `Upload it from ${session.node_name}`]);
   await ask({
     title: `Files that ${job.name} waits for`,
     draw: () => [
-      files.map(({ path, frames }, index) =>
-        choiceField(`file${index}`, `${path} (frames ${frames})`, [
-          ["", "Keep waiting"],
-          ["upload", "Upload it from the node's machine"],
-          ["without", "Render without it"],
-        ]),
-      ),
-      checkField("outside", "Also upload files that are hidden or outside the project"),
+      files.map(({ path, frames }, index) => choiceField(`file${index}`, `${path} (frames ${frames})`, choices)),
+      mayUpload && checkField("outside", "Also upload files that are hidden or outside the project"),
     ],
     confirm: "Apply",
     async submit(form) {

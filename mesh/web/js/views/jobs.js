@@ -4,7 +4,7 @@ import { jobActions } from "../actions/jobs.js";
 import { farm } from "../farm.js";
 import { framesText, isHidden, jobProgress, latestThumbnailUrl, stateBadge, timeText } from "../job_status.js";
 import { h } from "../lib/dom.js";
-import { capitalised, count, moment } from "../lib/format.js";
+import { capitalised, moment, number } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { href } from "../lib/router.js";
 import { empty } from "../lib/widgets.js";
@@ -87,7 +87,7 @@ function drawName(job) {
 /** @param {Api.JobStatus} job */
 function drawState(job) {
   return [
-    twoLines(stateBadge(job), job.frames_flagged > 0 && count(job.frames_flagged, "flag")),
+    twoLines(stateBadge(job), job.frames_flagged > 0 && `${number(job.frames_flagged)} flagged`),
     h("div.narrow-only", {}, jobProgress(job)),
   ];
 }
