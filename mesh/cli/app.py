@@ -63,12 +63,17 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "jobs": ("mesh.cli.listing", "jobs", "List jobs, optionally filtered."),
     "show": ("mesh.cli.jobs", "show", "Show a job's progress, nodes and failures."),
     "collect": ("mesh.cli.collect", "collect", "Download a job's frames to this machine."),
-    "encode": ("mesh.cli.encode", "encode", "Encode a job's frames, or a folder of images, as a movie."),
+    "encode": (
+        "mesh.cli.encode",
+        "encode",
+        "Encode a job's frames, a folder of images or a package as a movie.",
+    ),
     "package": (
         "mesh.cli.package",
         "package",
         "Make a DCP or an IMF package from a job, a folder of images or a movie.",
     ),
+    "verify": ("mesh.cli.verify", "verify", "Check a DCP or an IMF package."),
     "cancel": ("mesh.cli.jobs", "cancel", "Cancel jobs, keeping the frames that are already rendered."),
     "pause": ("mesh.cli.jobs", "pause", "Pause jobs, so that no new work starts on them."),
     "resume": ("mesh.cli.jobs", "resume", "Resume paused jobs."),
@@ -106,7 +111,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
 _SECTIONS = {
     "Nodes": ("join", "leave", "service", "nodes", "machine", "busy", "free", "sites", "engines"),
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
-    "Rendering": ("submit", "collect", "encode", "package", "status", "web", "addon", "demo"),
+    "Rendering": ("submit", "collect", "encode", "package", "verify", "status", "web", "addon", "demo"),
     "Jobs": (
         "jobs",
         "show",

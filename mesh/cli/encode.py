@@ -5,10 +5,12 @@ from __future__ import annotations
 import sys
 from dataclasses import replace
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import click
 
+from mesh.cli.common import telling
 from mesh.cli.completers import complete_jobs
 from mesh.cli.look import check_look, look_options, read_look
 from mesh.cli.misuse import MeshCommand
@@ -16,11 +18,13 @@ from mesh.cli.movies import movie_options, read_movie, report_submitted, wait_fo
 from mesh.cli.solo import any_node
 from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
-from mesh.control.movies.sources import folder_frames, job_frames
+from mesh.control.movies.sources import FrameSource, folder_frames, job_frames
 from mesh.control.movies.submitting import submit_movie
-from mesh.control.movies.wish import check_movie
+from mesh.control.movies.wish import MovieWish, NoEncoder, check_movie
+from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 from mesh.media.settings import ViewTransform
 from mesh.model.look import Look
+from mesh.packages.reading.assets import is_package
 
 _NO_VIEW = (
     "Note: this job's view transform is not known here, so its EXR frames are shown as plain sRGB. "
@@ -29,7 +33,7 @@ _NO_VIEW = (
 
 
 @click.command(cls=MeshCommand)
-@click.argument("source", metavar="JOB|FOLDER", shell_complete=complete_jobs)
+@click.argument("source", metavar="JOB|FOLDER|PACKAGE", shell_complete=complete_jobs)
 @click.option(
     "-o",
     "--output",
@@ -41,6 +45,17 @@ _NO_VIEW = (
 @click.option(
     "--frames", default="", metavar="SET", help="Encode only this range, such as 1-48. Default: all."
 )
+@click.option(
+    "--original",
+    "originals",
+    multiple=True,
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    metavar="DIR",
+    help="The original of a supplemental package. Repeat it for a chain of supplements.",
+)
+@click.option(
+    "--playlist", default="", metavar="ID", help="The playlist to encode, if a package has several."
+)
 @movie_options
 @look_options
 @click.option("--overwrite", is_flag=True, help="Replace the movie if it already exists.")
@@ -50,8 +65,17 @@ _NO_VIEW = (
 @click.option(
     "--json", "as_json", is_flag=True, help="Print progress as one JSON object per line, for scripts."
 )
-def encode(source: str, output: Path, frames: str, detach: bool, as_json: bool, **given: Any) -> None:
-    """Encode a job's frames, or a folder of images, as a movie.
+def encode(
+    source: str,
+    output: Path,
+    frames: str,
+    originals: tuple[Path, ...],
+    playlist: str,
+    detach: bool,
+    as_json: bool,
+    **given: Any,
+) -> None:
+    """Encode a job's frames, a folder of images or a package as a movie.
 
     The nodes encode the movie in segments, each as soon as its frames exist. If frames of the job are rendered again, the
     movie is updated. A folder takes precedence over a job of the same name, and is copied to every node that can encode.
@@ -60,11 +84,23 @@ def encode(source: str, output: Path, frames: str, detach: bool, as_json: bool, 
     Examples:
       mesh encode still-life -o shot.mp4
       mesh encode renders -o shot.mov --fps 23.976 --preset prores4444 --sound mix.wav
+      mesh encode film-dcp -o review.mp4
     """
     look = read_look(given)
     wish = read_movie(output, given, look)
-    images = folder_frames(Path(source), frames) if Path(source).is_dir() else None
-    if images is not None:
+    images = None
+    if is_package(Path(source)):
+        if look != Look():
+            raise click.UsageError(
+                "A package holds display colours, so it takes no options for a view or an exposure."
+            )
+        images, wish = _from_package(Path(source), originals, playlist, frames, wish)
+    elif originals or playlist:
+        raise click.UsageError(
+            f"--original and --playlist need a DCP or an IMF package, but {source} is neither."
+        )
+    elif Path(source).is_dir():
+        images = folder_frames(Path(source), frames)
         if images.picture.files == ("*.exr",):
             wish = replace(wish, view=ViewTransform(look.view, look.exposure))
             look = replace(look, view=Look().view, exposure=0.0, metering=Look().metering)
@@ -82,3 +118,25 @@ def encode(source: str, output: Path, frames: str, detach: bool, as_json: bool, 
             return
         code = wait_for_movie(client, jobs, found.job.hex() if found.job else None, as_json=as_json)
     sys.exit(code)
+
+
+def _from_package(
+    folder: Path, originals: tuple[Path, ...], playlist: str, frames: str, wish: MovieWish
+) -> tuple[FrameSource, MovieWish]:
+    """Return a package's frames, and the movie with the package's sound unless the user chose another."""
+    if not codec_version():
+        raise NoEncoder(file=wish.output, remedy=HOW_TO_INSTALL)
+    from mesh.control.movies.packaged import PackageSource  # loads PyAV
+
+    package = PackageSource(folder, originals, playlist, frames)
+    check_movie(package.frames, wish)
+    if wish.sound is not None:
+        return package.frames, wish
+    if wish.rate not in (None, package.frames.rate):
+        click.echo(
+            "Note: the package's sound is left out, because --fps changes the movie's length.", err=True
+        )
+        return package.frames, wish
+    scratch = click.get_current_context().with_resource(TemporaryDirectory(prefix="mesh-movie-"))
+    with telling("Reading the package's sound."):
+        return package.frames, replace(wish, sound=package.extract_sound(Path(scratch)))

@@ -14,6 +14,15 @@ ENGINE = "movie"
 
 
 @dataclass(frozen=True, slots=True)
+class PackagedFrames:
+    """Frames that are read from a DCP or an IMF package in the scene."""
+
+    folders: Annotated[int, Range(1, 1000)]
+    """The package and its originals."""
+    playlist: str
+
+
+@dataclass(frozen=True, slots=True)
 class MovieOptions:
     """A movie takes two jobs: one encodes its segments, and one joins them and adds the sound."""
 
@@ -32,6 +41,7 @@ class MovieOptions:
     """The extension of the frames, if they are files of the scene."""
     sound: str = ""
     """The name of the sound file in the scene."""
+    package: PackagedFrames | None = None
 
     def frames_of(self, unit: int) -> range:
         """Return the frames of a segment. Segments are numbered from 1."""
@@ -41,3 +51,8 @@ class MovieOptions:
 def frame_name(index: int, extension: str) -> str:
     """Return the name in the scene of an image from a folder."""
     return f"frames/{index:08d}{extension}"
+
+
+def package_folder(index: int) -> str:
+    """Return the name in the scene of a package's folder. Its originals follow it."""
+    return f"packages/{index}"

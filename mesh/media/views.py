@@ -30,11 +30,11 @@ def display_colors(linear: Floats, view: ViewTransform, table: Floats | None) ->
     shown = np.empty(linear.shape, np.float32)
     for part, out in zip(strips(linear), strips(shown), strict=True):
         light = exposed(part, view.exposure).astype(np.float32)
-        out[:] = _srgb(light) if table is None else _look_up(light, table)
+        out[:] = srgb_encoded(light) if table is None else _look_up(light, table)
     return shown
 
 
-def _srgb(light: Floats) -> Floats:
+def srgb_encoded(light: Floats) -> Floats:
     light = np.minimum(light, 1)
     return np.where(light <= 0.0031308, light * 12.92, 1.055 * light ** (1 / 2.4) - 0.055)
 

@@ -11,8 +11,9 @@ packing list has the hash of each file, and an asset map gives their paths. docs
     errors        what can go wrong while a package is made
     encoding/     converts and compresses one frame
     writing/      writes track files and XML files, for a whole or a supplemental package
+    decoding      converts frames and sound back, so that a package can be watched as a movie
     reading/      parses the same files, whichever program wrote them
     verifying/    checks a package
 
-Only `encoding` loads numpy and image libraries, so a node's own process must not import it.
+Only `encoding` and `decoding` load numpy and image libraries, so a node's own process must not import them.
 """

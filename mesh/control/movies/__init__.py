@@ -1,6 +1,8 @@
-"""Submits the jobs that make a movie. This runs in the client, and uses the ordinary routes for jobs.
+"""Submits the jobs that make a movie, and serves finished movies.
 
-wish.py         what the user asks for, and the checks that come before any work
-sources.py      the frames of a job or of a folder
-submitting.py   the two jobs: one encodes the segments, and one joins them and is delivered
+wish         what the user asks for, and the checks that come before any work
+sources      the frames of a job or of a folder
+packaged     the frames and the sound of a DCP or an IMF package
+planning     the two jobs: one encodes the segments, and one joins them and is delivered
+submitting   submits them from a command, with the ordinary routes for jobs
 """

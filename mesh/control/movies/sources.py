@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 from itertools import pairwise
 from pathlib import Path
 
+from mesh.control.bodies import JobDetail, JobPlan
 from mesh.control.client import Client
 from mesh.control.collection import select_frames
 from mesh.control.terms import JobTerms
-from mesh.engines.movie_options import frame_name
+from mesh.engines.movie_options import PackagedFrames, frame_name
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode, MeshError
 from mesh.media.settings import ViewTransform
 from mesh.model.frames import frames_in_words, parse_frames
-from mesh.model.ids import JobId
+from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from mesh.model.words import listed
@@ -46,7 +47,8 @@ class FrameSource:
     terms: JobTerms = field(default_factory=JobTerms)
     job: JobId | None = None
     files: tuple[LocalFile, ...] = ()
-    """The images, if they are in a folder."""
+    """The images of a folder, or the files of a package."""
+    package: PackagedFrames | None = None
 
     def check(self) -> None:
         """Raises NoMovieFrames."""
@@ -62,7 +64,15 @@ class FrameSource:
 
 def job_frames(client: Client, job: str, frames: str = "") -> FrameSource:
     """Return the frames of a job, which need not be rendered yet. Raises NoMovieFrames and the node's errors."""
-    detail, plan = client.job(job), client.plan(job)
+    detail = client.job(job)
+    key = detail.status.job
+    return planned_frames(detail, client.plan(key), frames, lambda blob: b"".join(client.get_blob(blob, key)))
+
+
+def planned_frames(
+    detail: JobDetail, plan: JobPlan, frames: str, read_blob: Callable[[Digest], bytes]
+) -> FrameSource:
+    """Like `job_frames`, for a caller that has no client."""
     status, manifest = detail.status, plan.manifest
     chosen = select_frames(status.name, manifest.frames, frames) if frames else manifest.frames
     lacking = set(chosen).difference(parse_frames(detail.done) if detail.done else ())
@@ -76,7 +86,7 @@ def job_frames(client: Client, job: str, frames: str = "") -> FrameSource:
 
     def read(name: str) -> bytes | None:
         blob = next((file.blob for file in plan.files if file.path == name), None)
-        return None if blob is None else b"".join(client.get_blob(blob, status.job))
+        return None if blob is None else read_blob(blob)
 
     renderer = engine(manifest.engine)
     playback = renderer.playback(unpack(renderer.options, manifest.options, renderer.name), read)

@@ -37,6 +37,8 @@ class MovieWish:
     sound: Path | None = None
     burn_in: bool = False
     overwrite: bool = False
+    deliver: bool = True
+    """If not, the movie stays on the farm, and `output` only names it."""
     segment: int = 24
     settings: MovieSettings | None = None
     """Replaces `preset` and `rate`."""
@@ -53,8 +55,9 @@ def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
     mistakes, rate = Mistakes(), wish.rate or source.rate
     with mistakes:
         source.check()
-    with mistakes:
-        _check_output(wish)
+    if wish.deliver:
+        with mistakes:
+            _check_output(wish)
     if wish.look.ocio is not None and not wish.look.ocio.config.startswith("ocio://"):
         reason = "other nodes cannot read the --ocio file. Write the frames as PNG, and encode their folder"
         mistakes.add(BadMovie(file=wish.output, reason=reason))

@@ -6,10 +6,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from mesh.engines.contract import Control, File, Files, GivenUp, InputFrame, Scene, Session
-from mesh.engines.movie_options import MovieOptions, frame_name
+from mesh.engines.movie_options import MovieOptions, PackagedFrames, frame_name, package_folder
 from mesh.media.encoding import encode_segment, join
 from mesh.media.frames import SourceImage, read_frame
 from mesh.model.units import Unit
+from mesh.packages.decoding import decode_frame
+from mesh.packages.reading.package import Package, read_package
 from mesh.scenes.folder import scene_file
 
 
@@ -18,19 +20,21 @@ class MovieSession(Session):
         self._scene, self._options = scene, scene.options
         self._name = f"*{scene.options.settings.extension}"
         self._target = scene.work / f"movie{scene.options.settings.extension}"
+        self._package: Package | None = None
 
     def render(self, unit: Unit, control: Control) -> Files:
-        """Encode a segment from images in the scene."""
-        options = self._options
-        names = (
-            frame_name(frame - options.first, options.extension) for frame in options.frames_of(unit.frame)
-        )
-        return self._encode(unit, (scene_file(self._scene.folder, name) for name in names), control)
+        """Encode a segment from images or a package in the scene."""
+        options, frames = self._options, self._options.frames_of(unit.frame)
+        if options.package:
+            return self._encode(unit, self._unpacked(options.package, frames), control)
+        names = (frame_name(frame - options.first, options.extension) for frame in frames)
+        return self._encode(unit, self._read(scene_file(self._scene.folder, name) for name in names), control)
 
     def process(self, unit: Unit, inputs: Sequence[InputFrame], control: Control) -> Files:
         options = self._options
         if not options.joins:
-            return self._encode(unit, _deleted_after_use(one.image(options.look) for one in inputs), control)
+            paths = _deleted_after_use(one.image(options.look) for one in inputs)
+            return self._encode(unit, self._read(paths), control)
         join(
             _deleted_after_use(one.file(self._name) for one in inputs),
             options.count,
@@ -41,14 +45,28 @@ class MovieSession(Session):
         )
         return Files(unit, (File(self._name, self._target),))
 
-    def _encode(self, unit: Unit, paths: Iterable[Path], control: Control) -> Files:
+    def _read(self, paths: Iterable[Path]) -> Iterator[SourceImage]:
+        return (read_frame(path, self._options.view, self._scene.folder) for path in paths)
+
+    def _unpacked(self, source: PackagedFrames, frames: range) -> Iterator[SourceImage]:
+        if self._package is None:
+            folder, *originals = (self._scene.folder / package_folder(one) for one in range(source.folders))
+            self._package = read_package(folder, originals)
+        playlist = self._package.playlist(source.playlist)
+        spans = self._package.frames(playlist, frames.start - 1, frames.stop - 1)
+        for number, span in zip(frames, spans, strict=True):
+            name = f"{number} of {span.track.path.name}"
+            pixels = decode_frame(span, name, is_xyz=not playlist.is_imf, threads=self._scene.threads)
+            yield SourceImage(name, pixels, self._options.view)
+
+    def _encode(self, unit: Unit, sources: Iterable[SourceImage], control: Control) -> Files:
         scene, options = self._scene, self._options
         frames = options.frames_of(unit.frame)
 
         def images() -> Iterator[SourceImage]:
-            for done, path in enumerate(paths):
+            for done, image in enumerate(sources):
                 _report(unit, control, done / len(frames))
-                yield read_frame(path, options.view, scene.folder)
+                yield image
 
         encode_segment(
             images(),

@@ -41,9 +41,13 @@ class PackageFolder:
 
 @dataclass(frozen=True, slots=True)
 class FrameSpan:
-    path: Path
+    track: TrackFile
     offset: int
     size: int
+
+    @property
+    def path(self) -> Path:
+        return self.track.path
 
     def read(self) -> bytes:
         with reading(self.path), self.path.open("rb") as file:
@@ -131,7 +135,7 @@ class Package:
             if not eyes or last * eyes > len(offsets):
                 raise UnreadablePackage(track.path, "it lacks frames that the playlist uses")
             for index in range(first * eyes, last * eyes, eyes):
-                yield FrameSpan(track.path, offsets[index], sizes[index])
+                yield FrameSpan(track, offsets[index], sizes[index])
 
     def sound_format(self, playlist: Playlist, track: int = 0) -> SoundDescriptor | None:
         """Return the format of a sound track, or None if the playlist has no such track."""
