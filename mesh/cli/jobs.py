@@ -105,6 +105,11 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
     }
     if job.source:
         facts["source"] = str(job.source)
+    if detail.flagged:
+        facts["flagged"] = (
+            f"{detail.flagged} (black, magenta, or unlike both neighbours); "
+            f"to render again, run: mesh rerender {job.short} --frames={detail.flagged}"
+        )
     if job.destination:
         facts["output"] = job.destination
     if job.usage > 0:

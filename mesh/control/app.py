@@ -29,7 +29,7 @@ from mesh.control.errors import BadRequest, TooLarge
 from mesh.control.feed.messages import FEED_PATH
 from mesh.control.handlers import Call
 from mesh.control.openapi import document
-from mesh.control.route import BYTES, Query, Route
+from mesh.control.route import BYTES, Content, Query, Route
 from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, PATH_PATTERNS, ROUTES
 from mesh.control.service import MeshService
 from mesh.control.web.checks import check_call, check_route
@@ -105,8 +105,9 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
             check_call(route, call, visitor)
         answer = await route.handler(call)
         if route.answer is BYTES:
-            chunks = cast(AsyncGenerator[bytes, None], answer)
-            return _Bytes(await anext(chunks, b""), chunks)  # an error of the first is still a refusal
+            if not isinstance(answer, Content):
+                answer = Content(cast(AsyncGenerator[bytes, None], answer))
+            return _Bytes(await anext(answer.chunks, b""), answer)  # an error of the first is still a refusal
         if route.media_type:
             return Response(answer, media_type=route.media_type)
         return JSONResponse(to_json(answer))
@@ -198,17 +199,20 @@ class _Bytes(Response):
     """An answer of bytes as they come. Where the client goes or the bytes fail midway, the connection ends
     without the mark that says it was all."""
 
-    def __init__(self, first: bytes, rest: AsyncGenerator[bytes, None]) -> None:
-        super().__init__(media_type="application/octet-stream")
+    def __init__(self, first: bytes, content: Content) -> None:
+        super().__init__(status_code=content.status, media_type=content.media_type)
         del self.headers["content-length"]
+        self.headers.update({"X-Content-Type-Options": "nosniff", **content.headers})
         self._first = first
-        self._rest = rest
+        self._rest = content.chunks
 
     async def __call__(self, _scope: Scope, receive: Receive, send: Send) -> None:
         async with aclosing(self._rest):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(_until_disconnect, receive, nursery.cancel_scope)
-                await send({"type": "http.response.start", "status": 200, "headers": self.raw_headers})
+                await send(
+                    {"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers}
+                )
                 await send({"type": "http.response.body", "body": self._first, "more_body": True})
                 async for chunk in self._rest:
                     await send({"type": "http.response.body", "body": chunk, "more_body": True})

@@ -223,6 +223,8 @@ class JobDetail:
     failures: tuple[str, ...]
     frames: tuple[FrameStatus, ...] | None = None
     """An entry for each frame. None if the job has more than MAX_LISTED_FRAMES: read those page by page."""
+    flagged: str = ""
+    """The frames that look wrong, as a frame set."""
 
 
 @dataclass(frozen=True, slots=True)

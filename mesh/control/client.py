@@ -58,6 +58,7 @@ from mesh.control.jobs.client import JobsClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.missing.client import MissingFilesClient
 from mesh.control.monitoring.client import MonitoringClient
+from mesh.control.previews.client import PreviewClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
 from mesh.control.web.client import WebClient
@@ -72,6 +73,7 @@ __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released 
 class Client(
     MissingFilesClient,
     MonitoringClient,
+    PreviewClient,
     DeliveryClient,
     MachineClient,
     JobsClient,

@@ -322,7 +322,7 @@ class Collector:
             picture,
             tuple(map(str, payloads)),
             tuple(map(str, self.pattern.files(frame))),
-            (("Software", _SOFTWARE), ("mesh:job", self.name)),
+            frame_metadata(self.name),
             self.look,
             str(self.pattern.name(frame)),
             existing,
@@ -332,6 +332,11 @@ class Collector:
         count = "A frame" if len(self._ready) == 1 else f"{len(self._ready)} frames"
         reason = next(iter(self.outstanding.held.values()))
         return PayloadsLost(count=count, name=job.name, seconds=self.patience, reason=reason)
+
+
+def frame_metadata(job_name: str) -> tuple[tuple[str, str], ...]:
+    """Return the attributes that are written into an EXR file."""
+    return ("Software", _SOFTWARE), ("mesh:job", job_name)
 
 
 def _made_of(entries: Sequence[ResultEntry]) -> frozenset[Digest]:

@@ -40,6 +40,19 @@ async def file_in(payload: AsyncGenerator[bytes, None], size: int, name: str) ->
             yield await source.some(file.start + file.size - source.at)
 
 
+async def files_in(
+    payload: AsyncGenerator[bytes, None], size: int
+) -> AsyncGenerator[tuple[Packed, int] | bytes, None]:
+    """Yield each file's entry with the number of files, and then its bytes. Raises BadFiles and the payload's errors."""
+    async with aclosing(payload):
+        source = _Source(payload)
+        files = await _table(source, size)
+        for file in files:
+            yield file, len(files)
+            while source.at < file.start + file.size:
+                yield await source.some(file.start + file.size - source.at)
+
+
 async def _table(source: _Source, size: int) -> tuple[Packed, ...]:
     table = parse_table(size)
     wanted = next(table)

@@ -40,6 +40,7 @@ from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs
 from mesh.control.plain_pixels import plain
+from mesh.control.previews.service import NodePreviews
 from mesh.control.steering import Steering
 from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
@@ -53,7 +54,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.site_status import SitesCheck, SitesStatus
-from mesh.model.status import ENDED, EventStatus, JobState, MeshStatus
+from mesh.model.status import ENDED, EventStatus, JobState, JobStatus, MeshStatus
 from mesh.model.words import listed
 from mesh.node.errors import JobHasEnded, JobTooNew, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
 from mesh.node.runtime import Node
@@ -106,9 +107,8 @@ class NodeService:
                 node.config,
             ),
         )
-        self.feed = StatusFeed(
-            lambda: NodeSource(node, self.pending, self.machines, self.deliveries.describe)
-        )
+        self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
+        self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
         self.web: WebService = WebService(WebHost.of(node), self)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 
@@ -116,8 +116,11 @@ class NodeService:
 
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
-        jobs = (*self.pending.statuses(), *map(self.deliveries.describe, status.jobs))
+        jobs = (*self.pending.statuses(), *map(self._describe, status.jobs))
         return replace(status, jobs=tuple(sorted(jobs, key=lambda job: -job.submitted_ms)))
+
+    def _describe(self, status: JobStatus) -> JobStatus:
+        return self.previews.describe(self.deliveries.describe(status))
 
     def sites(self) -> SitesStatus:
         return sites_status(self._node)
@@ -155,8 +158,8 @@ class NodeService:
         view = self._view(job)
         self._node.feed(sched.Watch(job))
         done, failed = map(format_frames, self._node.core.scheduler.views.ended_frames(job))
-        status = self.deliveries.describe(job_status(self._node, view))
-        return JobDetail(status, done, failed, failures(self._node, view))
+        status = self._describe(job_status(self._node, view))
+        return JobDetail(status, done, failed, failures(self._node, view), flagged=self.previews.flagged(job))
 
     def frames(self, job: JobId, after: int) -> FramePage:
         if self.pending.name(job) is not None:

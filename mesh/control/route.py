@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable
-from dataclasses import dataclass
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any
 
@@ -24,6 +24,16 @@ class Web(Enum):
     ARTIST = "artist"
     ADMIN = "admin"
     NEVER = "never"
+
+
+@dataclass(frozen=True, slots=True)
+class Content:
+    """What the handler of a BYTES route returns if the response needs a type or headers of its own."""
+
+    chunks: AsyncGenerator[bytes, None]
+    media_type: str = "application/octet-stream"
+    headers: Mapping[str, str] = field(default_factory=dict)
+    status: int = 200
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +62,7 @@ class Route:
     legacy_body: Any = None
     """The body's form in release b57ee70, which has `settings` in place of `options`."""
     media_type: str = ""
-    """If set, the handler returns text of this type instead of a dataclass."""
+    """If set, the handler returns text or `Content` of this type instead of a dataclass."""
     max_body: int = 0
     """The size limit of its JSON body, if that is not the usual one."""
     web: Web | None = None

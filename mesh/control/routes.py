@@ -42,6 +42,7 @@ from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitR
 from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
 from mesh.control.monitoring.routes import MONITORING_ROUTES
+from mesh.control.previews.routes import PREVIEW_ROUTES
 from mesh.control.route import BYTES, Query, Route, Web
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES
@@ -375,6 +376,7 @@ ROUTES: tuple[Route, ...] = (
     ),
     *MACHINE_ROUTES,
     *MONITORING_ROUTES,
+    *PREVIEW_ROUTES,
     *WEB_ROUTES,
     Route(
         "leave",

@@ -37,6 +37,7 @@ from mesh.control.jobs.bodies import (
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
 from mesh.control.monitoring.interface import Monitoring
+from mesh.control.previews.interface import Previews
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
@@ -112,6 +113,9 @@ class JobOperations(Protocol):
 
 
 class MeshService(Protocol):
+    @property
+    def previews(self) -> Previews: ...
+
     def status(self) -> MeshStatus: ...
 
     def sites(self) -> SitesStatus: ...

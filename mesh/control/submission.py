@@ -30,12 +30,14 @@ from mesh.control.outside import check_outside
 from mesh.control.terms import JobTerms
 from mesh.control.uploads.sending import Progress, StoredScene, store_scene
 from mesh.engines import contract
-from mesh.engines.contract import Engine, NoBuild, Plan
-from mesh.engines.file_map import MAP_FILE, as_file
+from mesh.engines.contract import Engine, NoBuild, Plan, Playback
+from mesh.engines.file_map import MAP_FILE, as_file, temporary_file
 from mesh.engines.options import pack
+from mesh.engines.playback_files import PLAYBACK_FILE, encode_playback, shared_look
 from mesh.engines.registry import engine_for
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.model.legacy import RenderSettings
+from mesh.model.look import Look
 from mesh.model.status import MeshStatus, NodeState
 from mesh.model.traits import Picture
 from mesh.scenes.errors import NoEnvironmentFile  # noqa: F401 - public in b57ee70
@@ -78,6 +80,8 @@ class JobWish:
     """Folders whose files any scene may upload without `allow_outside`."""
     extra: tuple[str, ...] = ()
     """Further files, folders and patterns to upload, as `--with` takes them."""
+    look: Look = field(default_factory=Look, kw_only=True)
+    """How previews show results that are pixels, unless the job has a destination with a look of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -203,6 +207,7 @@ def prepare(job: JobWish) -> Prepared:
             *notes,
             f"it needs at least {gigabytes} of memory, so only nodes with that much will render it",
         )
+    files = (*files, *_generated_files(job, plan, files))
     if plan.file_map is None:
         return Prepared(name, job.engine, plan, files, notes, terms)
     written = as_file(plan.file_map)
@@ -210,6 +215,20 @@ def prepare(job: JobWish) -> Prepared:
     return Prepared(
         name, job.engine, plan, files, notes, terms, Source(plan.file_map.project, job.allow_outside)
     )
+
+
+def _generated_files(job: JobWish, plan: Plan[Any], own: Sequence[LocalFile]) -> list[LocalFile]:
+    """Return the files that mesh adds to the scene's `own`, which keep their names."""
+    generated = dict(plan.generated)
+    look = job.terms.destination.look if job.terms.destination else job.look
+    if not plan.picture.files and (shared := shared_look(look)) != Look():
+        generated.setdefault(PLAYBACK_FILE, encode_playback(Playback(look=shared)))
+    taken = {file.tree_path for file in own}
+    return [
+        LocalFile(name, temporary_file(data), len(data))
+        for name, data in generated.items()
+        if name not in taken
+    ]
 
 
 def _check_scene_file(scene: Path) -> None:

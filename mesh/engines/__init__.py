@@ -22,6 +22,7 @@ and exchanges messages with that process over pipes.
     scene, pieces, programs, memory       opening a scene, post-processing, external programs, memory errors
     finished                              packs the files that a renderer wrote into a payload
     writer, writer_client                 assembles and encodes frames for the command that collects them
+    display, display_protocol             makes thumbnails and display images for the node
     replay, one_shot                      traces one sample again; runs a child for a single request
 
 **Engines.** Each has a folder, which no other module imports (`tests/test_layers.py` checks this):

@@ -26,6 +26,7 @@ from mesh.media.settings import ViewTransform
 from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
 from mesh.model.look import Look
+from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
@@ -138,16 +139,21 @@ class Plan(Generic[Options]):
     file_map: FileMap | None = None
     """Uploaded with the files, if the engine notices files that were not uploaded and raises FilesNotUploaded."""
     movie: MovieExport | None = field(default=None, compare=False)
-    """The scene's frame rate, view transform and own movie output, if it has them."""
+    """The scene's own movie output, if it has one."""
+    generated: Mapping[str, bytes] = field(default_factory=dict)
+    """Small files that the engine has made, by name. They are uploaded beside the scene, where `playback` can read them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Playback:
-    """How a job's frames are shown in a movie."""
+    """How a job's frames are shown in a movie or a preview."""
 
     rate: Fraction | None = None
     """Frames per second, or None if the user has to specify them."""
     view: ViewTransform = field(default_factory=ViewTransform)
+    """For files that hold linear light."""
+    look: Look = field(default_factory=Look)
+    """For results that are pixels: the look that the submitter chose."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -195,6 +201,8 @@ class Files:
     files: tuple[File, ...]
     log: str = ""
     """What the renderer printed for this frame. The end of it is kept with the result, for `mesh logs`."""
+    phases: UnitPhases = NO_PHASES
+    """How long it took before the first sample and after the last one, if the renderer can tell."""
 
 
 class InputFrame(Protocol):
@@ -435,9 +443,11 @@ class Engine(ABC, Generic[Options]):
         """The remedy to suggest if no node has everything that a job `needs`."""
         return "`mesh engines` lists what each node offers."
 
-    def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:  # noqa: ARG002 - most do not know
+    def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:  # noqa: ARG002 - for those whose options say
         """The job's frame rate and view transform. `read` returns a small file of its scene, or None if there is none."""
-        return Playback()
+        from mesh.engines.playback_files import stored_playback  # which imports this module
+
+        return stored_playback(read) or Playback()
 
     @abstractmethod
     def traits(self, options: Options) -> Traits:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.units import Unit
 from mesh.wire.effects import Attempt
 
@@ -34,6 +35,7 @@ class EngineDone:
     load_seconds: float = 0.0
     """For the first unit after the scene was opened: the time spent starting the renderer and opening it."""
     log: bytes = b""
+    phases: UnitPhases = NO_PHASES
 
 
 @dataclass(frozen=True, slots=True)

@@ -106,8 +106,11 @@ def decode_map(data: bytes) -> FileMap:
 
 
 def as_file(file_map: FileMap) -> Path:
-    """Write a map to a file that exists until this process exits."""
-    data = file_map.encode()
+    return temporary_file(file_map.encode())
+
+
+def temporary_file(data: bytes) -> Path:
+    """Write a file that exists until this process exits."""
     folder = Path(_temporary_folder().name)
     folder.mkdir(mode=0o700, exist_ok=True)  # a node runs for longer than the system keeps temporary files
     path = folder / blake2b(data, digest_size=16).hexdigest()

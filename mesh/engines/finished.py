@@ -134,7 +134,7 @@ def unpack(
     for payload in payloads:
         with payload.open("rb") as source:
             for number, file in enumerate(read_table(source)):
-                target = place_of(_harmless(file.name, promised), frame)
+                target = place_of(harmless_name(file.name, promised), frame)
                 _check_place(target)
                 files.append(target)
                 if existing is Existing.SKIP and is_complete(target):
@@ -170,7 +170,7 @@ def copy_bytes(source: BinaryIO, target: BinaryIO, size: int) -> None:
         size -= len(chunk)
 
 
-def _harmless(name: str, promised: Sequence[str]) -> str:
+def harmless_name(name: str, promised: Sequence[str]) -> str:
     """Any member may have chosen the name. It does not run into the frame's number, where it would be another frame's; and what is
     neither a picture, a note nor of a kind that the job promised gets an ending by which nothing runs it."""
     name = re.sub(r"^\*(?=\d)", "*.", name)

@@ -19,9 +19,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import IO, Annotated, Any, BinaryIO
 
+from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages
 from mesh.model.bounds import AtMost, Range
 from mesh.model.look import Look, Remark
 from mesh.model.manifest import Manifest
+from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.traits import MAX_OPTIONS, MAX_PIECES, Picture
 from mesh.model.units import Unit
 from mesh.scenes.findings import Findings
@@ -128,6 +130,7 @@ class Done(Message):
     seconds: Annotated[float, Range(0, 1e9)]
     payload: Annotated[bytes, AtMost(PAYLOAD_MAX)] | None = None
     log: Annotated[bytes, AtMost(MAX_FRAME_LOG)] = b""
+    phases: UnitPhases = NO_PHASES
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,6 +337,9 @@ _TYPES: tuple[type[Message], ...] = (
     TooLargeHere,
     Begun,
     Ended,
+    MakeImage,
+    MergeImages,
+    ImageMade,
 )
 _NUMBERS = {cls: number for number, cls in enumerate(_TYPES)}
 

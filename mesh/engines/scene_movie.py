@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from fractions import Fraction
 from pathlib import Path
 
-from mesh.media.settings import MovieSettings, ViewTransform
+from mesh.media.settings import MovieSettings
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,12 +21,7 @@ class SceneMovie:
 
 @dataclass(frozen=True, slots=True)
 class MovieExport:
-    """The functions start the renderer, so they are called only if a movie is made. They write into the given folder."""
-
-    rate: Fraction
     movie: Callable[[Path], SceneMovie | None] | None = None
-    """Set if the scene's output is a movie."""
-    view: Callable[[Path], ViewTransform] | None = None
-    """Set if the frames hold linear light."""
+    """Set if the scene's output is a movie. It starts the renderer, which writes into the given folder."""
     manual_note: str = ""
     """The plan's note on encoding the frames by hand. It is not shown if the farm makes the movie."""

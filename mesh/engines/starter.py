@@ -11,6 +11,7 @@ import gc
 import os
 import sys
 import traceback
+from collections.abc import Callable
 from pathlib import Path
 
 from mesh.engines.child import render
@@ -25,10 +26,15 @@ _THREADS_OF_NUMPY = "OPENBLAS_NUM_THREADS"
 
 def main() -> None:
     trouble = _load(sys.argv[1])
+    serve(lambda: _run_renderer(trouble))
+
+
+def serve(run: Callable[[], None]) -> None:
+    """Call `run` in a new process whenever the node asks for one."""
     gc.collect()
     gc.freeze()  # otherwise each renderer's garbage collector would touch, and so copy, most shared pages
     forking.serve(
-        run=lambda: _run_renderer(trouble),
+        run=run,
         started=lambda pid: frame(Begun(pid)),
         ended=lambda pid, status: frame(Ended(pid, status)),
     )

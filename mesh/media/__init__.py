@@ -8,6 +8,8 @@ is encoded in one piece during the join.
     errors            what can go wrong
     frames            reads an image file
     views             converts linear light to display colours
+    passes            converts a render pass to display colours
+    display           makes thumbnails and display images
     burn_in           draws frame numbers
     encoding          encodes one segment, and joins segments
     encoder_options   the options of each encoder

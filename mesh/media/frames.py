@@ -1,8 +1,8 @@
-"""Reads the image files that become a movie's frames."""
+"""Reads the image files that become a movie's frames or a preview."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -62,19 +62,66 @@ def read_frame(path: Path, view: ViewTransform, folder: Path) -> SourceImage:
     """Read an image completely, so that its file can be deleted. `folder` holds the files of `view`."""
     with _opened(path) as file:
         is_linear = file.format_name() in _LINEAR_FORMATS
-        part, channels = _main_channels(file)
-        file.seek_subimage(part, 0)
-        spec, first = file.spec(), min(channels)
-        kind = "float" if is_linear else "uint8" if spec.format.size() == 1 else "uint16"
-        pixels = file.read_image(part, 0, first, max(channels) + 1, kind)
-        if pixels is None:
-            raise UnreadableFrame(name=path.name, reason=_reason(file.geterror()))
-        if channels != list(range(first, first + pixels.shape[2])):
-            pixels = pixels[..., [channel - first for channel in channels]]
-        if file.format_name() == "openexr":
-            pixels = _in_display_window(pixels, spec)
-    table = _read_table(folder / view.table) if is_linear and view.table else None
-    return SourceImage(path.name, pixels, view, table)
+        pixels = _read_channels(file, path.name, *_main_channels(file), as_float=is_linear)
+    return SourceImage(path.name, pixels, view, read_view_table(view, folder) if is_linear else None)
+
+
+def read_view_table(view: ViewTransform, folder: Path) -> Floats | None:
+    return _read_table(folder / view.table) if view.table else None
+
+
+def layer_names(path: Path) -> list[str]:
+    """Return the names of an image's layers, apart from the colours of its final picture."""
+    with _opened(path) as file:
+        return list(_other_layers(file))
+
+
+def read_layer(path: Path, name: str) -> tuple[list[str], Floats]:
+    """Return the channel names and the values of one of `layer_names`."""
+    with _opened(path) as file:
+        part, channels = _other_layers(file)[name]
+        values = _read_channels(file, path.name, part, channels, as_float=True)
+        return [file.spec().channelnames[channel] for channel in channels], values
+
+
+def group_channels(names: Sequence[str], skip: Container[int] = ()) -> dict[str, list[int]]:
+    """Return the indices of each layer's channels, in the order RGBA or XYZW. `normal.X` belongs to the layer `normal`."""
+    layers: dict[str, list[int]] = {}
+    for index in sorted(range(len(names)), key=lambda one: "RGBXYZWUVA".find(names[one][-1:].upper())):
+        if index not in skip:
+            layer, _, channel = names[index].rpartition(".")
+            is_alpha = channel == "A" and layer not in layers
+            layers.setdefault("Alpha" if is_alpha else layer or channel, []).append(index)
+    return dict(sorted(layers.items(), key=lambda item: min(item[1])))
+
+
+def _other_layers(file: Any) -> dict[str, tuple[int, list[int]]]:
+    main_part, main = _main_channels(file)
+    return {
+        name: (part, channels)
+        for part, names in enumerate(_channel_names(file))
+        for name, channels in group_channels(names, main[:3] if part == main_part else ()).items()
+    }
+
+
+def _channel_names(file: Any) -> list[Sequence[str]]:
+    """Return the channels of each part. Other formats than EXR use parts for animation or thumbnails."""
+    parts: list[Sequence[str]] = []
+    while (not parts or file.format_name() == "openexr") and file.seek_subimage(len(parts), 0):
+        parts.append(file.spec().channelnames)
+    return parts
+
+
+def _read_channels(file: Any, name: str, part: int, channels: list[int], *, as_float: bool) -> NDArray[Any]:
+    file.seek_subimage(part, 0)
+    spec, first = file.spec(), min(channels)
+    kind = "float" if as_float else "uint8" if spec.format.size() == 1 else "uint16"
+    pixels: NDArray[Any] | None = file.read_image(part, 0, first, max(channels) + 1, kind)
+    if pixels is None:
+        raise UnreadableFrame(name=name, reason=_reason(file.geterror()))
+    if channels != list(range(first, first + pixels.shape[2])):
+        pixels = pixels[..., [channel - first for channel in channels]]
+    return _in_display_window(pixels, spec) if file.format_name() == "openexr" else pixels
 
 
 @contextmanager
@@ -103,9 +150,7 @@ def _size(spec: Any, file_format: str) -> tuple[int, int]:
 
 def _main_channels(file: Any) -> tuple[int, list[int]]:
     """Return the part of the file that holds the picture, and the indices of its red, green, blue and alpha."""
-    parts: list[Sequence[str]] = [file.spec().channelnames]
-    while file.format_name() == "openexr" and file.seek_subimage(len(parts), 0):
-        parts.append(file.spec().channelnames)
+    parts = _channel_names(file)
     layers = {
         prefix.rstrip("."): (part, [names.index(prefix + c) for c in "RGBA" if prefix + c in names])
         for part, names in enumerate(parts)

@@ -47,6 +47,8 @@ class Feature(IntEnum):
     """The node reads scenes of more than 100,000 files."""
     INPUTS = 1 << 11
     """The node schedules and runs jobs whose inputs are the results of another job (docs/design/inputs.md)."""
+    PREVIEWS = 1 << 12
+    """The node answers requests for previews and live logs (docs/design/previews.md). No job needs this."""
     PROVENANCE = 1 << 18
     """The node knows the revision and the ticket of a job (`mesh/model/provenance.py`). No job needs this."""
 

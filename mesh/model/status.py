@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.previews import LatestFrame
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
 from mesh.model.words import duration
@@ -278,6 +279,10 @@ class JobStatus:
     """What renderers reported about frames that they rendered all the same, such as a script that failed."""
     submitter_node: str = ""
     """The ID of the node that submitted it. It is empty while the job waits for its files on this node."""
+    latest: LatestFrame | None = None
+    """The frame that was finished last, if the job renders images."""
+    frames_flagged: int = 0
+    """The finished frames that look wrong: black, magenta, or very different from both neighbours."""
     source: SourceRevision | None = None
     """The revision that the scene was checked out from, if any."""
     ticket: str = ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from mesh.model.ids import Digest, NodeId
 from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.facts import Change
-from mesh.sched.notifications import FrameGivenUp, ResultKnown, UnitFailed
+from mesh.sched.notifications import FrameGivenUp, JobChanged, ResultKnown, UnitFailed
 from mesh.sched.running.runner import Runner
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
@@ -40,6 +40,8 @@ class Consequences:
             held = job.facts.result_of(entry.holder.pixels)
             if held is not None:
                 self._copies.recall(job, held)
+        elif entry.thumbnail is not None:
+            core.notify(JobChanged(job.id))
         if change.failure is not None:
             self._failed(job, author, change.failure)
         if self._may_be_away(author, entry, change):

@@ -11,6 +11,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName
+from mesh.wire.ledger import ThumbnailFact
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,6 +186,14 @@ class ReplaceScene:
     root: Digest
     adds_files: bool
     """False if only the file map differs."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReportThumbnail:
+    """Add a thumbnail that is on this disk to the job's ledger, and keep it as long as the job."""
+
+    job: JobId
+    fact: ThumbnailFact
 
 
 @dataclass(frozen=True, slots=True)

@@ -73,6 +73,7 @@ SchedEvent = (
     | ev.RetryJob
     | ev.RerenderFrames
     | ev.ReplaceScene
+    | ev.ReportThumbnail
     | ev.ReportWarning
     | ev.DeleteJob
     | ev.GoOnWithout
@@ -295,7 +296,13 @@ class Scheduler:
                     core.touch(job)
             case ev.ActOnJob() | ev.RetryJob() | ev.GoOnWithout() | ev.WantFrames() | ev.Watch():
                 self._wishes.hear(event)
-            case ev.RerenderFrames() | ev.DeleteJob() | ev.ReplaceScene() | ev.ReportWarning():
+            case (
+                ev.RerenderFrames()
+                | ev.DeleteJob()
+                | ev.ReplaceScene()
+                | ev.ReportWarning()
+                | ev.ReportThumbnail()
+            ):
                 self._wishes.hear(event)
             case ev.DiskDamaged():
                 core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)

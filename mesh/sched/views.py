@@ -10,6 +10,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.rerenders import Rerender
 from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import is_done, waits_for
+from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
@@ -239,6 +240,19 @@ class Views:
     def activities(self) -> tuple[ActivityView, ...]:
         """Everything being rendered, here and elsewhere, as far as known."""
         return tuple(activity for job in self._core.jobs.values() for activity in self._activities(job))
+
+    def activities_of(self, job_id: JobId) -> list[ActivityView]:
+        job = self._core.jobs.get(job_id)
+        return [] if job is None else self._activities(job)
+
+    def frame_ledger(self, job_id: JobId) -> FrameLedger | None:
+        job = self._core.jobs.get(job_id)
+        return None if job is None else FrameLedger(job.facts, job.layout)
+
+    def leads(self, job_id: JobId) -> bool:
+        """Return whether this node is the first of the job's keepers that is online."""
+        job = self._core.jobs.get(job_id)
+        return job is not None and self._core.leads(job)
 
     def keeps(self, job_id: JobId) -> bool:
         """Whether this node keeps the job's whole ledger."""

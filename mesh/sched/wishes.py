@@ -22,6 +22,7 @@ Wish = (
     | ev.WantFrames
     | ev.Watch
     | ev.ReplaceScene
+    | ev.ReportThumbnail
     | ev.ReportWarning
 )
 """About a job that there is."""
@@ -72,6 +73,9 @@ class Wishes:
             self._replace_scene(job, event)
         elif isinstance(event, ev.ReportWarning):
             self._warn(job, event.text)
+        elif isinstance(event, ev.ReportThumbnail):
+            self._core.out.append(Pin(job.id, event.fact.image))
+            self._components.recorder.append(job, Entry(thumbnail=event.fact))
         elif isinstance(event, ev.DeleteJob):
             self._components.dissemination.delete(job)
         else:

@@ -13,6 +13,7 @@ from typing import Any, NewType
 
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
+from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.tolerance import EXACT, Tolerance
 from mesh.model.units import Unit
 from mesh.wire.base import Message
@@ -108,6 +109,7 @@ class RenderDone:
     block: bytes = b""
     log: Digest | None = None
     """The blob with the renderer's output, which is on this disk too."""
+    phases: UnitPhases = NO_PHASES
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,7 @@ from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import Extensible, added
 from mesh.model.features import Feature
 from mesh.model.ids import Boot, Digest, JobId, NodeId
+from mesh.model.previews import NO_PHASES, ImageStatistics, UnitPhases
 from mesh.model.units import Unit
 from mesh.wire.base import Message
 from mesh.wire.fields import Counter, Seconds, Sentence, Size, Spans
@@ -66,6 +67,7 @@ class ResultFact:
     """The frame's epoch as the author knew it while rendering (`mesh/model/rerenders.py`)."""
     log: Digest | None = added(None)
     """The blob with the renderer's output. It is apart from the pixels, whose digest must not depend on who rendered them."""
+    phases: UnitPhases = added(NO_PHASES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,6 +156,19 @@ class SpeculationFact:
 
 
 @dataclass(frozen=True, slots=True)
+class ThumbnailFact:
+    """The author has a thumbnail of a finished frame. No decision of the scheduler depends on it."""
+
+    frame: int
+    epoch: Counter
+    version: Annotated[str, AtMost(32)]
+    """Identifies the results that it shows (`mesh/sched/frame_ledger.py`)."""
+    image: Digest
+    """The blob of an encoded `DisplayImage`."""
+    statistics: ImageStatistics
+
+
+@dataclass(frozen=True, slots=True)
 class Entry:
     """One line of an author's log; exactly one field is set."""
 
@@ -166,6 +181,7 @@ class Entry:
     away: AwayFact | None = None
     warning: Sentence = added("", Feature.ADDED_FILES)
     """A renderer's warning about frames that it rendered all the same."""
+    thumbnail: ThumbnailFact | None = added(None)
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ ones go to the end of a range.
 130-139  relays        mesh/wire/relays.py
 160-169  orders        mesh/wire/orders.py
 170-179  journal       mesh/wire/journal.py
+180-184  previews      mesh/wire/previews.py
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from mesh.wire.codec import Codec
 from mesh.wire.gossip import GOSSIP_MESSAGES
 from mesh.wire.journal import DOCTOR_MESSAGES, JOURNAL_MESSAGES
 from mesh.wire.orders import ORDER_MESSAGES
+from mesh.wire.previews import PREVIEW_MESSAGES
 from mesh.wire.relays import RELAY_MESSAGES
 from mesh.wire.roster import ROSTER_MESSAGES
 from mesh.wire.sched import SCHED_MESSAGES
@@ -41,6 +43,7 @@ MESSAGES: dict[int, type[Message]] = {
     **ORDER_MESSAGES,
     **JOURNAL_MESSAGES,
     **DOCTOR_MESSAGES,
+    **PREVIEW_MESSAGES,
 }
 
 _CODEC = Codec(MESSAGES)

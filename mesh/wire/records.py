@@ -11,6 +11,7 @@ from mesh.model.features import Feature
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.units import Unit
 from mesh.wire.fields import Counter, Seconds, Size
 from mesh.wire.jobs import MOST_REPLACED, Edit, Edits
@@ -69,6 +70,7 @@ class StoredRecord:
     """As in `ResultFact`."""
     log: Digest | None = added(None)
     """As in `ResultFact`."""
+    phases: UnitPhases = added(NO_PHASES)
 
 
 @dataclass(frozen=True, slots=True)

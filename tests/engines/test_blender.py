@@ -236,6 +236,7 @@ FACTS = {
     "beside": (),
     "output": "/tmp/####",
     "rate": 24.0,
+    "view": {"scene": "Scene", "exposure": 0.0, "key": ""},
     "scenes": ["Scene"],
     **dict.fromkeys(("unknown_format", "unsaved", "corrected"), False),
     **dict.fromkeys(

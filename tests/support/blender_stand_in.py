@@ -47,6 +47,10 @@ for line in requests:
         print(facts.get("prints", ""), flush=True)
         say(done=facts)
         continue
+    if request["do"] == "bake_view":
+        Path(given["path"]).write_bytes(b"table")
+        say(done=None)
+        continue
     if request["do"] == "load":
         scene, folder = json.loads(Path(given["file"]).read_text()), Path(given["folder"])
         cards = " ".join([*given["allowed"], *filter(opens, scene.get("reads", ()))])

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import subprocess
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-from mesh.engines.blender.movie import MissingSounds, scene_movie, scene_view
+from mesh.engines.blender import Blender
+from mesh.engines.blender.movie import MissingSounds, scene_movie
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
 from mesh.media.frames import read_frame
@@ -87,6 +89,10 @@ def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(blender
 
 
 def test_an_exr_looks_as_blender_shows_it(blender, film, tmp_path):
-    view = scene_view(str(blender), wish(film), tmp_path)
+    plan = Blender().plan(replace(wish(film), settings={"programs": [str(blender)]}))
+    playback = Blender().playback(plan.options, plan.generated.get)
+    view = playback.view
+    (tmp_path / view.table).write_bytes(plan.generated[view.table])
+    assert playback.rate == RATE
     ours = read_frame(tmp_path / "light.exr", view, tmp_path).shown(keep_alpha=False) / 257
     assert np.abs(ours - read_frame(tmp_path / "shown.png", view, tmp_path).pixels[..., :3]).max() <= 2

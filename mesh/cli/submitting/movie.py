@@ -9,7 +9,6 @@ import click
 from mesh.cli.movies import read_movie
 from mesh.cli.orders import JobOrder, ReadyOrder
 from mesh.cli.submitting.flags import SubmitFlags
-from mesh.cli.submitting.scene_movie import as_in_scene
 from mesh.control.client import Client
 from mesh.control.movies.sources import FrameSource, job_frames
 from mesh.control.movies.submitting import MovieJobs, submit_movie
@@ -32,7 +31,6 @@ def plan_movie(order: JobOrder, frames: tuple[int, ...], flags: SubmitFlags) -> 
         reason = "--skip-existing leaves out some of its frames. Render without --movie, then run `mesh encode` on the folder"
         raise BadMovie(file=output, reason=reason)
     prepared, wish = order.prepared, read_movie(output, flags.given, flags.look)
-    wish = as_in_scene(wish, prepared.plan.movie)
     local = {file.tree_path: file.local for file in prepared.files}
     playback = prepared.engine.playback(
         prepared.plan.options, lambda name: local[name].read_bytes() if name in local else None

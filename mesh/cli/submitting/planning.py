@@ -166,7 +166,7 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
             replace(terms, source=replace(checkout.source, path=path)),
             (*libraries, str(checkout.root)),
         )
-    return JobWish(renderer, wish, name, terms, flags.allow_outside, libraries, flags.extra)
+    return JobWish(renderer, wish, name, terms, flags.allow_outside, libraries, flags.extra, look=flags.look)
 
 
 def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:

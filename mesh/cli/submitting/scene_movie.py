@@ -1,8 +1,7 @@
-"""Plans the movie that a scene's own output asks for, and adds a scene's frame rate and view transform to `--movie`."""
+"""Plans the movie that a scene's own output asks for."""
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -12,10 +11,8 @@ from mesh.cli.orders import JobOrder, ReadyOrder
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.control.movies.sources import FrameSource
 from mesh.control.movies.wish import BadMovie, MovieWish, NoEncoder, check_movie
-from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
-from mesh.scenes.pack import SceneFile as LocalFile
 
 
 def plan_scene_movie(
@@ -46,19 +43,6 @@ def plan_scene_movie(
     for note in (f"the frames are kept as images, and encoded as {output}", *movie.notes):
         click.echo(f"Note: {note}", err=True)
     return wish
-
-
-def as_in_scene(wish: MovieWish, export: MovieExport | None) -> MovieWish:
-    """Give a movie the scene's view transform, and its frame rate unless the user chose one."""
-    if export is None:
-        return wish
-    wish = replace(wish, rate=wish.rate or export.rate)
-    if export.view is None:
-        return wish
-    folder = _scratch_folder()
-    view = export.view(folder)
-    files = tuple(LocalFile(name, folder / name, (folder / name).stat().st_size) for name in view.files)
-    return replace(wish, view=view, extra_files=files)
 
 
 def notes_to_show(order: JobOrder, movie: MovieWish | None) -> list[str]:

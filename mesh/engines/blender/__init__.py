@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from mesh.engines.blender.settings import Device, FileFormat, Options
-from mesh.engines.contract import Build, Engine, Plan, Scene, Session, Wish
+from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, Session, Wish
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Traits
 
@@ -128,6 +128,11 @@ class Blender(Engine[Options]):
 
     def for_rehearsal(self, options: Options) -> Options:
         return replace(options, device=Device.CPU, samples=1)
+
+    def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:
+        from mesh.engines.blender.playback import job_playback
+
+        return job_playback(options, read)
 
     def traits(self, options: Options) -> Traits:
         # What a script has done to its Blender, nobody can know or undo.

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from mesh.blocks.blend_file import COUNTS, FileBlock
 from mesh.engines.blender.saved import DataBlock, Saved
+from mesh.engines.playback_files import PLAYBACK_FILES
 
 _KINDS = {b"OB": "objects", b"CA": "cameras", b"SC": "scenes"}
 _PROPERTIES = {
@@ -68,7 +69,7 @@ def changes(before: Path, now: Path, entry: str) -> list[FieldChange]:
     try:
         with _mapped(before / entry) as old, _mapped(now / entry) as new:
             found = list(_between(Saved(old), Saved(new)))
-        for name in (_files_in(before) | _files_in(now)) - {Path(entry)}:
+        for name in (_files_in(before) | _files_in(now)) - set(map(Path, (entry, *PLAYBACK_FILES))):
             if not (
                 (before / name).samefile(now / name) or filecmp.cmp(before / name, now / name, shallow=False)
             ):

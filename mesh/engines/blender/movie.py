@@ -1,4 +1,4 @@
-"""Translates a scene's movie output into `MovieSettings`, and has Blender mix its sound and bake its view transform."""
+"""Translates a scene's movie output into `MovieSettings`, and has Blender mix its sound."""
 
 from __future__ import annotations
 
@@ -12,10 +12,8 @@ from mesh.engines.contract import Wish
 from mesh.engines.scene_movie import SceneMovie
 from mesh.errors import MeshError
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, AudioCodec, Container, VideoCodec
-from mesh.media.settings import EncoderSpeed, MovieSettings, ViewTransform, exact_rate
+from mesh.media.settings import EncoderSpeed, MovieSettings, exact_rate
 from mesh.scenes.pack import listed
-
-VIEW_TABLE = ".mesh-view.png"
 
 _CONTAINERS = {
     "MPEG4": Container.MP4,
@@ -71,14 +69,6 @@ def scene_movie(program: str, wish: Wish[Options], frames: Sequence[int], folder
     asked, used = facts["audio_codec"], settings.audio.name
     notes += () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
     return SceneMovie(output, settings, sound, notes)
-
-
-def scene_view(program: str, wish: Wish[Options], folder: Path) -> ViewTransform:
-    """Bake the scene's view transform, with its look, curves and white balance, into a lookup table in `folder`."""
-    with Program(program, "movie", folder) as blender:
-        wishes, path = wish.options.wishes(wish.size), str(folder / VIEW_TABLE)
-        exposure = blender.ask("bake_view", file=str(wish.scene.absolute()), wishes=wishes, path=path)
-    return ViewTransform(exposure=exposure, table=VIEW_TABLE)
 
 
 def movie_settings(facts: Any) -> MovieSettings:

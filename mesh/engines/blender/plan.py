@@ -20,7 +20,8 @@ from typing import Any
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
-from mesh.engines.blender.movie import scene_movie, scene_view
+from mesh.engines.blender.movie import scene_movie
+from mesh.engines.blender.playback import playback_files
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.uploads import uploads
@@ -29,7 +30,6 @@ from mesh.engines.contract import Build, Plan, Wish
 from mesh.engines.job_names import default_job_name
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
-from mesh.media.settings import exact_rate
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import project_of
@@ -104,10 +104,9 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         name=name,
         output=facts["output"],
         file_map=sent.file_map,
+        generated=facts["generated"],
         movie=MovieExport(
-            exact_rate(facts["rate"]),
             partial(scene_movie, program, wish, frames) if facts["movie"] else None,
-            partial(scene_view, program, wish) if is_linear else None,
             next((note for note in notes if note.startswith(_IS_MOVIE)), ""),
         ),
     )
@@ -184,6 +183,7 @@ def _look(program: str, scene: Path, wish: Wish[Options]) -> Any:
         Program(program, "inspect", Path(work), hear_log=printed.append) as it,
     ):
         facts = it.ask("look", file=str(scene), wishes=wish.options.wishes(wish.size))
+        facts["generated"] = playback_files(it, facts, Path(work))
     return facts | {"foreign": {scene: renderer for renderer, scene in _FOREIGN.findall("\n".join(printed))}}
 
 

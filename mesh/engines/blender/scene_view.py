@@ -19,6 +19,7 @@ from mesh.engines.file_map import (
     decode_map,
     normalized,
 )
+from mesh.engines.playback_files import PLAYBACK_FILES
 from mesh.scenes.folder import scene_file
 
 
@@ -80,7 +81,7 @@ class SceneView:
             os.unlink(place)
             os.mkdir(place)
             for name in os.listdir(target):
-                if name not in (MAP_FILE, STORED_FOLDER):
+                if name not in (MAP_FILE, STORED_FOLDER, *PLAYBACK_FILES):
                     os.symlink(os.path.join(target, name), os.path.join(place, name))
         elif not os.path.isdir(place):
             os.mkdir(place)

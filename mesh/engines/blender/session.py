@@ -19,6 +19,7 @@ from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.model.previews import UnitPhases
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
 from mesh.system import resources
@@ -208,7 +209,8 @@ class BlenderSession(Session):
             self.close()
             raise NotAllWritten(frame=unit.frame, missing=", ".join(sorted(missing)), words=words)
         self._give_back_memory(rendered["memory"])
-        return Files(unit, files, log)
+        preparing, finishing = rendered.get("phases", (0.0, 0.0))
+        return Files(unit, files, log, UnitPhases(preparing=preparing, finishing=finishing))
 
     def _ask(
         self,

@@ -132,6 +132,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sched.RerenderFrames,
             sched.DeleteJob,
             sched.ReplaceScene,
+            sched.ReportThumbnail,
             sched.ReportWarning,
             sched.GoOnWithout,
             sched.WantFrames,

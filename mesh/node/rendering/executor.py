@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from errno import EFBIG
 from functools import partial
 from pathlib import Path
@@ -29,6 +29,7 @@ from mesh.engines.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.series import scene_folder
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
+from mesh.model.previews import UnitPhases
 from mesh.model.status import Stage
 from mesh.model.units import Unit
 from mesh.node.rendering.installed import Installed
@@ -291,7 +292,15 @@ class RenderExecutor:
         self._count(news, running)
         size = len(news.payload)
         return RenderDone(
-            running.job, news.unit, news.attempt, outcome.root, size, news.seconds, outcome.block, running.log
+            running.job,
+            news.unit,
+            news.attempt,
+            outcome.root,
+            size,
+            news.seconds,
+            outcome.block,
+            running.log,
+            _phases(news, running),
         )
 
     def _count(self, news: EngineDone, running: _Running) -> None:
@@ -308,7 +317,16 @@ class RenderExecutor:
                 running.job, running.unit, news.attempt, str(error), unstored=True
             )
         else:
-            answer = RenderDone(running.job, news.unit, news.attempt, pixels, size, news.seconds, log=log)
+            answer = RenderDone(
+                running.job,
+                news.unit,
+                news.attempt,
+                pixels,
+                size,
+                news.seconds,
+                log=log,
+                phases=_phases(news, running),
+            )
             self._count(news, running)
         finally:
             _remove(payload)
@@ -341,10 +359,16 @@ class RenderExecutor:
             )
 
 
-def _ended(news: EngineDone, running: _Running, size: int) -> RenderEnded:
+def _phases(news: EngineDone, running: _Running) -> UnitPhases:
     # All units that waited for the scene have the same unpacking time, so only the first one counts it.
     load = news.load_seconds and news.load_seconds + running.unpack_seconds
-    return RenderEnded(running.job, news.unit, news.attempt, size, news.seconds, load)
+    return replace(news.phases, loading=load)
+
+
+def _ended(news: EngineDone, running: _Running, size: int) -> RenderEnded:
+    return RenderEnded(
+        running.job, news.unit, news.attempt, size, news.seconds, _phases(news, running).loading
+    )
 
 
 def _size_of(payload: Path) -> int:

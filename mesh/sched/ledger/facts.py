@@ -10,6 +10,7 @@ of was found false, whether or not anybody still holds them.
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 
@@ -32,6 +33,7 @@ from mesh.wire.ledger import (
     HolderFact,
     ResultFact,
     SpeculationFact,
+    ThumbnailFact,
     is_named,
 )
 
@@ -76,6 +78,9 @@ class Facts:
         """Nodes that the scene would reach only after the job's end, and in how many seconds."""
         self.warnings: dict[str, NodeId] = {}
         """The first warnings of renderers, each with the node that reported it."""
+        self.thumbnails: list[tuple[NodeId, ThumbnailFact]] = []
+        self.changed_frames = array("i")
+        """Gains a frame whenever it may have become done or failed, or may have stopped being so."""
         self._by_frame: Index[int] = Index()
         self._by_pixels: Index[Digest] = Index()
         self.speculations: list[tuple[int, int, NodeId]] = []
@@ -135,6 +140,8 @@ class Facts:
                 self.scene_holders[author] = None
             else:
                 self.scene_holders.pop(author, None)
+        elif entry.thumbnail is not None:
+            self.thumbnails.append((author, entry.thumbnail))
         elif entry.warning.isprintable() and entry.warning and len(self.warnings) < _MAX_WARNINGS:
             self.warnings.setdefault(entry.warning, author)
         return change
@@ -146,6 +153,7 @@ class Facts:
             self.missing.add_all(self.failed)
             self.failed.clear()
             for place in self.failures.places():
+                self.changed_frames.append(self._layout.frame(place))
                 self._give_up(*self._layout.bounds(place))
                 self._see_to_last_step(place)
 
@@ -271,7 +279,10 @@ class Facts:
         self._remember_result(author, fact, place)
         self._see_to_last_step(place)
         change.result = fact
-        if new and self.done.covers(*self._layout.bounds(place)):
+        is_done = self.done.covers(*self._layout.bounds(place))
+        if is_done:  # also if it was before, because the frame may now be made of this result
+            self.changed_frames.append(fact.unit.frame)
+        if new and is_done:
             self.frames_done += 1
             authors = {self.results[index][0] for index in self._by_frame.of(place)}
             if len(authors) == 1:
@@ -301,7 +312,10 @@ class Facts:
                 self.missing.remove(*span)
         self._give_up(start, stop)
         self._see_to_last_step(place)
-        self.frames_done += self.done.covers(start, stop) - was_done
+        is_done = self.done.covers(start, stop)
+        self.frames_done += is_done - was_done
+        if not (was_done and is_done):
+            self.changed_frames.append(self._layout.frame(place))
 
     def _learn_failure(self, author: NodeId, fact: FailureFact, change: Change) -> None:
         try:
@@ -309,6 +323,7 @@ class Facts:
         except KeyError:
             return
         change.failure = fact
+        self.changed_frames.append(fact.unit.frame)
         place = start // self._layout.buckets
         self.failures.learn(author, fact, place)
         self.effort.share(author).failures += not fact.missing

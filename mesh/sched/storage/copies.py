@@ -71,7 +71,7 @@ class Copies:
         core = self._core
         epoch = job.facts.rerenders.epoch(done.unit.frame)  # a new epoch would have stopped the unit
         record = StoredRecord(
-            done.unit, done.pixels, done.size, done.seconds, names_of(pieces), epoch, done.log
+            done.unit, done.pixels, done.size, done.seconds, names_of(pieces), epoch, done.log, done.phases
         )
         core.persist(job.id, ("stored", _unit_key(record)), record)
         core.out.extend(Pin(job.id, root) for root in (done.pixels, done.log) if root is not None)
@@ -155,6 +155,7 @@ class Copies:
             record.pieces,
             record.epoch,
             record.log,
+            record.phases,
         )
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))

@@ -29,6 +29,7 @@ from .settle import (
 )
 from .simulate import first_frame, fluids, frames_ahead, unbaked
 from .styles import style_modules
+from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
 
 
 def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
@@ -65,6 +66,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "whole": whole,
         "movie": movie,
         "rate": scene.render.fps / scene.render.fps_base,
+        "view": describe_view(scene),
         "scenes": [one.name for one in bpy.data.scenes],
         "unknown_format": unknown_format,
         "unsaved": unsaved,

@@ -1,4 +1,4 @@
-"""Exports what is needed to encode a scene's frames as Blender would: its movie settings, sound and view transform."""
+"""Exports what is needed to encode a scene's frames as Blender would: its movie settings and its sound."""
 
 from __future__ import annotations
 
@@ -21,7 +21,6 @@ _SETTINGS = (
     *("gopsize", "use_lossless_output", "ffmpeg_prores_profile"),
     *("audio_codec", "audio_bitrate", "audio_mixrate", "audio_volume"),
 )
-_TABLE_POINTS = 65
 
 
 def describe(file: str, wishes: dict[str, Any], first: int, last: int) -> dict[str, Any] | None:
@@ -56,22 +55,3 @@ def mix_sound(scene: str, path: str) -> None:
     layout = {name: value for name, value in wanted.items() if name in known}
     with bpy.context.temp_override(scene=chosen, view_layer=chosen.view_layers[0]):
         bpy.ops.sound.mixdown(filepath=path, container="FLAC", codec="FLAC", format="S24", **layout)
-
-
-def bake_view(file: str, wishes: dict[str, Any], path: str) -> float:
-    """Write the scene's view transform as the lookup table of `mesh/media/views.py`, and return its exposure."""
-    open_file(file, scripts=False)
-    scene = settle(**wishes)
-    output = scene.render.image_settings
-    if hasattr(output, "media_type"):
-        output.media_type = "IMAGE"
-    output.file_format = "PNG"
-    output.color_mode, output.color_depth, scene.render.dither_intensity = "RGB", "16", 0
-    overrides = getattr(output, "color_management", "") == "OVERRIDE"
-    exposure = float((output if overrides else scene).view_settings.exposure)
-    axis = [(2 ** (point / 4 - 10) - 2**-10) / 2**exposure for point in range(_TABLE_POINTS)]
-    image = bpy.data.images.new("view", _TABLE_POINTS**2, _TABLE_POINTS, float_buffer=True)
-    # Blender stores the bottom row first.
-    image.pixels.foreach_set([v for b in reversed(axis) for g in axis for r in axis for v in (r, g, b, 1.0)])
-    image.save_render(path, scene=scene)
-    return exposure

@@ -1,0 +1,65 @@
+"""Records a scene's frame rate and view transform at submit, and reads them back for movies and previews."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from hashlib import blake2b
+from pathlib import Path
+from typing import Any
+
+from mesh.config.paths import Paths
+from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
+from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Playback
+from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE, encode_playback, stored_playback
+from mesh.media.settings import ViewTransform, exact_rate
+from mesh.model.look import View
+from mesh.model.unfinished import unfinished
+
+_AGX_SINCE = (4, 0)
+_MAX_CACHED_TABLES = 16
+
+
+def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playback:
+    """Jobs of release 0.1.0 record nothing, so they get our nearest view to their option or to Blender's default."""
+    default = View.AGX if options.saved_by >= _AGX_SINCE else View.FILMIC
+    view = next((one for one in View if one.value == options.view.lower()), default)
+    return stored_playback(read) or Playback(view=ViewTransform(view, options.exposure or 0.0))
+
+
+def playback_files(blender: Program, facts: Any, work: Path) -> dict[str, bytes]:
+    """Return the files to upload with a scene. `blender` has just inspected it and found `facts`."""
+    is_linear = any(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
+    view, files = ViewTransform(), {}
+    if is_linear:
+        view = ViewTransform(View.AGX, facts["view"]["exposure"])
+        with suppress(BlenderDied, BlenderFailed, OSError):  # the frames do not depend on it
+            files[VIEW_TABLE] = _view_table(blender, facts["view"], work)
+            view = ViewTransform(exposure=view.exposure, table=VIEW_TABLE)
+    return files | {PLAYBACK_FILE: encode_playback(Playback(exact_rate(facts["rate"]), view))}
+
+
+def _view_table(blender: Program, view: Any, work: Path) -> bytes:
+    """Baking takes about a second, which F12 would wait for each time, so recent tables are cached."""
+    cached = (
+        Paths.locate().kernels / "views" / f"{blake2b(view['key'].encode(), digest_size=16).hexdigest()}.png"
+    )
+    with suppress(OSError):
+        return cached.read_bytes()
+    blender.ask("bake_view", scene=view["scene"], path=str(work / "view.png"))
+    table = (work / "view.png").read_bytes()
+    if view["key"]:
+        with suppress(OSError):
+            _keep(cached, table)
+    return table
+
+
+def _keep(path: Path, table: bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    for old in sorted(path.parent.iterdir(), key=os.path.getmtime, reverse=True)[_MAX_CACHED_TABLES - 1 :]:
+        old.unlink()
+    temporary = unfinished(path, os.getpid())
+    temporary.write_bytes(table)
+    temporary.replace(path)

@@ -1,0 +1,74 @@
+"""The requests that a node sends to a display process (`display.py`), and which jobs have frames that it can show."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import PurePosixPath
+from typing import Annotated
+
+from mesh.media.settings import ViewTransform
+from mesh.model.bounds import AtMost
+from mesh.model.look import Look
+from mesh.model.manifest import Manifest
+from mesh.model.previews import IMAGE_EXTENSIONS, MOVIE_EXTENSIONS, ImageStatistics, LayerNames
+from mesh.model.traits import MAX_PIECES, Picture, Side
+from mesh.model.units import Unit
+from mesh.wire.base import Message
+from mesh.wire.previews import ImageOptions
+
+IMAGE_FILE = "image"
+"""The file that the process writes: a PNG at full size, and otherwise a JPEG."""
+
+
+@dataclass(frozen=True, slots=True)
+class MakeImage(Message):
+    """Asks for a display image of a frame. It is answered by `ImageMade` or `WriteFailed`."""
+
+    picture: Picture
+    units: Annotated[tuple[Unit, ...], AtMost(MAX_PIECES)]
+    """The buckets to take from each payload."""
+    options: ImageOptions
+    view: ViewTransform = field(default_factory=ViewTransform)
+    """For files that hold linear light."""
+    look: Look = field(default_factory=Look)
+    """For results that are pixels."""
+
+    @property
+    def files(self) -> list[str]:
+        """The names of the payloads in the process's folder."""
+        return [f"{number}.payload" for number in range(len(self.units))]
+
+
+@dataclass(frozen=True, slots=True)
+class MergeImages(Message):
+    """Asks for the sum of JPEG files that each show a part of one frame. It is answered like `MakeImage`."""
+
+    files: Annotated[tuple[str, ...], AtMost(MAX_PIECES)]
+
+
+@dataclass(frozen=True, slots=True)
+class ImageMade(Message):
+    width: Side
+    height: Side
+    """The size of the original."""
+    layers: LayerNames
+    statistics: ImageStatistics
+
+
+def has_images(manifest: Manifest) -> bool:
+    """Return whether a job renders images, as opposed to movies, caches or text."""
+    picture = manifest.picture
+    return manifest.inputs is None and (not picture.files or _extension(picture) in IMAGE_EXTENSIONS)
+
+
+def can_be_shown(picture: Picture) -> bool:
+    return not picture.files or _extension(picture) in (*IMAGE_EXTENSIONS, *MOVIE_EXTENSIONS)
+
+
+def holds_light(picture: Picture) -> bool:
+    """Return whether frames hold linear light, and therefore need a view transform."""
+    return not picture.files or _extension(picture) in (".exr", ".hdr")
+
+
+def _extension(picture: Picture) -> str:
+    return PurePosixPath(picture.files[0]).suffix.lower()

@@ -1,0 +1,62 @@
+"""Makes the thumbnails of new frames, so that they are ready when a page asks and frames are flagged without one."""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+import trio
+
+from mesh.engines.display_protocol import has_images
+from mesh.errors import MeshError
+from mesh.model.ids import JobId
+from mesh.node.runtime import Node
+from mesh.sched.notifications import ResultKnown
+from mesh.system import resources
+
+SHARE = 0.03
+"""The part of the machine's processor time that thumbnails may take while it renders."""
+BURST_SECONDS = 3.0
+"""How much unused time may be saved up."""
+MAX_QUEUED = 20_000
+"""Further frames get their thumbnails on demand."""
+
+
+class ThumbnailQueue:
+    def __init__(self, node: Node, make: Callable[[JobId, int], Awaitable[None]]) -> None:
+        self._node, self._make = node, make
+        self._queue: OrderedDict[tuple[JobId, int], None] = OrderedDict()
+        self._added = trio.Event()
+
+    def hear(self, news: ResultKnown) -> None:
+        """A frame is its renderer's task. One that exists only as pieces is the task of the job's first keeper."""
+        views, unit = self._node.core.scheduler.views, news.result.unit
+        manifest = views.manifest(news.job)
+        if manifest is None or not has_images(manifest) or len(self._queue) >= MAX_QUEUED:
+            return
+        picture = manifest.picture
+        if unit.stop == picture.positions and (unit.start == 0 or picture.has_last_step):
+            is_mine = news.result.renderer == self._node.me
+        else:
+            is_mine = not picture.has_last_step and views.leads(news.job)
+        if is_mine:
+            self._queue[news.job, unit.frame] = None
+            self._added.set()
+
+    async def run(self) -> None:
+        share = min(1.0, SHARE * resources.cores())
+        due = float("-inf")
+        while True:
+            while not self._queue:
+                self._added = trio.Event()
+                await self._added.wait()
+            if self._node.rendering.is_working() and trio.current_time() < due:
+                await trio.sleep_until(min(due, trio.current_time() + 1))  # the render may end sooner
+                continue
+            (job, frame), _ = self._queue.popitem(last=False)
+            began = trio.current_time()
+            with self._node.survived(self), suppress(MeshError):  # a client that asks later gets the error
+                await self._make(job, frame)
+            await trio.lowlevel.checkpoint()
+            due = min(began, max(due, began - BURST_SECONDS / share)) + (trio.current_time() - began) / share

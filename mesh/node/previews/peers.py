@@ -1,0 +1,127 @@
+"""Sends preview requests to other nodes, and passes theirs to a handler."""
+
+from __future__ import annotations
+
+import secrets
+from collections import Counter
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass, field, replace
+
+import trio
+
+from mesh.errors import MeshError
+from mesh.gossip.events import Member, MemberDown
+from mesh.model.features import Feature
+from mesh.model.ids import Digest, NodeId
+from mesh.model.status import NodeState
+from mesh.node.previews.errors import PreviewFailed
+from mesh.node.runtime import Node
+from mesh.node.storage.disk import at_most
+from mesh.wire.effects import MessageReceived, SendFailed
+from mesh.wire.journal import clipped
+from mesh.wire.previews import MAX_ANSWER, MAX_INLINE, PreviewAnswer, PreviewRequest
+
+_MAX_SERVED = 128
+_MAX_SERVED_FOR_ONE = 32
+"""The requests that are in progress at once, from all nodes and from each."""
+
+
+@dataclass(slots=True)
+class _Waiting:
+    done: trio.Event = field(default_factory=trio.Event)
+    answer: PreviewAnswer | None = None
+
+
+class PreviewPeers:
+    def __init__(self, node: Node, handle: Callable[[PreviewRequest], Awaitable[bytes]]) -> None:
+        """`handle` answers a request, or raises MeshError."""
+        self._node, self._handle = node, handle
+        self._waiting: dict[tuple[NodeId, int], _Waiting] = {}
+        self._served: Counter[NodeId] = Counter()
+
+    def network(self, node: NodeId) -> str | None:
+        """Return a name that nodes share if the link between them is fast, or None for a node that is offline."""
+        member = self._node.core.membership.view(node)
+        if member is None or not _is_online(member):
+            return None
+        is_apart = (
+            not member.meta.site and node != self._node.me and self._node.core.reach.seems_outside(node)
+        )
+        return node.hex() if is_apart else member.meta.site
+
+    def answers(self, node: NodeId) -> bool:
+        member = self._node.core.membership.view(node)
+        return member is not None and _is_online(member) and bool(member.meta.features & Feature.PREVIEWS)
+
+    async def ask(self, node: NodeId, request: PreviewRequest, seconds: float) -> bytes:
+        """Send the request under a new number, and return the answer. Raises MeshError."""
+        name, number = self._node.directory.node_name(node), secrets.randbits(60)
+        waiting = self._waiting[node, number] = _Waiting()
+        try:
+            with trio.move_on_after(seconds):
+                self._node.transport.send(node, replace(request, number=number))
+                await waiting.done.wait()
+                if answer := waiting.answer:
+                    if answer.error:
+                        raise PreviewFailed(reason=f"{answer.error} (on {name})")
+                    return answer.data if answer.blob is None else await self._fetch(answer.blob, node)
+        finally:
+            del self._waiting[node, number]
+        raise PreviewFailed(reason=f"{name} does not answer")
+
+    async def _fetch(self, blob: Digest, node: NodeId) -> bytes:
+        if self._node.routing.is_closed(node):
+            name = self._node.directory.node_name(node)
+            raise PreviewFailed(reason=f"the link to {name} is outside its transfer hours")
+        if reason := await self._node.blob_waiters.fetch(blob, (node,)):
+            raise PreviewFailed(reason=reason)
+        return await at_most(MAX_ANSWER, self._node.disk.read_blob(blob))
+
+    def hear(self, event: object, nursery: trio.Nursery) -> None:
+        match event:
+            case MessageReceived(sender=sender, message=PreviewAnswer() as answer):
+                if waiting := self._waiting.get((sender, answer.number)):
+                    waiting.answer = answer
+                    waiting.done.set()
+            case MessageReceived(sender=sender, message=request) if isinstance(request, PreviewRequest):
+                if self._served.total() < _MAX_SERVED and self._served[sender] < _MAX_SERVED_FOR_ONE:
+                    self._served[sender] += 1
+                    nursery.start_soon(self._serve, sender, request)
+                else:
+                    self._node.transport.send(
+                        sender, PreviewAnswer(request.number, error="too many requests")
+                    )
+            case SendFailed(to=to, message=request) if isinstance(request, PreviewRequest):
+                if waiting := self._waiting.get((to, request.number)):
+                    waiting.done.set()
+            case MemberDown(node=gone):
+                for (node, _), waiting in self._waiting.items():
+                    if node == gone:
+                        waiting.done.set()
+
+    async def _serve(self, asker: NodeId, request: PreviewRequest) -> None:
+        with self._node.survived(request):
+            self._node.transport.send(asker, await self._answer(request))
+        self._served -= Counter((asker,))
+
+    async def _answer(self, request: PreviewRequest) -> PreviewAnswer:
+        try:
+            data = await self._handle(request)
+            if len(data) <= MAX_INLINE:
+                return PreviewAnswer(request.number, data)
+            return PreviewAnswer(request.number, blob=await store(self._node, data))
+        except MeshError as error:
+            return PreviewAnswer(request.number, error=clipped(str(error).rstrip("."), 1024))
+
+
+async def store(node: Node, data: bytes) -> Digest:
+    """Store bytes as a blob, which the block cache may evict. Raises DiskFault."""
+
+    async def chunks() -> AsyncIterator[bytes]:
+        yield data
+
+    return (await node.disk.put_stream(chunks()))[0]
+
+
+def _is_online(member: Member) -> bool:
+    return member.state in (NodeState.ALIVE, NodeState.SUSPECT) and not member.out_of_reach

@@ -1,0 +1,106 @@
+"""Connects the parts of previews to a node, and answers the requests of other nodes."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from functools import partial
+
+import trio
+
+from mesh.engines.display_protocol import has_images
+from mesh.engines.protocol import MAX_FRAME_LOG
+from mesh.model.ids import JobId, short
+from mesh.model.previews import LatestFrame
+from mesh.model.status import JobState, JobStatus
+from mesh.node.errors import UnknownJob
+from mesh.node.previews.background import ThumbnailQueue
+from mesh.node.previews.decoder import FrameDecoder
+from mesh.node.previews.images import THUMBNAIL, FrameImages
+from mesh.node.previews.peers import PreviewPeers
+from mesh.node.previews.playback import Playbacks
+from mesh.node.previews.sheet import Sheet
+from mesh.node.runtime import Node
+from mesh.sched.notifications import JobDropped, ResultKnown
+from mesh.wire.previews import ImageRequest, PlaybackFileRequest, PreviewRequest
+
+
+class PreviewService:
+    def __init__(self, node: Node) -> None:
+        self._node, self._views = node, node.core.scheduler.views
+        self._sheets: dict[JobId, Sheet] = {}
+        self._result_ms: dict[JobId, int] = {}
+        """When this node last learned of a result."""
+        self.peers = PreviewPeers(node, self._answer)
+        self.playbacks = Playbacks(node, self.peers)
+        self.decoder = FrameDecoder(node.paths.spool / "previews", unconfined=node.config.unconfined)
+        self.images = FrameImages(node, self.peers, self.playbacks, self.decoder, self.sheet)
+
+    async def run(
+        self, *, in_background: bool, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
+    ) -> None:
+        """Serve until cancelled. Unless thumbnails are made `in_background`, they are made only on demand."""
+        async with trio.open_nursery() as nursery:
+            await nursery.start(self.decoder.run)
+            queue = ThumbnailQueue(self._node, self._make_thumbnail) if in_background else None
+            if queue is not None:
+                nursery.start_soon(queue.run)
+            listener = partial(self._listen, nursery, queue)
+            self._node.listeners.append(listener)
+            try:
+                task_status.started()
+                await trio.sleep_forever()
+            finally:
+                self._node.listeners.remove(listener)
+
+    def sheet(self, job: JobId) -> Sheet:
+        """Raises UnknownJob."""
+        ledger, manifest = self._views.frame_ledger(job), self._views.manifest(job)
+        if ledger is None or manifest is None:
+            raise UnknownJob(text=short(job))
+        sheet = self._sheets.get(job)
+        if sheet is None or sheet.ledger != ledger:
+            sheet = self._sheets[job] = Sheet(ledger, manifest.frames, self._node.directory.node_name)
+        return sheet
+
+    def describe(self, status: JobStatus) -> JobStatus:
+        """Add the latest frame and the number of flagged frames to a job's status."""
+        job = JobId(bytes.fromhex(status.job))
+        manifest = self._views.manifest(job)
+        if manifest is None or not status.frames_done or not has_images(manifest):
+            return status
+        sheet = self.sheet(job)
+        # A node that has not followed a finished job still knows that its last frame exists.
+        found = sheet.latest() or ((manifest.frames[-1], "") if status.state is JobState.DONE else None)
+        unix_ms = status.ended_ms or self._result_ms.get(job, status.submitted_ms)
+        return replace(status, latest=found and LatestFrame(*found, unix_ms), frames_flagged=len(sheet.flags))
+
+    def live_log(self, job: JobId) -> bytes:
+        """Return the end of the renderer's log, if this node is working on the job."""
+        is_working = any(one.node == self._node.me for one in self._views.activities_of(job))
+        return self._node.rendering.host.log.encode()[-MAX_FRAME_LOG:] if is_working else b""
+
+    def _listen(self, nursery: trio.Nursery, queue: ThumbnailQueue | None, event: object) -> None:
+        if isinstance(event, ResultKnown):
+            self._result_ms[event.job] = time.time_ns() // 1_000_000
+            if queue is not None:
+                queue.hear(event)
+        elif isinstance(event, JobDropped):
+            self._sheets.pop(event.job, None)
+            self._result_ms.pop(event.job, None)
+            self.playbacks.forget(event.job)
+        else:
+            self.peers.hear(event, nursery)
+
+    async def _make_thumbnail(self, job: JobId, number: int) -> None:
+        sheet = self.sheet(job)
+        frame = sheet.ledger.finished(number)
+        if frame is not None and sheet.thumbnail(frame) is None:
+            await self.images.reduced(job, frame, THUMBNAIL)
+
+    async def _answer(self, request: PreviewRequest) -> bytes:
+        if isinstance(request, ImageRequest):
+            return await self.images.serve(request)
+        if isinstance(request, PlaybackFileRequest):
+            return await self.playbacks.serve(request)
+        return self.live_log(request.job)

@@ -1,0 +1,130 @@
+"""Reads a job's ledger frame by frame, for previews and downloads. It changes nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from hashlib import blake2b
+
+from mesh.model.ids import NodeId
+from mesh.model.rerenders import Rerenders
+from mesh.model.units import Unit, cover
+from mesh.sched.ledger.facts import Facts
+from mesh.sched.ledger.layout import Layout
+from mesh.sched.notifications import JobResult
+from mesh.wire.ledger import ResultFact, ThumbnailFact
+
+_RECENT_RESULTS = 256
+
+
+@dataclass(frozen=True, slots=True)
+class FinishedFrame:
+    frame: int
+    epoch: int
+    results: tuple[JobResult, ...]
+    """What the frame's files are made of. The units are trimmed so that they do not overlap."""
+    nodes: tuple[NodeId, ...]
+    phases: tuple[float, ...]
+    """In seconds, in the order of `mesh.model.previews.PHASES`."""
+
+    @property
+    def version(self) -> str:
+        """The same on all nodes that know the same results."""
+        digests = b"".join(result.pixels for result in self.results)
+        return blake2b(digests + self.epoch.to_bytes(8), digest_size=8).hexdigest()
+
+
+@dataclass(frozen=True, slots=True)
+class FrameLedger:
+    """Two of these are equal if they read the same ledger. Its methods raise KeyError for a frame that the job lacks."""
+
+    facts: Facts
+    layout: Layout
+
+    @property
+    def changes(self) -> Sequence[int]:
+        """The frames whose state may have changed, oldest first. The sequence only grows."""
+        return self.facts.changed_frames
+
+    @property
+    def thumbnails(self) -> Sequence[tuple[NodeId, ThumbnailFact]]:
+        """In the order in which this node learned of them. The sequence only grows."""
+        return self.facts.thumbnails
+
+    @property
+    def rerenders(self) -> Rerenders:
+        """A new request replaces this object."""
+        return self.facts.rerenders
+
+    @property
+    def frames_done(self) -> int:
+        return self.facts.frames_done
+
+    def is_done(self, frame: int) -> bool:
+        return self.facts.done.covers(*self._bounds(frame))
+
+    def has_failed(self, frame: int) -> bool:
+        return self.facts.failed_for_good.meets(*self._bounds(frame))
+
+    def positions_done(self, frame: int) -> int:
+        return sum(stop - start for start, stop in self.facts.done.within(*self._bounds(frame)))
+
+    def last_done(self) -> int | None:
+        """Return the frame that was finished last, if it is among the recent results."""
+        recent = (fact.unit.frame for _, fact in reversed(self.facts.results[-_RECENT_RESULTS:]))
+        return next(filter(self.is_done, recent), None)
+
+    def rendered(self, frame: int) -> list[tuple[NodeId, Unit]]:
+        """Return the units that were rendered of a frame, including pieces that post-processing has replaced."""
+        results = (self.facts.results[index] for index in self._valid(frame))
+        return [(node, fact.unit) for node, fact in results]
+
+    def finished(self, frame: int) -> FinishedFrame | None:
+        if not self.is_done(frame):
+            return None
+        facts, valid = self.facts, self._valid(frame)
+        used = spent = self._cover([index for index in valid if facts.counts(index)], self.layout.buckets)
+        if self.layout.has_last_step:
+            last = [index for index in valid if facts.counts(index) and self._ends_frame(index)][-1]
+            used = spent = [last]
+            if facts.results[last][1].unit.start:
+                pieces = [index for index in valid if not self._ends_frame(index)]
+                spent = [*self._cover(pieces, self.layout.buckets - 1), last]
+        results: list[JobResult] = []
+        for result in map(facts.result, used):
+            start = results[-1].unit.stop if results else 0
+            results.append(replace(result, unit=Unit(frame, start, result.unit.stop)))
+        nodes = dict.fromkeys(facts.results[index][0] for index in spent)
+        phases = zip(*(self._phases(facts.results[index][1]) for index in spent), strict=True)
+        epoch = self.rerenders.epoch(frame)
+        return FinishedFrame(frame, epoch, tuple(results), tuple(nodes), tuple(map(sum, phases)))
+
+    def _bounds(self, frame: int) -> tuple[int, int]:
+        return self.layout.bounds(self.layout.place(frame))
+
+    def _valid(self, frame: int) -> list[int]:
+        """Return the indices of the frame's current, correct results, in an order that is the same on all nodes."""
+        facts = self.facts
+        found = ((index, *facts.results[index]) for index in facts.results_of(self.layout.place(frame)))
+        keyed = sorted(
+            (fact.pixels, node, index)
+            for index, node, fact in found
+            if not facts.is_replaced(fact) and facts.is_true(node, fact)
+        )
+        return [index for _, _, index in keyed]
+
+    def _ends_frame(self, index: int) -> bool:
+        return self.facts.results[index][1].unit.stop == self.layout.buckets
+
+    def _cover(self, indices: list[int], stop: int) -> list[int]:
+        units = (self.facts.results[index][1].unit for index in indices)
+        chosen = cover([(unit.start, unit.stop) for unit in units], stop)
+        return indices if chosen is None else [indices[one] for one in chosen]
+
+    def _phases(self, fact: ResultFact) -> tuple[float, ...]:
+        times = fact.phases
+        if self.layout.is_last_step(fact.unit.start):
+            return times.loading, 0.0, 0.0, fact.seconds
+        preparing = min(times.preparing, fact.seconds)
+        finishing = min(times.finishing, fact.seconds - preparing)
+        return times.loading, preparing, fact.seconds - preparing - finishing, finishing
