@@ -22,7 +22,10 @@ SITES = {"desk": "paris", "render1": "paris", "render2": "berlin"}
 
 @dataclass
 class WebFarm:
-    """`desk` is the admin, and the others are artists. Tests give their jobs unique names, and undo what they do to machines."""
+    """`desk` is the admin, and the others are artists. Only `render2` lets its page use files and folders.
+
+    Tests give their jobs unique names, and undo what they do to machines.
+    """
 
     folder: Path
     nodes: dict[str, NodeProcess]
@@ -54,6 +57,8 @@ class WebFarm:
 
 @contextmanager
 def web_farm(folder: Path) -> Iterator[WebFarm]:
+    (folder / "render2").mkdir()
+    (folder / "render2" / "mesh.toml").write_text('[web]\nallow = ["files", "folders"]\n')
     options = {name: ("--threads", "1", "--site", site) for name, site in SITES.items()}
     with running_mesh(folder, tuple(SITES), options) as nodes, nodes["desk"].connect() as client:
         wait_for(client, lambda mesh: not any(node.exploring for node in mesh.nodes))

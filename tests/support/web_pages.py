@@ -3,10 +3,20 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from functools import cache
 from urllib.parse import urlsplit
 
-from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Locator, Page, Request, expect
+from playwright.sync_api import (
+    Browser,
+    BrowserContext,
+    ConsoleMessage,
+    Locator,
+    Page,
+    Request,
+    WebSocketRoute,
+    expect,
+)
 
 from tests.support.manual_pages import ROOT
 from tests.support.real_nodes import PATIENCE
@@ -74,6 +84,38 @@ class Pages:
     def close(self) -> None:
         for context in self._contexts:
             context.close()
+
+
+class FeedTap:
+    """Sits between a page and the node's feed, to break the connection or to `edit` each message. Create it before logging in."""
+
+    def __init__(self, page: Page, edit: Callable[[str], str] = str) -> None:
+        self._edit = edit
+        self._state = "open"
+        page.route_web_socket("**/v1/feed", self._connect)
+
+    def cut(self) -> None:
+        """Close every connection at its next message."""
+        self._state = "cut"
+
+    def hang(self) -> None:
+        self._state = "hung"
+
+    def restore(self) -> None:
+        self._state = "open"
+
+    def _connect(self, socket: WebSocketRoute) -> None:
+        has_lost = False
+
+        def forward(message: str) -> None:
+            nonlocal has_lost
+            if self._state == "cut" and not has_lost:
+                socket.close()
+            has_lost |= self._state != "open"
+            if not has_lost:
+                socket.send(self._edit(message))
+
+        socket.connect_to_server().on_message(forward)
 
 
 def log_in(page: Page, link: str, path: str = "/") -> Page:

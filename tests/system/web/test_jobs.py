@@ -49,7 +49,7 @@ def test_a_selection_is_resumed_paused_edited_cancelled_and_deleted(farm, pages)
     jobs = [farm.submit(f"batch-{number}", paused=True, tags=("nobody",)) for number in range(4)]
     *chosen, other = jobs
     page = pages.open(farm.link(), "/jobs?q=batch-&sort=name", theme="dark")
-    pages.allow("status of 400")
+    pages.allow("status of 404.*change")
     select(page, "batch-0")
     select(page, "batch-2", modifiers=["Shift"])
 
@@ -95,11 +95,11 @@ def test_a_selection_is_resumed_paused_edited_cancelled_and_deleted(farm, pages)
 
 
 def test_a_finished_job_is_restored_rendered_again_and_resubmitted_on_a_phone(farm, pages, tmp_path):
-    job = farm.submit("again", frames=3, destination=Destination(str(tmp_path)))
+    job = farm.submit("again", frames=3, node="render2", destination=Destination(str(tmp_path)))
     farm.wait_for_job(job, lambda status: status.delivery is DeliveryState.DELIVERED)
     first = min(tmp_path.glob("*.txt"))
     first.unlink()
-    page = pages.open(farm.link(), "/jobs?q=again", width=PHONE)
+    page = pages.open(farm.link(node="render2"), "/jobs?q=again", width=PHONE)
     select(page, "again")
     page.locator(".menu summary").click()
     check_accessibility(page)
@@ -119,10 +119,15 @@ def test_a_finished_job_is_restored_rendered_again_and_resubmitted_on_a_phone(fa
 
 def test_retry_and_missing_files_are_offered_when_a_job_needs_them(farm, pages):
     """The sleep engine never fails and reads no files, so the test changes what the page is told."""
-    job = farm.submit("troubled", paused=True)
-    link = farm.link()
+    job = farm.submit("troubled", paused=True, node="render2")
+    link = farm.link(node="render2")
     page = pages.new(link)
-    FeedTap(page, lambda text: text.replace('"frames_failed":0', '"frames_failed":1').replace('"missing":[]', '"missing":["x"]'))
+    FeedTap(
+        page,
+        lambda text: text.replace('"frames_failed":0', '"frames_failed":1').replace(
+            '"missing":[]', '"missing":["x"]'
+        ),
+    )
     files = [{"path": f"/film/{name}", "frames": "1-2"} for name in ("wood.png", "logo.png", "sky.exr")]
     page.route("**/missing-files", lambda route: route.fulfill(json={"files": files}))
     log_in(page, link, "/jobs?q=troubled")
@@ -130,7 +135,8 @@ def test_retry_and_missing_files_are_offered_when_a_job_needs_them(farm, pages):
 
     choose(page, "Retry")
     expect(notices(page)).to_contain_text("Retrying troubled.")
-    assert any("troubled" in entry.what and "retr" in entry.what for entry in farm.client.log())
+    retried = "render2 retried the failed frames of troubled"
+    farm.wait_for_job(job, lambda _status: any(retried in entry.what for entry in farm.client.log()))
 
     dialog = choose(page, "Missing files…")
     dialog.get_by_label("wood.png").select_option("upload")
@@ -158,7 +164,10 @@ def test_actions_are_offered_only_to_those_who_have_the_right(farm, pages):
     expect(viewer.get_by_role("link", name="Invite")).to_have_count(0)
 
     # An artist on the admin's node, and the owner of an artist's node, manage only their own node's jobs and machine.
-    for link, own, other in ((farm.link("artist"), "desk", "render1"), (farm.link(node="render1"), "render1", "desk")):
+    for link, own, other in (
+        (farm.link("artist"), "desk", "render1"),
+        (farm.link(node="render1"), "render1", "desk"),
+    ):
         page = pages.open(link)
         for path, prefix, action in (("/jobs?q=rights-", "rights-", "Resume"), ("/machines", "", "Drain")):
             go(page, path)

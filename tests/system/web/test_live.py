@@ -22,7 +22,7 @@ def test_a_lost_connection_is_shown_and_the_page_catches_up(farm, pages):
 
     feed.cut()
     expect(page.locator(".stale")).to_contain_text("The node does not answer")
-    farm.client.delete_jobs((gone,))
+    farm.client.delete_jobs(gone)
     farm.submit("live-new", paused=True)
     expect(names).to_have_text(["live-gone"])
     check_accessibility(page)

@@ -134,7 +134,9 @@ def test_a_machine_is_promoted_restarted_stopped_woken_and_removed(farm, pages, 
     node = node_of(farm, "spare")
     wait_for(
         farm.client,
-        lambda mesh: any(one.number > seen and (one.kind, one.node) == ("node-up", node) for one in mesh.events),
+        lambda mesh: any(
+            one.number > seen and (one.kind, one.node) == ("node-up", node) for one in mesh.events
+        ),
     )
 
     choose(page, "Stop…").get_by_role("button", name="Stop").click()
