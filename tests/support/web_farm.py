@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -18,6 +20,9 @@ from tests.support.real_nodes import job_in, wait_for
 from tools.harness.processes import NodeProcess, running_mesh
 
 SITES = {"desk": "paris", "render1": "paris", "render2": "berlin"}
+_TEMPLATE = (
+    '[engines.command.script]\nrun = ["sh", "{scene}", "{frame}", "{output}", "{folder}"]\noutput = ".png"\n'
+)
 
 
 @dataclass
@@ -50,6 +55,12 @@ class WebFarm:
         with self.nodes[node].connect() as client:
             return submit(client, prepare(wish)).job.hex()
 
+    def mesh(self, *arguments: object) -> str:
+        """Run a command on `desk`, and return what it printed."""
+        command = [sys.executable, "-m", "mesh.cli", *map(str, arguments)]
+        environment = dict(self.nodes["desk"].environment)
+        return subprocess.run(command, env=environment, stdout=subprocess.PIPE, text=True, check=True).stdout
+
     def wait_for_job(self, job: str, wanted: Callable[[JobStatus], object]) -> JobStatus:
         status = wait_for(self.client, lambda mesh: bool((found := job_in(mesh, job)) and wanted(found)))
         return job_in(status, job)
@@ -60,6 +71,9 @@ def web_farm(folder: Path) -> Iterator[WebFarm]:
     (folder / "render2").mkdir()
     (folder / "render2" / "mesh.toml").write_text('[web]\nallow = ["files", "folders"]\n')
     options = {name: ("--threads", "1", "--site", site) for name, site in SITES.items()}
+    for name in SITES:
+        (folder / name).mkdir()
+        (folder / name / "mesh.toml").write_text(_TEMPLATE)
     with running_mesh(folder, tuple(SITES), options) as nodes, nodes["desk"].connect() as client:
         wait_for(client, lambda mesh: not any(node.exploring for node in mesh.nodes))
         yield WebFarm(folder, nodes, client)
