@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import os
+import shutil
 import sys
 import time
 from dataclasses import asdict, replace
@@ -18,7 +19,7 @@ from mesh.cli.look import check_look, look_options
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.package_options import SECTIONS, read_request
 from mesh.cli.solo import any_node
-from mesh.cli.submitting.storing import LOG_SECONDS
+from mesh.cli.submitting.storing import ERASE, LOG_SECONDS
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.packages.checking import CheckedPackage, check_package
@@ -81,7 +82,7 @@ def _checked(request: PackageRequest, client: Client | None) -> CheckedPackage:
     source, look = checked.source, request.look
     if source.job is None and source.picture.files == ("*.exr",):
         look = replace(look, view=Look().view, exposure=0.0, metering=Look().metering)
-    check_look(look, ("*.movie",) if checked.movie else source.picture.files)
+    check_look(look, (f"*{source.files[0].local.suffix}",) if checked.movie else source.picture.files)
     return checked
 
 
@@ -92,6 +93,7 @@ class _Printer:
         self._last: PackageProgress | None = None
         self._last_time = -math.inf
         self._job = ""
+        self._redraws = sys.stdout.isatty() and not as_json
 
     def planned(self, checked: CheckedPackage) -> None:
         plan = checked.plan
@@ -108,16 +110,19 @@ class _Printer:
         is_milestone = (
             last is None or update.stage != last.stage or (update.done == update.total != last.done)
         )
-        if is_milestone or (update != last and now - self._last_time >= LOG_SECONDS):
+        if self._redraws:
+            line = words.harmless(f"{self._output}: {update.text}")
+            click.echo(ERASE + line[: shutil.get_terminal_size().columns - 1], nl=False)
+        elif is_milestone or (update != last and now - self._last_time >= LOG_SECONDS):
             self._last, self._last_time = update, now
             self._print(update.stage, f"{self._output}: {update.text}", done=update.done, total=update.total)
 
     def written(self, report: PackageReport) -> None:
-        for warning in report.warnings:
-            click.echo(f"Warning: {warning}", err=True)
         content = f"{report.packaged_frames} of " * self._is_supplement + words.plural(report.frames, "frame")
         text = f"The package is verified and written to {self._output}: {content}, {words.size(report.size)}."
         self._print("written", text, **asdict(report) | {"output": str(report.output)})
+        for warning in report.warnings:
+            click.echo(f"Warning: {warning}", err=True)
 
     def interrupted(self, *, is_temporary: bool) -> None:
         text = "Interrupted. Run the same command again to continue."
@@ -128,6 +133,8 @@ class _Printer:
     def failed(self, error: MeshError) -> None:
         if self._as_json:
             self._print("failed", str(error))
+        elif self._redraws:
+            click.echo(ERASE, nl=False)
 
     def _print(self, state: str, text: str, **facts: object) -> None:
         common = {
@@ -136,4 +143,8 @@ class _Printer:
             "output": str(self._output.absolute()),
             "job": self._job,
         }
-        click.echo(json.dumps(common | facts | {"text": text}) if self._as_json else words.harmless(text))
+        click.echo(
+            json.dumps(common | facts | {"text": text})
+            if self._as_json
+            else ERASE * self._redraws + words.harmless(text)
+        )

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from itertools import chain
 from pathlib import Path
+from typing import Any
 
 import av
-from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
+import numpy as np
+from av.video.codeccontext import VideoCodecContext
+from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
 from av.video.stream import VideoStream
+from numpy.typing import NDArray
 
 from mesh.media.errors import UnusableMovie
 from mesh.media.frames import SourceImage
@@ -23,7 +27,6 @@ _BT601_MATRICES, _UNSPECIFIED = (5, 6), 2
 _WIDE_PRIMARIES, _HDR_TRANSFERS = (9, 10, 11, 12), (16, 18)
 _MAX_DECODED_AHEAD = 48
 """It is faster to decode this many frames than to seek past them."""
-_EXACT = Interpolation.BICUBIC | Interpolation.ACCURATE_RND | Interpolation.FULL_CHR_H_INT
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +65,7 @@ def read_timeline(path: Path) -> MovieTimeline:
 
 
 def _check_picture(path: Path, video: VideoStream) -> None:
-    context = video.codec_context
+    context: VideoCodecContext | None = video.codec_context  # None without a decoder
     if context is None or context.format is None:
         raise UnusableMovie(
             path=path, reason="its codec is not supported", remedy="Export it as ProRes or H.264"
@@ -81,6 +84,8 @@ class MovieReader:
         self._reformatter = VideoReformatter()
         self._frames: Iterator[av.VideoFrame] = iter(())
         self._next: int | None = None
+        self._matrix = _UNSPECIFIED
+        """What the container states, for frames that state none."""
 
     def read(self, index: int) -> SourceImage:
         """Return the frame at an index from 0. Raises UnusableMovie."""
@@ -91,7 +96,7 @@ class MovieReader:
             frame = next((one for one in self._frames if self._index(one) >= index), None)
             if frame is not None and self._index(frame) == index and not frame.is_corrupt:
                 self._next = index + 1
-                return self._image(frame, index)
+                return SourceImage(f"frame {index + 1}", self._pixels(frame), ViewTransform())
         except av.FFmpegError as error:
             raise self._damaged(index) from error
         raise self._damaged(index)
@@ -113,6 +118,7 @@ class MovieReader:
     def _decoded(self, target: int) -> Iterator[av.VideoFrame]:
         with open_media(self._path) as file:
             video = file.streams.video[0]
+            self._matrix = video.codec_context.colorspace
             if target > 0 and video.time_base:
                 file.seek(round((self._start + target / self._rate) / video.time_base), stream=video)
             yield from file.decode(video)
@@ -120,24 +126,43 @@ class MovieReader:
     def _index(self, frame: av.VideoFrame) -> int:
         return round((frame.time - self._start) * self._rate)
 
-    def _image(self, frame: av.VideoFrame, index: int) -> SourceImage:
+    def _pixels(self, frame: av.VideoFrame) -> NDArray[Any]:
         components = frame.format.components
-        is_shallow_rgb = frame.format.is_rgb and components[0].bits <= 8
-        formats = ("rgb24", "rgba") if is_shallow_rgb else ("rgb48le", "rgba64le")
-        is_bt601 = frame.colorspace in _BT601_MATRICES or (
-            frame.colorspace == _UNSPECIFIED and frame.height <= 576
-        )
-        converted = self._reformatter.reformat(
+        bits, has_alpha = components[0].bits, any(one.is_alpha for one in components)
+        if frame.format.is_rgb or frame.format.has_palette:
+            formats = ("rgb24", "rgba") if bits <= 8 else ("rgb48le", "rgba64le")
+            return self._reformatter.reformat(frame, format=formats[has_alpha], threads=1).to_ndarray()
+        # FFmpeg only widens the chroma. Its own conversion to 16-bit RGB would make white 0.4% too dark.
+        bits = next(one for one in (8, 10, 12, 16) if bits <= one or one == 16)
+        widened = self._reformatter.reformat(
             frame,
-            format=formats[any(one.is_alpha for one in components)],
-            src_colorspace=None
-            if frame.format.is_rgb
-            else Colorspace.ITU601
-            if is_bt601
-            else Colorspace.ITU709,
+            format=f"yuv{'a' * has_alpha}444p{f'{bits}le' * (bits > 8)}",
             src_color_range=frame.color_range,
-            dst_color_range=ColorRange.JPEG,
-            interpolation=_EXACT,
+            dst_color_range=frame.color_range,
+            interpolation=Interpolation.BICUBIC | Interpolation.ACCURATE_RND,
             threads=1,
         )
-        return SourceImage(f"frame {index + 1}", converted.to_ndarray(), ViewTransform())
+        planes = [
+            np.frombuffer(plane, "<u2" if bits > 8 else "u1").reshape(frame.height, -1)[:, : frame.width]
+            for plane in map(bytes, widened.planes)
+        ]
+        matrix = self._matrix if frame.colorspace == _UNSPECIFIED else frame.colorspace
+        is_bt601 = matrix in _BT601_MATRICES or (matrix == _UNSPECIFIED and frame.height <= 576)
+        return _rgb(planes, bits, is_bt601=is_bt601, is_full_range=frame.color_range == ColorRange.JPEG)
+
+
+def _rgb(
+    planes: Sequence[NDArray[Any]], bits: int, *, is_bt601: bool, is_full_range: bool
+) -> NDArray[np.uint16]:
+    """Convert Y'CbCr, and alpha if there is any, to 16 bits."""
+    step, highest = 1 << (bits - 8), (1 << bits) - 1
+    black, luma_span, chroma_span = (
+        (0, highest, highest) if is_full_range else (16 * step, 219 * step, 224 * step)
+    )
+    red_weight, blue_weight = (0.299, 0.114) if is_bt601 else (0.2126, 0.0722)
+    luma = (planes[0] - np.float32(black)) / luma_span
+    blue = luma + (planes[1] - np.float32(128 * step)) * ((2 - 2 * blue_weight) / chroma_span)
+    red = luma + (planes[2] - np.float32(128 * step)) * ((2 - 2 * red_weight) / chroma_span)
+    green = (luma - red_weight * red - blue_weight * blue) / (1 - red_weight - blue_weight)
+    channels = (red, green, blue, *(alpha / np.float32(highest) for alpha in planes[3:]))
+    return np.dstack([(one.clip(0, 1) * 65535 + 0.5).astype(np.uint16) for one in channels])

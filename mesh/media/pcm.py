@@ -29,14 +29,20 @@ def sound_channels(path: Path) -> int:
 
 
 def pcm_samples(
-    path: Path, channels: int, rate: int, count: int, start: Fraction | None = None
+    path: Path,
+    channels: int,
+    rate: int,
+    count: int,
+    start: Fraction | None = None,
+    speed: Fraction = Fraction(1),
 ) -> Iterator[bytes]:
     """Yield exactly `count` interleaved little-endian samples. The sound is cut, or padded with silence.
 
     `channels` is 2 or 6, and at least as many as the file has. Nothing is mixed: stereo goes to the left and right channels
     of 5.1, and mono to its centre. `start` is a time in the file, in seconds. By default it is that of the first sample.
+    `speed` plays the sound faster or slower, which also changes its pitch.
     """
-    for block in _blocks(path, channels, rate, start):
+    for block in _blocks(path, channels, rate, start, speed):
         kept = block[:count]
         count -= len(kept)
         yield kept.view(np.uint8).reshape(-1, 4)[:, 1:].tobytes()
@@ -44,16 +50,20 @@ def pcm_samples(
             return
 
 
-def _blocks(path: Path, channels: int, rate: int, start: Fraction | None) -> Iterator[NDArray[np.int32]]:
+def _blocks(
+    path: Path, channels: int, rate: int, start: Fraction | None, speed: Fraction
+) -> Iterator[NDArray[np.int32]]:
     """Yield the sound from `start` on, followed by endless silence."""
     silence = np.zeros((_SILENT_SAMPLES, channels), "<i4")
     with closing(decode_sound(path)) as decoded:
         first = next(decoded)
-        skipped = 0 if start is None or first.time is None else round((start - first.time) * rate)
+        skipped = 0 if start is None or first.time is None else round((start - first.time) / speed * rate)
         for early in range(-skipped, 0, -_SILENT_SAMPLES):
             yield silence[:early]
         resampler = av.AudioResampler("s32", rate=rate)
         for frame in chain([first], decoded, [None]):
+            if frame is not None:
+                frame.sample_rate = round(frame.sample_rate * speed)
             try:
                 converted = resampler.resample(frame)
             except ValueError as error:

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass
 from datetime import datetime
 from fractions import Fraction
-from typing import TypeVar
 
 from mesh.errors import Mistakes
 from mesh.packages import standards
@@ -65,13 +64,13 @@ class DcpSettings:
             *size, *rate.as_integer_ratio(), rsiz, standards.DCP_BITS, ColorModel.XYZ, megabits, fit, gamma
         )
 
-    def completed_from(self, original: FrameFormat) -> DcpSettings:
-        resolution = next((name for name, rsiz in DCP_RESOLUTIONS.items() if rsiz == original.rsiz), "2k")
+    @classmethod
+    def of(cls, frames: FrameFormat) -> DcpSettings:
+        """Return the settings that result in this format."""
+        resolution = next((name for name, rsiz in DCP_RESOLUTIONS.items() if rsiz == frames.rsiz), "2k")
         sizes = standards.DCP_SIZES[DCP_RESOLUTIONS[resolution]]
-        container = next((name for name in sizes if sizes[name] == original.size), None)
-        return _completed(
-            self, DcpSettings(resolution, container, original.fit, original.gamma, original.megabits)
-        )
+        container = next((name for name in sizes if sizes[name] == frames.size), None)
+        return cls(resolution, container, frames.fit, frames.gamma, frames.megabits)
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,14 +105,12 @@ class ImfSettings:
         rsiz, fit = standards.imf_rsiz(profile, main_level, sub_level), FrameFit(self.fit or FrameFit.FIT)
         return FrameFormat(*size, *rate.as_integer_ratio(), rsiz, self.bits or 10, color, megabits, fit)
 
-    def completed_from(self, original: FrameFormat) -> ImfSettings:
-        _, main_level, sub_level = standards.imf_levels(original.rsiz)
-        same = ImfSettings(
-            original.size, original.fit, original.color, original.bits, not original.megabits, main_level
-        )
-        return _completed(
-            self, replace(same, sub_level=sub_level or None, megabits=original.megabits or None)
-        )
+    @classmethod
+    def of(cls, frames: FrameFormat) -> ImfSettings:
+        """Return the settings that result in this format."""
+        _, main_level, sub_level = standards.imf_levels(frames.rsiz)
+        quality = not frames.megabits, main_level, sub_level or None, frames.megabits or None
+        return cls(frames.size, frames.fit, frames.color, frames.bits, *quality)
 
     def _profile(self, size: Size, color: ColorModel) -> int:
         width, height = size
@@ -210,14 +207,6 @@ class PackageMetadata:
         mistakes.tell()
 
 
-_Settings = TypeVar("_Settings", DcpSettings, ImfSettings)
-
-
-def _completed(chosen: _Settings, defaults: _Settings) -> _Settings:
-    given = {one.name: value for one in fields(chosen) if (value := getattr(chosen, one.name)) is not None}
-    return replace(defaults, **given)
-
-
 def _either(choices: Iterable[object]) -> str:
     *others, last = map(str, choices)
     return f"{', '.join(others)} or {last}" if others else last
@@ -235,7 +224,7 @@ def _check_rate(package: str, rate: Fraction, rates: Iterable[Fraction | int]) -
         nearest = min(names, key=lambda one: abs(one - rate))
         raise BadPackageRequest(
             reason=f"{package} has {_either(names.values())} frames per second, not {float(rate):.5g}. "
-            f"Use --fps {names[nearest]} to play the same frames at that rate, with sound that matches it"
+            f"Use --fps {names[nearest]} to play the same frames at that rate"
         )
 
 

@@ -6,6 +6,9 @@ from fractions import Fraction
 import numpy as np
 import pytest
 
+from mesh.media.frames import SourceImage
+from mesh.media.settings import ViewTransform
+from mesh.packages.encoding.frames import fingerprint
 from mesh.packages.encoding.pixels import code_values
 from mesh.packages.errors import BadPackageRequest, UnfitEssence
 from mesh.packages.frame_format import ColorModel, FrameFit, SourceGamma, read_comment
@@ -102,6 +105,19 @@ def test_noise_stays_within_the_bit_rate_and_uses_most_of_it(color, megabits):
 def test_the_comment_that_releases_have_written_is_understood():
     text = b"render-mesh size=1998x1080 rate=24/1 rsiz=3 bits=12 color=xyz mbps=200 fit=fit gamma=2.4 source="
     assert read_comment(text + b"ab" * 16) == (Packager.of(DcpSettings()).format, b"\xab" * 16)
+
+
+def test_fingerprints_stay_the_same_in_every_release():
+    """Otherwise a supplement to an older package would hold every frame."""
+    pixels = np.arange(24).reshape(2, 4, 3)
+    images = [
+        SourceImage("", pixels.astype(kind), ViewTransform()) for kind in (np.uint8, np.uint16, np.float32)
+    ]
+    assert [fingerprint(image).hex() for image in images] == [
+        "289dcd2985233c7796e82eb24cc72248",
+        "1fb8fd3aa370ff94afb1acc8c8339316",
+        "cb45216e928e5e067d47ae911aeaaec7",
+    ]
 
 
 def test_ycbcr_has_the_code_values_of_bt709():

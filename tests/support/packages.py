@@ -1,9 +1,14 @@
-"""Writes small packages without a farm."""
+"""Writes small packages without a farm, and runs the independent programs that read them."""
 
+import json
+import shutil
+import subprocess
+import sys
 from dataclasses import dataclass
 from fractions import Fraction
 
 import numpy as np
+import pytest
 
 from mesh.media.frames import SourceImage
 from mesh.media.settings import ViewTransform
@@ -46,3 +51,51 @@ class Packager:
         plan = PackagePlan(self.format, metadata or PackageMetadata("Test"), reels or (len(frames),), tracks)
         original = Original(read_package(earlier[0], earlier[1:])) if earlier else None
         return write_package(folder, plan, frames, [[pcm(one)] for one in sounds], original)
+
+
+def ffmpeg(*arguments, data=b""):
+    done = subprocess.run(
+        ["ffmpeg", "-v", "error", *map(str, arguments)], input=data, capture_output=True, check=False
+    )
+    assert done.returncode == 0, done.stderr.decode()
+    return done.stdout
+
+
+def imf_input(folder, *originals):
+    """Return the arguments with which ffmpeg reads an IMF package."""
+    if b" imf " not in ffmpeg("-demuxers"):
+        pytest.skip("this ffmpeg has no IMF demuxer: it needs version 5.1, built with libxml2")
+    maps = ",".join(str(one / "ASSETMAP.xml") for one in (folder, *originals))
+    return "-f", "imf", "-assetmaps", maps, "-i", next(folder.glob("CPL*.xml"))
+
+
+_CLAIRMETA = """
+import json, sys
+from clairmeta import DCP
+
+dcp = DCP(sys.argv[1])
+dcp.parse()
+_, report = dcp.check(ov_path=sys.argv[2] or None)
+assert report.checks_count() > 50
+found = [error for level in ("ERROR", "WARNING") for error in report.errors_by_criticality(level)]
+print(json.dumps([f"{error.full_name()}: {error.message}" for error in found]))
+"""
+
+
+def clairmeta_complaints(folder, original=""):
+    """Return ClairMeta's errors and warnings. It has a process of its own, because it sets up logging and the environment."""
+    done = subprocess.run(
+        [sys.executable, "-c", _CLAIRMETA, folder, original], capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    # With asdcplib, ClairMeta notes that RDD 52 has no full container. Our packages do not claim to follow RDD 52.
+    complaints = [
+        one
+        for one in json.loads(done.stdout.splitlines()[-1])
+        if "non RDD52 compliant pixel array size 2048x1080" not in one
+    ]
+    if original and shutil.which("asdcp-info") is None:
+        # ClairMeta counts a track file of the original as found only once asdcplib, which no registry has, has opened
+        # it. A file that the original lacks is still reported, by check_link_ov_asset.
+        return [one for one in complaints if not one.startswith("check_assets_cpl_missing_from_vf")]
+    return complaints

@@ -15,7 +15,7 @@ from mesh.model.transfer import TransferStatus
 
 LOG_SECONDS = 2.0
 """The interval between lines if the output is not a terminal."""
-_ERASE = "\r\x1b[K"
+ERASE = "\r\x1b[K"
 
 
 @contextmanager
@@ -29,7 +29,7 @@ def storing_progress() -> Iterator[Callable[[TransferStatus], None]]:
         until_progress.close()
         line = f"Storing the scene: {transfer.text}"  # the add-on shows this line in its panel
         if terminal:
-            click.echo(_ERASE + line[: shutil.get_terminal_size().columns - 1], err=True, nl=False)
+            click.echo(ERASE + line[: shutil.get_terminal_size().columns - 1], err=True, nl=False)
         elif shown is None or time.monotonic() - shown >= LOG_SECONDS:
             click.echo(line, err=True)
         else:
@@ -42,4 +42,4 @@ def storing_progress() -> Iterator[Callable[[TransferStatus], None]]:
             yield show
     finally:
         if terminal and shown is not None:
-            click.echo(_ERASE, err=True, nl=False)
+            click.echo(ERASE, err=True, nl=False)

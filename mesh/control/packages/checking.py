@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from itertools import accumulate, pairwise
 from pathlib import Path
@@ -134,9 +134,13 @@ def _frame_format(request: PackageRequest, source: FrameSource, original: Origin
                 reason=f"the frame rate of {source.name} is not known. Specify it with --fps"
             )
         return request.settings.frame_format(size, Fraction(rate))
-    rate = request.rate or original.format.rate
-    frames = request.settings.completed_from(original.format).frame_format(size, Fraction(rate))
-    if frames != original.format:
+    frames = original.format
+    same = request.settings.of(frames)
+    choices = zip((request.rate, *astuple(request.settings)), (frames.rate, *astuple(same)), strict=True)
+    if (
+        any(given not in (None, kept) for given, kept in choices)
+        or same.frame_format(size, frames.rate) != frames
+    ):
         raise BadPackageRequest(
             reason=f"a supplement must have the picture format of its original ({original.format}). "
             "Leave out --fps and the options for the picture, or write a complete package"

@@ -33,6 +33,11 @@ _MIN_UNITS = 500
 
 def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
     source, movie, count = checked.source, checked.movie, len(checked.source.frames)
+    excerpt = None
+    if movie is not None:
+        excerpt = MovieExcerpt(
+            source.frames[0] - 1, movie.rate.as_integer_ratio(), movie.start.as_integer_ratio()
+        )
     return Jpeg2000Options(
         checked.plan.format,
         count,
@@ -40,8 +45,7 @@ def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
         view=source.view,
         look=checked.request.look,
         extension=source.picture.files[0][1:] if source.files and not movie else "",
-        movie=movie
-        and MovieExcerpt(source.frames[0] - 1, movie.rate.as_integer_ratio(), movie.start.as_integer_ratio()),
+        movie=excerpt,
     )
 
 

@@ -18,6 +18,7 @@ from mesh.control.packages.staging import Staging, check_output, staging
 from mesh.errors import MeshError
 from mesh.model.status import JobStatus
 from mesh.model.transfer import TransferStatus
+from mesh.model.words import duration
 from mesh.packages.verifying import verify
 from mesh.packages.writing.package import WrittenPackage, write_package
 
@@ -37,6 +38,8 @@ class PackageProgress:
     text: str
     job: str = ""
     """The ID of the job that encodes the frames, once there is one."""
+    written: int = 0
+    """While encoding, the frames that are already in the package."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,10 +116,12 @@ def _write(
 
     def encoding(status: JobStatus, written: int, waiting: str) -> None:
         done = min(status.frames_done * options.group, options.count)
-        text = f"{done} of {options.count} frames encoded, {written} written" + (
-            f"; waiting: {waiting}" if waiting else ""
-        )
-        progress(PackageProgress("encoding", done, options.count, text, job))
+        text = f"{done} of {options.count} frames encoded, {written} written"
+        if waiting:
+            text += f"; waiting: {waiting}"
+        elif status.eta_seconds:
+            text += f", {duration(status.eta_seconds)} left"
+        progress(PackageProgress("encoding", done, options.count, text, job, written))
 
     while True:
         stage.clear()

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
 _STEREO, _SURROUND = 2, 6
 _MAX_TRACKS = 32
+_MAX_SPEED_CHANGE = Fraction(1, 1000)
+"""From 23.976 to 24 frames per second, which is inaudible."""
 _LANGUAGE = re.compile(r"[A-Za-z]{2,3}(-[A-Za-z0-9]{1,8}){0,4}")
 
 
@@ -75,18 +77,31 @@ def plan_sounds(
         raise BadPackageRequest(reason=f"{limit}. Put all channels of a track into one --sound file")
     count, earlier = len(source.frames), original.sounds if original else ()
 
-    def from_file(number: int, path: Path, length: int, start: Fraction | None = None) -> SoundSource:
-        track = _checked_track(path, length, frames.rate, request.channels, earlier[number : number + 1])
+    def from_file(
+        number: int, path: Path, length: int, start: Fraction | None = None, speed: Fraction = Fraction(1)
+    ) -> SoundSource:
+        """The file must last `length` frames."""
+        track = _checked_track(
+            path, length, frames.rate / speed, request.channels, earlier[number : number + 1]
+        )
         from mesh.media.pcm import pcm_samples
 
         samples = round(count / frames.rate * SAMPLE_RATE)
-        return SoundSource(track, partial(pcm_samples, path, track.channels, SAMPLE_RATE, samples, start))
+        return SoundSource(
+            track, partial(pcm_samples, path, track.channels, SAMPLE_RATE, samples, start, speed)
+        )
 
     if request.sounds:
         sounds = [from_file(number, path, count) for number, path in enumerate(request.sounds)]
     elif movie is not None and movie.has_sound:
-        start = movie.start + (source.frames[0] - 1) / frames.rate
-        sounds = [from_file(0, source.files[0].local, movie.frames, start)]
+        speed = frames.rate / movie.rate
+        if abs(speed - 1) > _MAX_SPEED_CHANGE:
+            raise BadPackageRequest(
+                reason=f"the movie's sound would change its pitch at {float(frames.rate):.5g} fps. "
+                "Add --sound with a file that was conformed to that rate"
+            )
+        start = movie.start + (source.frames[0] - 1) / movie.rate
+        sounds = [from_file(0, source.files[0].local, movie.frames, start, speed)]
     elif original is not None:
         if request.channels is not None and any(one.channels != request.channels for one in earlier):
             raise BadPackageRequest(reason="--channels cannot change the sound of the original. Add --sound")

@@ -28,7 +28,7 @@ def code_values(shown: NDArray[Any], frames: FrameFormat) -> list[Plane]:
     if frames.color is ColorModel.YCBCR:
         return _ycbcr(rgb, frames.bits)
     # The top bits restore a 10-bit or 12-bit source exactly, whether it was widened by shifting or by scaling.
-    return [plane >> (16 - frames.bits) for plane in rgb]
+    return [plane >> np.uint16(16 - frames.bits) for plane in rgb]
 
 
 def _fitted(plane: Plane, frames: FrameFormat) -> Plane:

@@ -45,7 +45,7 @@ class Original:
         found, first = self._package.sound_format(self.playlist, track), self.sound(track, 0)
         if found is None or (found.bits, found.sample_rate) != (8 * SAMPLE_BYTES, SAMPLE_RATE):
             raise self._unusable("has sound that is not 24-bit PCM at 48 kHz")
-        if first and first.descriptor in self.playlist.descriptors:
+        if first and first.descriptor and first.descriptor in self.playlist.descriptors:
             language = self.playlist.descriptors[first.descriptor].findtext(".//{*}RFC5646SpokenLanguage")
         else:
             language = self._root.findtext(".//{*}MainSound/{*}Language")
@@ -75,11 +75,11 @@ class Original:
     def pictures(self, start: int, count: int) -> list[Resource]:
         """Return the parts of track files that play these frames, as far as the original has them."""
         parts, position = [], 0
-        for resource in (one for one in self.playlist.pictures if one.duration for _ in range(one.repeat)):
-            first, stop = max(start - position, 0), min(start + count - position, resource.duration)
+        for played in (one for one in self.playlist.pictures if one.duration for _ in range(one.repeat)):
+            first, stop = max(start - position, 0), min(start + count - position, played.duration)
             if first < stop:
-                parts.append(replace(resource, entry=resource.entry + first, duration=stop - first, repeat=1))
-            position += resource.duration
+                parts.append(replace(played, entry=played.entry + first, duration=stop - first, repeat=1))
+            position += played.duration
         return parts
 
     def samples(self, track: int, start: int = 0, stop: int | None = None) -> Iterator[bytes]:

@@ -58,14 +58,14 @@ def dcp_playlist(
     )
 
 
-def _dcp_track(resource: Resource) -> tuple[Element, ...]:
+def _dcp_track(part: Resource) -> tuple[Element, ...]:
     return (
-        _dcp("Id", resource.file),
-        _dcp("EditRate", resource.rate),
-        _dcp("IntrinsicDuration", resource.intrinsic),
-        _dcp("EntryPoint", resource.entry),
-        _dcp("Duration", resource.duration),
-        _dcp("Hash", resource.hash),
+        _dcp("Id", part.file),
+        _dcp("EditRate", part.rate),
+        _dcp("IntrinsicDuration", part.intrinsic),
+        _dcp("EntryPoint", part.entry),
+        _dcp("Duration", part.duration),
+        _dcp("Hash", part.hash),
     )
 
 
@@ -140,17 +140,17 @@ def _sequence(name: str, track: UUID, resources: Sequence[Resource]) -> Element:
     )
 
 
-def _imf_track(resource: Resource) -> Element:
+def _imf_track(part: Resource) -> Element:
     return _imf(
         "Resource",
         _imf("Id", uuid4()),
-        _imf("EditRate", resource.rate),
-        _imf("IntrinsicDuration", resource.intrinsic),
-        _imf("EntryPoint", resource.entry),
-        _imf("SourceDuration", resource.duration),
-        _imf("SourceEncoding", resource.descriptor),
-        _imf("TrackFileId", resource.file),
-        _imf("Hash", resource.hash),
+        _imf("EditRate", part.rate),
+        _imf("IntrinsicDuration", part.intrinsic),
+        _imf("EntryPoint", part.entry),
+        _imf("SourceDuration", part.duration),
+        _imf("SourceEncoding", part.descriptor),
+        _imf("TrackFileId", part.file),
+        _imf("Hash", part.hash),
         hash_algorithm(_imf),
         attributes={f"{{{namespaces.SCHEMA_INSTANCE}}}type": "TrackFileResourceType"},
     )
