@@ -29,6 +29,7 @@ def _parts():
         panel,
         session,
         settings,
+        web_page,
         window,
     )
 
@@ -42,6 +43,7 @@ def _parts():
         autostart_switch,
         busy_switch,
         missing_files,
+        web_page,
         panel,
     )
 

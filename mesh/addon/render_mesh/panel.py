@@ -60,6 +60,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         column = layout.column()
         column.prop(context.scene.render_mesh, "wait")
         column.operator("render_mesh.show", icon="IMAGE_DATA")
+        column.operator("render_mesh.web", icon="URL")
         busy_switch.draw(layout)
         if mesh.word:
             _write(context, layout, mesh.word, icon="INFO")
