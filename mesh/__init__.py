@@ -1,3 +1,19 @@
-"""The render mesh: peers that find each other, share frames and lose no work."""
+"""The render mesh: peers that find each other, share frames and lose no work.
+
+`from mesh import Client` gives scripts the client of this machine's node: see docs/scripting.md.
+"""
 
 __version__ = "0.2.0"
+__all__ = ["Client"]
+
+TYPE_CHECKING = False  # importing `typing` would slow down every process
+if TYPE_CHECKING:
+    from mesh.control.client import Client
+else:
+
+    def __getattr__(name: str) -> object:
+        if name != "Client":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from mesh.control.client import Client
+
+        return Client

@@ -150,7 +150,12 @@ def test_imports_within_a_package_point_only_downward(package: str) -> None:
 
 
 def test_the_root_package_imports_no_room() -> None:
-    assert not list(imports(ROOT / "mesh" / "__init__.py"))
+    assert {name for _, name in imports(ROOT / "mesh" / "__init__.py")} == {"mesh.control.client.Client"}
+    program = "import sys; before = set(sys.modules); import mesh; print(*set(sys.modules) - before)"
+    done = subprocess.run(
+        [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=True
+    )
+    assert done.stdout.split() == ["mesh"], "`Client` is imported only when it is used"
 
 
 @pytest.mark.parametrize("library", CONFINED)

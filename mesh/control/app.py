@@ -29,6 +29,7 @@ from mesh.control.errors import BadRequest, TooLarge
 from mesh.control.feed.messages import FEED_PATH
 from mesh.control.handlers import Call
 from mesh.control.openapi import document
+from mesh.control.plain_options import with_packed_options
 from mesh.control.route import BYTES, Content, Query, Route
 from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, PATH_PATTERNS, ROUTES
 from mesh.control.service import MeshService
@@ -158,7 +159,7 @@ async def _body_of(request: Request, route: Route) -> Any:
         body = json.loads(data)
         if route.legacy_body and isinstance(body, dict) and "settings" in body and "options" not in body:
             return from_json(route.legacy_body, body).current()
-        return from_json(route.body, body)
+        return from_json(route.body, with_packed_options(body) if route.plain_options else body)
     except BadValue as error:
         raise BadRequest(reason=str(error)) from error
     except (ValueError, RecursionError) as error:

@@ -57,8 +57,9 @@ class BaseClient:
         self._paths = paths
 
     @classmethod
-    def connect(cls, paths: Paths) -> Self:
-        """Raises NoNode where none answers, SomebodyElses where it is not this user's."""
+    def connect(cls, paths: Paths | None = None) -> Self:
+        """Connect to this machine's node. Raises NoNode if none answers, and SomebodyElses if it is another user's."""
+        paths = paths or Paths.locate()
         client = cls(paths)
         try:
             client._connection.connect()

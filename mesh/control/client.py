@@ -59,6 +59,7 @@ from mesh.control.machines.client import MachineClient
 from mesh.control.missing.client import MissingFilesClient
 from mesh.control.monitoring.client import MonitoringClient
 from mesh.control.previews.client import PreviewClient
+from mesh.control.scripting import ScriptingClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
 from mesh.control.web.client import WebClient
@@ -79,6 +80,7 @@ class Client(
     JobsClient,
     UploadClient,
     WebClient,
+    ScriptingClient,
     BaseClient,
 ):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""

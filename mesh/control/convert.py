@@ -88,6 +88,8 @@ def _plan(kind: Hashable) -> _Read:
         return _row_of(tuple(_plan(argument) for argument in arguments))
     if origin is Sequence:
         return _run_of(_plan(arguments[0]))
+    if origin is dict:
+        return _object
     if is_dataclass(plain):
         return _record_of(plain)
     if issubclass(plain, Enum):
@@ -183,6 +185,13 @@ def _member_of(kind: type[Enum]) -> _Read:
     return member
 
 
+def _object(value: Json, where: str) -> dict[str, Json]:
+    """For `dict[str, Json]`, whose values the receiver checks."""
+    if not isinstance(value, dict):
+        raise BadValue(f"{where} must be an object")
+    return value
+
+
 def _hex(value: Json, where: str) -> bytes:
     try:
         return bytes.fromhex(value)
@@ -219,6 +228,8 @@ def schema(kind: Any, components: dict[str, Json]) -> Json:
         return {"type": "array", "prefixItems": row, "minItems": len(row), "maxItems": len(row)}
     if origin is Sequence:
         return {"type": "array", "items": schema(arguments[0], components)}
+    if origin is dict:
+        return {"type": "object"}
     if is_dataclass(kind):
         return _record_schema(kind, components)
     if issubclass(kind, Enum):

@@ -41,6 +41,7 @@ from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs
 from mesh.control.plain_pixels import plain
 from mesh.control.previews.service import NodePreviews
+from mesh.control.projects.service import ProjectUploads
 from mesh.control.steering import Steering
 from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
@@ -109,6 +110,7 @@ class NodeService:
         )
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
         self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
+        self.projects: ProjectUploads = ProjectUploads(node, self)
         self.web: WebService = WebService(WebHost.of(node), self)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 

@@ -9,7 +9,7 @@ import mesh
 from mesh.control.bodies import ErrorAnswer
 from mesh.control.convert import Json, schema
 from mesh.control.feed.messages import FEED_ABOUT, FEED_PATH, feed_schema
-from mesh.control.route import BYTES, Query, Route
+from mesh.control.route import BYTES, Query, Route, Web
 from mesh.control.routes import (
     EVENTS_ABOUT,
     EVENTS_ANSWER,
@@ -22,7 +22,9 @@ _DESCRIPTION = (
     "A running node serves this API on the Unix socket `control/socket` in its data folder. Only the node's user can open "
     "the socket, and it needs no token. The API is also served on 127.0.0.1 if `port` is set under `[control]` in mesh.toml, "
     "or if the data folder was migrated from release b57ee70. The data folder then has the address in `control.address` and "
-    "the bearer token in `control.token` and `control/token`. Every request to that port must carry the token."
+    "the bearer token in `control.token` and `control/token`. Every request to that port must carry the token. "
+    "The ports of the web page serve the API too, and take the token of a login link. `x-web-role` is the lowest role that may "
+    "call an operation there."
 )
 
 
@@ -66,6 +68,7 @@ def _operation(route: Route, components: dict[str, Json]) -> Json:
     operation: dict[str, Json] = {
         "summary": route.about,
         "operationId": route.operation,
+        "x-web-role": (route.web or Web.NEVER).value,
         "parameters": [_path(name) for name in re.findall(r"\{(\w+)\}", route.path)]
         + [_query(query) for query in route.query],
         "responses": {
@@ -79,6 +82,9 @@ def _operation(route: Route, components: dict[str, Json]) -> Json:
     if route.body is not None:
         body = route.body if route.legacy_body is None else route.body | route.legacy_body
         operation["requestBody"] = {"required": True, "content": _content(body, components)}
+    if route.plain_options:
+        properties = components[route.body.__name__]["properties"]
+        properties["options"] = {"anyOf": [properties["options"], {"type": "object"}]}
     return operation
 
 

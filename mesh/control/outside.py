@@ -39,8 +39,7 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
         return
     scene = Path(os.path.abspath(files[0].local))
     project = project or project_of(scene)
-    places = [_real(project), *map(_real, (*locations.SHARED_FOLDERS, *libraries))]
-    is_inside = _inside(places)
+    is_inside = inside_test((project, *locations.SHARED_FOLDERS, *libraries))
     outside = {file: _real(file.local) for file in files[1:] if not is_inside(file.local)}
     if outside:
         raise (NoProject if project == scene else FilesOutside)(
@@ -53,8 +52,9 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
         )
 
 
-def _inside(places: Sequence[Path]) -> Callable[[str | Path], bool]:
-    """Return a test for whether one of `places` holds a file. It resolves each folder once, because that is slow."""
+def inside_test(folders: Iterable[str | Path]) -> Callable[[str | Path], bool]:
+    """Return a test for whether one of `folders` holds a file. It resolves each folder once, because that is slow."""
+    places = list(map(_real, folders))
 
     @cache
     def holds(path: str) -> bool:
@@ -72,7 +72,7 @@ def _inside(places: Sequence[Path]) -> Callable[[str | Path], bool]:
 
 def files_outside(files: Iterable[str], project: Path, libraries: Iterable[str]) -> list[str]:
     """Return those of `files` that are uploaded only with the user's permission."""
-    is_inside = _inside([_real(project), *map(_real, (*locations.SHARED_FOLDERS, *libraries))])
+    is_inside = inside_test((project, *locations.SHARED_FOLDERS, *libraries))
     return [file for file in files if not is_inside(file)]
 
 

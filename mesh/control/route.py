@@ -65,6 +65,8 @@ class Route:
     """If set, the handler returns text or `Content` of this type instead of a dataclass."""
     max_body: int = 0
     """The size limit of its JSON body, if that is not the usual one."""
+    plain_options: bool = False
+    """The body's `options` may be a JSON object instead of packed bytes."""
     web: Web | None = None
     """Every route must set this. A route that does not is refused on the web, and fails a test."""
     web_check: WebCheck | None = None

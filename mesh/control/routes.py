@@ -43,6 +43,7 @@ from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
 from mesh.control.monitoring.routes import MONITORING_ROUTES
 from mesh.control.previews.routes import PREVIEW_ROUTES
+from mesh.control.projects.routes import PROJECT_ROUTES
 from mesh.control.route import BYTES, Query, Route, Web
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES
@@ -133,11 +134,12 @@ ROUTES: tuple[Route, ...] = (
         "submit",
         "POST",
         "/v1/jobs",
-        "Submit a job whose files you have uploaded with `POST /v1/blobs`.",
+        "Submit a job whose files you have uploaded with `POST /v1/blobs`. `options` is an object, or packed options in hex.",
         handlers.submit,
         SubmitReceipt,
         body=SubmitRequest,
         legacy_body=SettingsSubmitRequest,
+        plain_options=True,
         web=Web.ARTIST,
         web_check=check_submission,
     ),
@@ -150,6 +152,7 @@ ROUTES: tuple[Route, ...] = (
         SubmitReceipt,
         body=PendingRequest,
         legacy_body=SettingsPendingRequest,
+        plain_options=True,
         web=Web.ARTIST,
         web_check=check_pending_submission,
     ),
@@ -277,6 +280,7 @@ ROUTES: tuple[Route, ...] = (
         web_check=needs(WebPermission.FILES),
     ),
     *UPLOAD_ROUTES,
+    *PROJECT_ROUTES,
     Route(
         "get_blob",
         "GET",

@@ -46,6 +46,7 @@ from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import EventStatus, MeshStatus
 
 if TYPE_CHECKING:
+    from mesh.control.projects.service import ProjectUploads
     from mesh.control.web.service import WebService
 
 
@@ -220,6 +221,9 @@ class MeshService(Protocol):
 
     @property
     def uploads(self) -> UploadService: ...
+
+    @property
+    def projects(self) -> ProjectUploads: ...
 
     @property
     def web(self) -> WebService: ...

@@ -27,6 +27,7 @@ from mesh.control.legacy.wishes import (
 from mesh.control.missing.bodies import Source
 from mesh.control.missing.extra import find_extra, with_extra
 from mesh.control.outside import check_outside
+from mesh.control.restrictions import confine_plan
 from mesh.control.terms import JobTerms
 from mesh.control.uploads.sending import Progress, StoredScene, store_scene
 from mesh.engines import contract
@@ -80,6 +81,8 @@ class JobWish:
     """Folders whose files any scene may upload without `allow_outside`."""
     extra: tuple[str, ...] = ()
     """Further files, folders and patterns to upload, as `--with` takes them."""
+    confined_to: Path | None = None
+    """If set, every file must be in this folder or in `libraries`, whatever `allow_outside` says."""
     look: Look = field(default_factory=Look, kw_only=True)
     """How previews show results that are pixels, unless the job has a destination with a look of its own."""
 
@@ -186,12 +189,15 @@ def prepare(job: JobWish) -> Prepared:
         wish = replace(wish, extra=(*wish.extra, *find_extra(job.extra, wish)))
     with mistakes:
         plan = with_extra(job.engine.plan(wish), wish.extra)
+        if job.confined_to is not None:
+            plan = confine_plan(job.engine, wish, plan, job.confined_to, job.libraries)
+            job = replace(job, allow_outside=False)
         for problem in plan.problems:
             mistakes.add(problem)
         found = gather(scene, names_of(plan))
         files = found.files
         check_limits(len(files), found.size)
-        if not job.allow_outside:
+        if not job.allow_outside and job.confined_to is None:
             extras = set(found.extras)
             by_scene = [file for file in files if file.tree_path not in extras or file is files[0]]
             check_outside(by_scene, plan.project, job.libraries)

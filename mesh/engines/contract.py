@@ -89,6 +89,8 @@ class Wish(Generic[Options]):
     """The absolute paths of the files that `--with` names. Those that the plan omits are added beside the scene."""
     name_after_scene: bool = False
     """If the options choose one of a file's scenes, include that scene in `Plan.name`."""
+    builds: tuple[Build, ...] | None = None
+    """This machine's builds, if the scene is planned in a sandbox, where they cannot be detected."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -46,6 +46,17 @@ class TooManyRequests(WebRefusal):
     status = 429
 
 
+class UploadTooLarge(WebRefusal):
+    """This node accepts uploads of up to {megabytes:,g} MB. Use `mesh submit`, or ask the node's owner to raise
+    `max_upload` under [web] in mesh.toml."""
+
+    kind = "UploadTooLarge"
+    status = 413
+
+    def __init__(self, limit: int) -> None:
+        super().__init__(megabytes=limit / 1e6)
+
+
 class NotShared(MeshError):
     """This node does not serve its web page to other machines. Add `listen = "*:7443"` under [web] in {file}, and restart
     the node."""

@@ -8,7 +8,7 @@ import trio
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import Message, Receive, Scope, Send
 
-from mesh.control.errors import TooLarge
+from mesh.control.web.errors import UploadTooLarge
 
 CONNECTION = "mesh.connection"
 """The key, in an ASGI scope's state, of the cancel scope that closes the connection."""
@@ -60,11 +60,11 @@ class HttpExchange:
         self.cookie: Callable[[], str | None] = lambda: None
 
     async def receive(self) -> Message:
-        """Raises TooLarge."""
+        """Raises UploadTooLarge."""
         if not self._is_reading:
             return await self._receive()
         if max(self._announced, self._received) > self._max_body:
-            raise TooLarge(limit=self._max_body)
+            raise UploadTooLarge(self._max_body)
         with trio.move_on_after(STALLED_SECONDS):
             return await self._read()
         return {"type": "http.disconnect"}

@@ -104,7 +104,7 @@ class WebService:
         certificate = site.own_certificate()
         link, token = self.logins.create(request, role, self._shared_link_of(visitor))
         url = f"{site.url}#login={token}"
-        qr = _qr_rows(url) if request.shared else ()
+        qr = qr_rows(url) if request.shared else ()
         return NewWebLink(link.describe(), url, token, qr, certificate.fingerprint if certificate else "")
 
     def links(self, visitor: Visitor | None) -> tuple[WebLink, ...]:
@@ -170,7 +170,7 @@ class WebService:
                 del self._streams[scope]
 
 
-def _qr_rows(text: str) -> tuple[str, ...]:
+def qr_rows(text: str) -> tuple[str, ...]:
     import segno
 
     return tuple("".join(map(str, row)) for row in segno.make_qr(text).matrix_iter())

@@ -115,7 +115,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
 def _build_for(scene: Path, wish: Wish[Options]) -> Build:
     """The Blender of this machine that looks through it: if possible of the version that is to render it, so that its frames can
     be cut. Raises NoBlenderHere, OlderBlenderHere."""
-    builds, version = find(wish.settings), saved_by(scene)
+    builds, version = find(wish.settings) if wish.builds is None else wish.builds, saved_by(scene)
     hint = how_to_get(Options(saved_by=version), "on this machine")
     if not builds:
         raise NoBlenderHere(file=scene.name, hint=hint)

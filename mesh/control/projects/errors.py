@@ -1,0 +1,39 @@
+"""Errors about uploaded projects."""
+
+from __future__ import annotations
+
+from mesh.errors import ExitCode, MeshError
+
+
+class BadArchive(MeshError):
+    """The zip cannot be unpacked: {reason}."""
+
+    kind = "BadArchive"
+    exit_code = ExitCode.USAGE
+
+
+class BadProject(MeshError):
+    """{name} cannot be submitted: {reason}."""
+
+    kind = "BadProject"
+    exit_code = ExitCode.USAGE
+
+
+class NotInUpload(MeshError):
+    """{file} refers to {count} outside the upload: {names}. Pack everything into the scene (in Blender: File > External
+    Data > Pack Resources), or upload a zip of the whole project with relative paths."""
+
+    kind = "NotInUpload"
+
+
+class UnknownProject(MeshError):
+    """The node no longer has this upload. It is deleted once it is submitted, after an hour, and when the node restarts.
+    Upload the file again."""
+
+    kind = "UnknownProject"
+
+
+class NoRoomForUpload(MeshError):
+    """The node cannot take this upload now: {reason}."""
+
+    kind = "NoRoomForUpload"

@@ -1,0 +1,115 @@
+"""The client's methods that submit a scene, wait for it and collect its frames, as the commands do.
+
+They import what they need when they are called, so that a client that only asks questions starts quickly.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, cast
+
+from mesh.control.base_client import BaseClient
+from mesh.control.terms import JobTerms
+from mesh.errors import ExitCode, MeshError
+from mesh.model.frames import parse_frames
+from mesh.model.status import ENDED, JobState, JobStatus
+
+if TYPE_CHECKING:
+    from mesh.control.client import Client
+
+logger = logging.getLogger(__name__)
+
+_POLL_SECONDS = 0.25
+
+
+class JobIncomplete(MeshError):
+    """{name} is {state}, with {done} of its {total} frames rendered. Those were written. `mesh show {job}` has the details."""
+
+    kind = "JobIncomplete"
+    exit_code = ExitCode.FRAMES_FAILED
+
+
+class ScriptingClient(BaseClient):
+    def submit_scene(
+        self,
+        scene: str | Path,
+        *,
+        frames: str | None = None,
+        resolution: tuple[int, int] | None = None,
+        name: str = "",
+        engine: str = "",
+        options: Mapping[str, object] | None = None,
+        terms: JobTerms | None = None,
+        allow_missing: bool = False,
+        allow_outside: bool = False,
+    ) -> str:
+        """Check and upload a scene as `mesh submit --detach` does, and return the job's ID. Notes are logged as warnings.
+
+        `options` are the engine's, such as `{"samples": 16}`. Raises the errors of that command.
+        """
+        from mesh.config.load import load_config
+        from mesh.control import submission
+        from mesh.control.plain_options import check_resolution, options_from
+        from mesh.engines import registry
+        from mesh.engines.contract import Wish
+
+        check_resolution(resolution)
+        config = load_config(self._paths.config_file)
+        renderer = registry.engine(engine) if engine else submission.engine_of(Path(scene))
+        wish = Wish(
+            Path(scene),
+            options_from(renderer, options or {}),
+            None if frames is None else parse_frames(str(frames)),
+            resolution,
+            Path.cwd(),
+            allow_missing,
+            config.engines.get(renderer.name, {}),
+        )
+        job = submission.JobWish(renderer, wish, name, terms or JobTerms(), allow_outside, config.libraries)
+        prepared = submission.prepare(job)
+        for note in prepared.warnings:
+            logger.warning("%s: %s", prepared.name, note)
+        return submission.submit(cast("Client", self), prepared, warn=logger.warning).job.hex()
+
+    def wait(self, job: str, timeout: float | None = None) -> JobStatus:
+        """Return the job once it is done, has failed or is cancelled. Raises TimeoutError after `timeout` seconds."""
+        began = time.monotonic()
+        while (status := cast("Client", self).job(job).status).state not in ENDED:
+            if timeout is not None and time.monotonic() - began >= timeout:
+                raise TimeoutError(f"{status.name} is still {status.state} after {timeout:g} s")
+            time.sleep(_POLL_SECONDS)
+        return status
+
+    def collect(self, job: str, output: str | Path, *, overwrite: bool = False) -> list[Path]:
+        """Write the job's frames as they finish, as `mesh collect -o OUTPUT` does, and return the files in frame order.
+
+        Raises OutputExists unless `overwrite` is set, and JobIncomplete if the job fails or is cancelled.
+        """
+        from mesh.control.collection import Collector, FrameWritten
+        from mesh.control.outputs import frames_to_write, parse_output, work_folder
+        from mesh.engines.protocol import Existing
+        from mesh.engines.writer_client import WriterClient
+
+        client = cast("Client", self)
+        while (page := client.results(job, 0)).picture is None and page.status.state not in ENDED:
+            time.sleep(_POLL_SECONDS)  # it waits for its files
+        status, existing = page.status, Existing.OVERWRITE if overwrite else Existing.REFUSE
+        files = page.picture.files if page.picture else ()
+        pattern = parse_output(str(output), status.name, (), status.frames_total, files)
+        frames = frames_to_write(pattern, parse_frames(status.frames), existing)
+        with work_folder(pattern) as work, WriterClient() as writer:
+            updates = Collector(client, writer, status.job, frames, pattern, work, existing=existing).run()
+            written = {one.frame: one.files for one in updates if isinstance(one, FrameWritten)}
+        status = client.job(status.job).status
+        if status.state is not JobState.DONE:
+            raise JobIncomplete(
+                name=status.name,
+                state=status.state,
+                done=status.frames_done,
+                total=status.frames_total,
+                job=status.short,
+            )
+        return [Path(path) for frame in sorted(written) for path, _ in written[frame]]
