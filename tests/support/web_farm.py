@@ -68,12 +68,11 @@ class WebFarm:
 
 @contextmanager
 def web_farm(folder: Path) -> Iterator[WebFarm]:
-    (folder / "render2").mkdir()
-    (folder / "render2" / "mesh.toml").write_text('[web]\nallow = ["files", "folders"]\n')
     options = {name: ("--threads", "1", "--site", site) for name, site in SITES.items()}
     for name in SITES:
         (folder / name).mkdir()
-        (folder / name / "mesh.toml").write_text(_TEMPLATE)
+        allowed = '[web]\nallow = ["files", "folders"]\n' if name == "render2" else ""
+        (folder / name / "mesh.toml").write_text(_TEMPLATE + allowed)
     with running_mesh(folder, tuple(SITES), options) as nodes, nodes["desk"].connect() as client:
         wait_for(client, lambda mesh: not any(node.exploring for node in mesh.nodes))
         yield WebFarm(folder, nodes, client)
