@@ -70,6 +70,7 @@ def test_a_folder_becomes_an_imf_package_and_a_supplement(studio):
     ]
     assert (events[-1]["frames"], events[-1]["packaged_frames"]) == (8, 1)
     both = imf_input(desk.folder / "v2", desk.folder / "v1")
+    assert (desk.folder / "errors.txt").read_text().count("leaked") == 0
     assert np.array_equal(decoded(*both), images)
     assert heard(*both) == pcm(sound)
     assert "<ContentTitle>Film<" in both[-1].read_text()
