@@ -25,7 +25,8 @@ def prepare() -> Path:
     """Return a folder of wheels for `PIP_FIND_LINKS`. This needs the network only if the requirements have changed."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
     constraints = ROOT / "constraints.txt"
-    ours = (*project["project"]["dependencies"], *project["project"]["optional-dependencies"]["denoise"])
+    extras = project["project"]["optional-dependencies"]
+    ours = (*project["project"]["dependencies"], *extras["denoise"], *extras["movie"], *extras["schemas"])
     tools = (*project["build-system"]["requires"], *_PIPX)
     key = hashlib.sha256(repr((ours, tools, _BLENDER, constraints.read_bytes())).encode()).hexdigest()
 

@@ -164,6 +164,14 @@ def present_blocks(
     return found
 
 
+def read_plain_blob(source: BlockSource, root: Digest, start: int) -> Iterator[bytes]:
+    """Like `read_blob`, from an offset on. A Blender file cannot be read like this, because it is stored rearranged."""
+    recipe = open_recipe(source, Part(root))
+    if recipe.kind is BlobKind.BLEND:
+        raise BadRecipe(digest=root.hex()[:16], reason="it is a Blender file")
+    yield from _read_from(source, root, recipe, start)
+
+
 def read_blob(
     source: BlockSource, root: Digest, found: Callable[[FileRun], None] = lambda _run: None
 ) -> Iterator[bytes]:

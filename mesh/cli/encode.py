@@ -27,8 +27,8 @@ from mesh.model.look import Look
 from mesh.packages.reading.assets import is_package
 
 _NO_VIEW = (
-    "Note: this job's view transform is not known here, so its EXR frames are shown as plain sRGB. "
-    "To use the scene's own view transform, submit it with --movie."
+    "Note: this job has no known view transform, so its EXR frames are shown as plain sRGB. "
+    "You can choose a view with --view and --exposure."
 )
 
 
@@ -101,15 +101,11 @@ def encode(
         )
     elif Path(source).is_dir():
         images = folder_frames(Path(source), frames)
-        if images.picture.files == ("*.exr",):
-            wish = replace(wish, view=ViewTransform(look.view, look.exposure))
-            look = replace(look, view=Look().view, exposure=0.0, metering=Look().metering)
-        check_look(look, images.picture.files)
-        check_movie(images, wish)
+        check_movie(images, _with_view(images, wish))
     with any_node(Paths.locate()) as (client, _temporary):
         found = images or job_frames(client, source, frames)
-        check_look(look, found.picture.files)
-        if found.job and found.picture.files[:1] == ("*.exr",) and found.view == ViewTransform():
+        wish = _with_view(found, wish)
+        if found.job and wish.view == ViewTransform():
             click.echo(_NO_VIEW, err=True)
         with storing_progress() as progress:
             jobs = submit_movie(client, found, wish, progress)
@@ -118,6 +114,16 @@ def encode(
             return
         code = wait_for_movie(client, jobs, found.job.hex() if found.job else None, as_json=as_json)
     sys.exit(code)
+
+
+def _with_view(source: FrameSource, wish: MovieWish) -> MovieWish:
+    """Apply --view and --exposure to EXR files that have no view transform. Raises UsageError for other files."""
+    look, files = wish.look, source.picture.files
+    if files[:1] != ("*.exr",) or source.view != ViewTransform():
+        check_look(look, files)
+        return wish
+    check_look(replace(look, view=Look().view, exposure=0.0, metering=Look().metering), files)
+    return replace(wish, view=ViewTransform(look.view, look.exposure))
 
 
 def _from_package(

@@ -11,7 +11,7 @@ import click
 
 from mesh.cli.printed import steering_command
 from mesh.control.client import Client
-from mesh.control.movies.submitting import MovieJobs
+from mesh.control.movies.bodies import MovieJobs
 from mesh.control.movies.wish import MovieWish
 from mesh.errors import ExitCode
 from mesh.media.settings import PRESETS, parse_rate

@@ -58,6 +58,7 @@ from mesh.control.jobs.client import JobsClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.missing.client import MissingFilesClient
 from mesh.control.monitoring.client import MonitoringClient
+from mesh.control.movies.client import MovieClient
 from mesh.control.previews.client import PreviewClient
 from mesh.control.scripting import ScriptingClient
 from mesh.control.terms import JobChange
@@ -75,6 +76,7 @@ class Client(
     MissingFilesClient,
     MonitoringClient,
     PreviewClient,
+    MovieClient,
     DeliveryClient,
     MachineClient,
     JobsClient,

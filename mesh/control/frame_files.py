@@ -53,6 +53,12 @@ async def files_in(
                 yield await source.some(file.start + file.size - source.at)
 
 
+async def first_file(payload: AsyncGenerator[bytes, None], size: int) -> Packed:
+    """Return where a payload's first file is. Raises BadFiles, UnknownFile and the payload's errors."""
+    async with aclosing(payload):
+        return _chosen(await _table(_Source(payload), size), "")
+
+
 async def _table(source: _Source, size: int) -> tuple[Packed, ...]:
     table = parse_table(size)
     wanted = next(table)

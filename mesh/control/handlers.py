@@ -7,8 +7,8 @@ requests are for which.
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncIterator
-from dataclasses import dataclass
+from collections.abc import AsyncIterator, Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
 import mesh
@@ -54,6 +54,7 @@ class Call:
     """The route's body type, or the chunks of a streamed one."""
     visitor: Visitor | None = None
     """The sender, if the request came through a port of the web page."""
+    headers: Mapping[str, str] = field(default_factory=dict)
 
 
 async def program(_call: Call) -> ProgramInfo:

@@ -36,6 +36,7 @@ from mesh.control.jobs.operations import NodeJobOperations
 from mesh.control.machines.service import MachineService
 from mesh.control.missing.supplier import Supplier
 from mesh.control.monitoring.service import NodeMonitoring
+from mesh.control.movies.service import NodeMovies
 from mesh.control.opening import Opening
 from mesh.control.payloads import Payloads
 from mesh.control.pending import Host, NotBegun, NothingToFollow, PendingJobs
@@ -108,6 +109,7 @@ class NodeService:
                 node.config,
             ),
         )
+        self.movies: NodeMovies = NodeMovies(node, self, self._understood)
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
         self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
         self.projects: ProjectUploads = ProjectUploads(node, self)

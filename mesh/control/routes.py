@@ -42,6 +42,7 @@ from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitR
 from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
 from mesh.control.monitoring.routes import MONITORING_ROUTES
+from mesh.control.movies.routes import MOVIE_ROUTES
 from mesh.control.previews.routes import PREVIEW_ROUTES
 from mesh.control.projects.routes import PROJECT_ROUTES
 from mesh.control.route import BYTES, Query, Route, Web
@@ -237,6 +238,7 @@ ROUTES: tuple[Route, ...] = (
         web=Web.ARTIST,
     ),
     *JOB_ROUTES,
+    *MOVIE_ROUTES,
     *DELIVERY_ROUTES,
     *MISSING_FILE_ROUTES,
     Route(

@@ -37,6 +37,7 @@ from mesh.control.jobs.bodies import (
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
 from mesh.control.monitoring.interface import Monitoring
+from mesh.control.movies.interface import Movies
 from mesh.control.previews.interface import Previews
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
@@ -116,6 +117,9 @@ class JobOperations(Protocol):
 class MeshService(Protocol):
     @property
     def previews(self) -> Previews: ...
+
+    @property
+    def movies(self) -> Movies: ...
 
     def status(self) -> MeshStatus: ...
 

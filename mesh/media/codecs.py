@@ -122,3 +122,10 @@ AUDIO_CODECS: Mapping[Container, tuple[AudioCodec, ...]] = {
 """The audio codecs that each container holds. The first is its default."""
 
 EXTENSIONS: Mapping[Container, str] = {_MP4: ".mp4", _MOV: ".mov", _MKV: ".mkv", _WEBM: ".webm", _AVI: ".avi"}
+MEDIA_TYPES: Mapping[Container, str] = {
+    _MP4: "video/mp4",
+    _MOV: "video/quicktime",
+    _MKV: "video/webm",  # browsers read Matroska with their WebM demuxer
+    _WEBM: "video/webm",
+    _AVI: "video/x-msvideo",
+}

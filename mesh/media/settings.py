@@ -60,6 +60,14 @@ class MovieSettings:
     def rate(self) -> Fraction:
         return Fraction(self.rate_numerator, self.rate_denominator)
 
+    @property
+    def plays_in_browsers(self) -> bool:
+        """Browsers do not decode H.264 that is lossless or has 10 bits."""
+        is_plain_h264 = self.codec is VideoCodec.H264 and not self.deep and bool(self.crf or self.video_kbps)
+        return self.container != Container.AVI and (
+            is_plain_h264 or self.codec in (VideoCodec.VP9, VideoCodec.AV1)
+        )
+
     def at_rate(self, rate: Fraction) -> MovieSettings:
         return replace(self, rate_numerator=rate.numerator, rate_denominator=rate.denominator)
 
@@ -119,6 +127,11 @@ def settings_for(output: Path, preset: str | None, rate: Fraction) -> MovieSetti
     container = containers[extension]
     audio = settings.audio if settings.audio in AUDIO_CODECS[container] else AUDIO_CODECS[container][0]
     return replace(settings, container=container, audio=audio).at_rate(rate)
+
+
+def usual_extension(preset: str) -> str:
+    """Return the extension of a preset's usual container, or that of a review movie if there is no such preset."""
+    return EXTENSIONS[ENCODERS[_PRESETS.get(preset, _PRESETS["review"]).codec].containers[0]]
 
 
 def parse_rate(text: str) -> Fraction:

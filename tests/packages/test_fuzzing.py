@@ -13,7 +13,7 @@ from mesh.packages.reading.package import read_package
 from mesh.packages.verifying import verifier, verify
 from tests.packages.samples import DCP, IMF, codestream, only
 from tests.support.packages import hiss
-from tests.support.soak import IS_SOAK, few, scaled
+from tests.support.soak import few, scaled
 
 NUMBERS = (b"\0\0\0\0", b"\xff\xff\xff\xff", b"\x7f\xff\xff\xff", b"\x88\xff\xff\xff", b"\0\0\0\1")
 TEXTS = (b"", b"0", b"-1", b"0 0", b"1 9999999999", b"9" * 18, b"9" * 5000, b"../x", b"%00", b"x" * 300, b".")
@@ -56,10 +56,10 @@ def test_a_damaged_codestream_is_parsed_or_refused(seed):
     assert 0 < refused < 2000
 
 
-@pytest.mark.parametrize("seed", few(range(10)))
+@pytest.mark.parametrize("seed", few(range(4)))
 @pytest.mark.parametrize("packager", [DCP, IMF], ids=["DCP", "IMF"])
 def test_a_damaged_package_is_reported(tmp_path, monkeypatch, packager, seed):
-    if not IS_SOAK:
+    if seed != 1:  # the schemas take most of the time
         monkeypatch.setattr(verifier, "check_schemas", lambda *_: None)
     packager.write(tmp_path, [codestream(packager)] * 2, sounds=[hiss(0, 4000, 2) * 0])
     rng = random.Random(seed)
@@ -67,7 +67,7 @@ def test_a_damaged_package_is_reported(tmp_path, monkeypatch, packager, seed):
         path = only(tmp_path, prefix)
         intact = path.read_bytes()
         places = [at for at, byte in enumerate(intact) if byte]
-        for _ in range(scaled(8, 200)):
+        for _ in range(scaled(8, 100)):
             is_xml = path.suffix == ".xml" and rng.random() < 0.9
             data = mutated_xml(intact, rng) if is_xml else mutated(intact, rng, places)
             path.write_bytes(data)

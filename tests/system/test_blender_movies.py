@@ -16,6 +16,7 @@ from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
 from mesh.media.frames import read_frame
 from tests.integration.test_commands import mesh_command
+from tests.support.real_nodes import wait_for
 from tests.system.movies import Decoded, write_click
 from tools.harness.system_blender import blender_mesh
 
@@ -53,6 +54,12 @@ for name, file_format in (("shown.png", "PNG"), ("light.exr", "OPEN_EXR")):
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("film.blend"))
 os._exit(0)
 """
+WITHOUT_PYAV = """
+import sys
+from importlib import metadata
+version, sys.modules["av"] = metadata.version, None
+metadata.version = lambda name: version("not-installed" if name == "av" else name)
+"""
 
 
 @pytest.fixture
@@ -62,15 +69,23 @@ def film(blender, tmp_path):
     return tmp_path / "film.blend"
 
 
+@pytest.fixture(scope="module")
+def ada(blender, tmp_path_factory):
+    with blender_mesh(tmp_path_factory.mktemp("farm"), blender, ("ada",)) as nodes:
+        yield nodes["ada"]
+
+
+def submit(node, film, *flags):
+    return mesh_command(node.home, "submit", str(film), "--scene", "Edit", *map(str, flags))
+
+
 def wish(film, scene=""):
     return Wish(film, Options(scene=scene), None, None, Path.cwd(), False, {})
 
 
 @pytest.mark.needs("ffmpeg", "ffprobe")
-def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(blender, film, tmp_path):
-    with blender_mesh(tmp_path, blender, ("ada",)):
-        flags = ("--scene", "Edit", "--frames", "3-16", "--scene-output")
-        done = mesh_command(tmp_path / "ada", "submit", str(film), *flags)
+def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(film, blender, ada, tmp_path):
+    done = submit(ada, film, "--frames", "3-16", "--scene-output")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "ffmpeg" not in done.stderr
     assert len(list(tmp_path.glob("out/*.png"))) == 14
@@ -86,6 +101,29 @@ def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(blender
     (tmp_path / "click.wav").unlink()
     with pytest.raises(MissingSounds, match=r"click\.wav"):
         scene_movie(str(blender), wish(film, "Edit"), (1, 2), tmp_path)
+
+
+@pytest.mark.needs("ffmpeg", "ffprobe")
+def test_other_movies_of_a_scene_get_its_frame_rate(film, ada, tmp_path):
+    flags = ("--name", "cut", "--frames", "1-2", "-o", tmp_path / "frames")
+    done = submit(ada, film, *flags, "--movie", tmp_path / "first.mp4", "--deliver")
+    assert done.returncode == 0, done.stdout + done.stderr
+    done = mesh_command(ada.home, "encode", "cut", "-o", str(tmp_path / "second.mov"))
+    assert done.returncode == 0, done.stdout + done.stderr
+    with ada.connect() as client:
+        wait_for(client, lambda _status: client.job("first.mp4").status.delivered_ms > 0)
+    for movie in map(Decoded, (tmp_path / "first.mp4", tmp_path / "second.mov")):
+        assert (len(movie.pictures), movie.rate) == (2, RATE)
+        assert np.abs(movie.pictures[:, 24, 32, :3].astype(int) - (204, 51, 51)).max() <= 2
+
+
+def test_without_pyav_a_movie_scene_still_delivers_its_frames(film, ada, tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text(WITHOUT_PYAV)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    done = submit(ada, film, "--frames", "1-2", "--scene-output")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "pipx inject render-mesh av" in done.stderr
+    assert [path.suffix for path in tmp_path.glob("out/[!.]*")] == [".png", ".png"]
 
 
 def test_an_exr_looks_as_blender_shows_it(blender, film, tmp_path):

@@ -7,6 +7,7 @@ The git URL and the wheel both have the committed code, not the working tree.
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 import zipfile
@@ -18,6 +19,7 @@ import pytest
 from PIL import Image
 
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
+from tests.packages.samples import DCP, write_sample
 from tests.support.manual_pages import ROOT, page
 from tests.support.soak import only_in_soak
 from tools import wheelhouse
@@ -192,6 +194,19 @@ def test_a_machine_is_upgraded_as_printed(machines: Machines) -> None:
 
 
 @only_in_soak
+def test_pyav_and_the_schemas_are_added_as_the_messages_say(machines: Machines) -> None:
+    second = machines[1]
+    (second.folder / "plates").mkdir()
+    Image.new("RGB", (64, 48)).save(second.folder / "plates/0001.png")
+    write_sample(second.folder / "dcp", DCP)
+
+    for command in ("mesh encode plates -o plates.mp4 --fps 24", "mesh verify dcp"):
+        (inject,) = re.findall(r"`(pipx inject [^`]+)`", second.types(command).text)
+        second.does(inject)
+        assert "pipx" not in second.does(command)
+    assert (second.folder / "plates.mp4").exists()
+
+
 def test_the_denoiser_is_added_and_the_mesh_uninstalled_as_printed(machines: Machines) -> None:
     second = machines[1]
     (inject,) = INSTALLING.section("Optional denoiser").commands()

@@ -10,8 +10,9 @@ from mesh.cli.movies import read_movie
 from mesh.cli.orders import JobOrder, ReadyOrder
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.control.client import Client
+from mesh.control.movies.bodies import MovieJobs
 from mesh.control.movies.sources import FrameSource, job_frames
-from mesh.control.movies.submitting import MovieJobs, submit_movie
+from mesh.control.movies.submitting import submit_movie
 from mesh.control.movies.wish import BadMovie, MovieWish, NoEncoder, check_movie
 from mesh.model.ids import JobId
 

@@ -21,7 +21,7 @@ from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
 from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
-from mesh.control.movies.submitting import MovieJobs
+from mesh.control.movies.bodies import MovieJobs
 from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import JobId, short
 

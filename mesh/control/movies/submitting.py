@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import tempfile
-from dataclasses import dataclass
 from pathlib import Path
 
 from mesh.control.client import Client
+from mesh.control.movies.bodies import MovieJobs
 from mesh.control.movies.planning import ENTRY, ENTRY_TEXT, SOUND, MoviePlan
 from mesh.control.movies.sources import FrameSource
 from mesh.control.movies.wish import MovieWish
@@ -14,14 +14,7 @@ from mesh.control.submission import find_build
 from mesh.control.uploads.sending import Progress, store_scene
 from mesh.engines.movie_options import ENGINE
 from mesh.engines.registry import engine
-from mesh.model.ids import JobId
 from mesh.scenes.pack import SceneFile as LocalFile
-
-
-@dataclass(frozen=True, slots=True)
-class MovieJobs:
-    segments: JobId
-    movie: JobId
 
 
 def submit_movie(
@@ -32,7 +25,7 @@ def submit_movie(
     build, _ = find_build(engine(ENGINE), plan.options, (), client)
     with tempfile.TemporaryDirectory() as folder:
         entry = written_file(Path(folder), ENTRY, ENTRY_TEXT)
-        tables = wish.extra_files if wish.view else view_files(client, source, Path(folder))
+        tables = view_files(client, source, Path(folder))
         sounds = [LocalFile(SOUND, wish.sound, wish.sound.stat().st_size)] if wish.sound else []
         images = store_scene(client, (entry, *source.files, *tables), lambda _size: None, progress)
         sound = store_scene(client, (entry, *sounds), lambda _size: None, progress)

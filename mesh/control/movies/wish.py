@@ -12,7 +12,6 @@ from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 from mesh.media.settings import MovieSettings, ViewTransform, check_size, settings_for
 from mesh.model.look import Look
-from mesh.scenes.pack import SceneFile as LocalFile
 
 
 class BadMovie(MeshError):
@@ -43,9 +42,7 @@ class MovieWish:
     settings: MovieSettings | None = None
     """Replaces `preset` and `rate`."""
     view: ViewTransform | None = None
-    """Replaces the view transform of the source."""
-    extra_files: tuple[LocalFile, ...] = ()
-    """The files that `view` needs."""
+    """For a source that has no view transform of its own."""
     look: Look = field(default_factory=Look)
     """For frames of the built-in renderer."""
 

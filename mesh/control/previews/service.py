@@ -9,6 +9,7 @@ import trio
 
 from mesh.control.collection import select_frames
 from mesh.control.frame_files import FrameNotRendered
+from mesh.control.movies.service import playable_movie
 from mesh.control.previews.bodies import FrameDetail, FrameLog, FrameSheet
 from mesh.control.previews.downloads import FileStart, FrameFiles, only_bytes, read_chunks, zipped
 from mesh.control.previews.interface import FrameDownload, FramePicture
@@ -82,7 +83,7 @@ class NodePreviews:
             rendering=rendering_frames(sheet.ledger, self._views.activities_of(job), self._name),
             phases=PHASES,
             rate=float(rate or DEFAULT_RATE),
-            movie=False,
+            movie=playable_movie(self._views, job) is not None,
         )
 
     async def detail(self, job: JobId, frame: int) -> FrameDetail:
