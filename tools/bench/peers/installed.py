@@ -45,6 +45,7 @@ NAMESPACES = (
     Peer("nsenter", "apt install util-linux"),
 )
 PEERS: dict[str, tuple[Peer, ...]] = {
+    "delivery": (Peer("ffmpeg", "apt install ffmpeg"), _module("av", install="pip install av")),
     "delta": _optional(RSYNC, RESTIC),
     "fanout": (_module("libtorrent"), *NAMESPACES),
     "gossip": _optional(Peer("serf", "apt install serf")),
