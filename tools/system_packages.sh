@@ -3,7 +3,7 @@
 # Without them those tests say what they miss.
 set -eu
 missing=
-for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq gcc strace chromium \
+for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq gcc strace chromium nginx \
     systemd:systemd-analyze dbus:dbus-daemon polkitd:pkaction; do
     command -v "${package#*:}" >/dev/null 2>&1 || missing="$missing ${package%:*}"
 done

@@ -157,8 +157,8 @@ def test_both_installations_write_the_addon(machines: Machines) -> None:
 
 def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> None:
     first, scripting = machines[0], page("docs/scripting.md")
-    script, by_socket, by_port = scripting.blocks("sh")
-    (setting,), (client,) = scripting.blocks("toml"), scripting.blocks("python")
+    script, by_socket, by_port, _, _ = scripting.blocks("sh")  # test_web_uploads.py runs the others
+    (setting,), (_, client) = scripting.blocks("toml"), scripting.blocks("python")
     home = Path(first.environment["HOME"])
     with (home / ".config/mesh/mesh.toml").open("a") as settings:
         settings.write(setting)

@@ -87,6 +87,7 @@ async def _check_ports(paths: Paths, config: NodeConfig) -> list[CheckResult]:
     for setting, address in (
         ("`port` under [control]", control),
         ("`address` under [metrics]", config.metrics.address),
+        ("`listen` under [web]", config.web.listen),
     ):
         try:
             for listener in await open_listeners(address) if address else ():
