@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import ssl
 import struct
 from contextlib import closing, contextmanager
 from dataclasses import replace
@@ -16,6 +17,8 @@ from mesh.control.route import Web
 from mesh.control.routes import ROUTES
 from mesh.control.submission import JobWish, prepare, submit
 from mesh.control.terms import JobTerms
+from mesh.control.web.bodies import WebLinkRequest
+from mesh.control.web.certificates import GeneratedCertificate
 from mesh.engines import sleep
 from mesh.engines.contract import Wish
 from tests.support.fake_service import free_port
@@ -292,6 +295,18 @@ def test_an_upload_stays_within_its_folder_and_its_limits_and_is_deleted(ada, no
     assert user.request("POST", "/v1/blobs", iter([bytes(500_000)] * 4)).kind == "UploadTooLarge"
     assert not (home / "evil").exists()
     wait_for(ada, lambda _: not any((home / "spool/projects").iterdir()))
+
+
+def test_the_owner_s_certificate_is_used_and_a_missing_one_stops_only_the_page(tmp_path):
+    (tmp_path / "solo").mkdir()
+    settings = f'[web]\nlisten = "{free_port()}"\ncertificate = "{tmp_path}/certificate.pem"\n'
+    (tmp_path / "solo/mesh.toml").write_text(settings)
+    with running_mesh(tmp_path, ("solo",)) as nodes, nodes["solo"].connect() as client:
+        with pytest.raises(RefusedByNode, match=r"certificate\.pem cannot be read"):
+            client.web_link(WebLinkRequest(shared=True))
+        own = GeneratedCertificate(tmp_path, "own", lambda: "127.0.0.1", ())
+        url = client.web_link(WebLinkRequest(shared=True)).url
+        assert WebUser(url, "", ssl.create_default_context(cadata=own.authority)).get("/").status == 200
 
 
 def test_logins_and_revocations_survive_a_restart_and_an_unused_page_opens_no_port(tmp_path):
