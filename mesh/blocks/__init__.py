@@ -8,11 +8,13 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
     chunking, gear, stream, formats    split a byte stream into blocks by its content
     blend, blend_file                  separate a .blend file's session-specific bytes from the scene
     recipe, tree, walk                 hash trees, a scene's file table, and walking both
+    split                              a scene's common files, and the parts that only some frames read
     compression                        the stored and transferred form of a block
 
 **Storage** (synchronous; the node calls it from threads). Start at `store.py`:
 
     store                              blobs and scenes
+    survey                             what is missing of a blob, or of some files of a scene
     importing, marks                   stores files of this machine, and recognises unchanged ones
     unpacking                          creates a scene's folder from links or copies
     disk_cache, retention              blocks on disk, with pins and eviction

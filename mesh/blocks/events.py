@@ -6,10 +6,11 @@ simulator against a dict. `AskLocal` and `SaveBlock` are answered by exactly one
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from mesh.blocks.recipe import Part
 from mesh.model.ids import Digest, NodeId
+from mesh.model.scene_parts import FileSelection, SceneParts
 from mesh.wire.blocks import BlockData, PullThrough
 from mesh.wire.effects import DropBlob, Fetch, MessageReceived, Notify, Send, SendFailed, SetTimer, TimerFired
 
@@ -21,6 +22,8 @@ class AskLocal:
     """What is missing here of blob `root`? Answered by LocalAnswer or LocalFailed."""
 
     root: Digest
+    selection: FileSelection | None = field(default=None, compare=False)
+    """As in `Fetch`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +52,8 @@ class LocalAnswer:
 
     root: Digest
     missing: tuple[Part, ...]
+    parts: SceneParts | None = None
+    """As in `BlobReady`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -109,8 +109,8 @@ class Fetcher:
                 blob = self._swarm.blobs.get(root)
                 if blob is not None and blob.wanted and blob.tentative:
                     self._swarm.forget(root)
-            case LocalAnswer(root, missing):
-                effects += self._looked(root, missing)
+            case LocalAnswer():
+                effects += self._looked(event)
             case LocalFailed(root, reason):
                 effects += self._fail([root], reason)
             case BlockStored(digest, missing):
@@ -152,7 +152,7 @@ class Fetcher:
             for blob in blobs
             if blob.wanted
             for effect in self._want_blob(
-                Fetch(blob.root, tuple(blob.holders), tuple(blob.fellows), blob.tentative)
+                Fetch(blob.root, tuple(blob.holders), tuple(blob.fellows), blob.tentative, blob.selection)
             )
         ]
 
@@ -165,26 +165,33 @@ class Fetcher:
         holders = list(filter(self._neighbours.is_there, holders)) or holders
         blob = self._swarm.blobs.get(root)
         if blob is None:
-            blob = self._swarm.blobs[root] = Blob(root, {})
-            yield AskLocal(root)
+            blob = self._swarm.blobs[root] = Blob(root, {}, selection=fetch.selection)
+            yield AskLocal(root, blob.selection)
         elif not blob.wanted:
             blob.move(BlobState.LOOKING)
             blob.tentative, blob.forecast, blob.received = True, Forecast(), 0
-            yield AskLocal(root)
+            blob.selection = fetch.selection
+            yield AskLocal(root, blob.selection)
+        elif fetch.selection is None:
+            blob.selection = None
         blob.tentative &= fetch.tentative
         blob.fellows |= dict.fromkeys(node for node in fetch.fellows if node != self._me)
         regroup(blob)
         self._swarm.add_holders(blob, holders)
 
-    def _looked(self, root: Digest, missing: tuple[Part, ...]) -> Iterator[FetcherEffect]:
+    def _looked(self, answer: LocalAnswer) -> Iterator[FetcherEffect]:
+        root, missing, parts = answer.root, answer.missing, answer.parts
         blob = self._swarm.blobs.get(root)
         if blob is None or blob.state is not BlobState.LOOKING:
             return
-        if not missing:
+        if not missing and (parts is None or parts.is_complete or blob.selection is not None):
             self._swarm.forget(root)
-            yield Notify(BlobReady(root))
+            yield Notify(BlobReady(root, parts))
         elif blob.looks > self._config.looks_most:
             yield from self._fail([root], "blocks disappear from this node's disk as soon as they are stored")
+        elif not missing:  # the whole scene was requested while the disk checked its common files
+            blob.looks += 1
+            yield AskLocal(root)
         else:
             if blob.looks == 1:
                 yield from self._announcer.begin(blob)
@@ -299,7 +306,7 @@ class Fetcher:
             if len(blob.open) == len(blob.for_others) and blob.state is BlobState.FETCHING:
                 blob.move(BlobState.LOOKING)
                 blob.looks += 1
-                yield AskLocal(root)
+                yield AskLocal(root, blob.selection)
             elif not blob.open and not blob.wanted:
                 self._swarm.forget(root)
 
@@ -342,8 +349,12 @@ class Fetcher:
             if blob.wanted and blob.tentative:
                 parts = chain((self._swarm.wants[digest].part for digest in blob.open), blob.backlog)
                 if missing := sum(part.size for part in parts):
-                    return blob.root, blob.received, missing
+                    return blob.selection.scene if blob.selection else blob.root, blob.received, missing
         return None
+
+    def wants(self, root: Digest) -> bool:
+        blob = self._swarm.blobs.get(root)
+        return blob is not None and blob.wanted
 
     def check(self) -> None:
         """The invariants. Raises AssertionError."""

@@ -34,6 +34,7 @@ from mesh.blocks.recipe import (
     build_recipes,
     inline_recipe,
 )
+from mesh.blocks.split import FRAMES_FILE, MAX_LIST_BYTES, SplitScene, find_entry, split_scene
 from mesh.blocks.stream import read_ahead
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.unpacking import Unpacker
@@ -49,12 +50,14 @@ from mesh.blocks.walk import (
 from mesh.blocks.whole_files import Placed
 from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
+from mesh.model.scene_parts import ALL_PARTS
 from mesh.system import files
 from mesh.wire.blocks import BlockData
 
 VERIFIED_SECONDS = 3600.0
 """A whole file is verified again before it is linked if its last check is one to two times this old."""
 _RECALLED_AT_ONCE = 1024
+_SPLIT_SCENES = 4
 _RESIDENT = 16 << 20
 """Bytes of a mapped file that are read before its pages are released."""
 
@@ -81,6 +84,8 @@ class BlockStore(DiskCache):
         self._compactor = Compactor(self)
         self._last_tree: tuple[Digest, tuple[TreeEntry, ...]] | None = None
         """A scene's table is needed several times in a row, and a large one is slow to decode."""
+        self._splits: dict[Digest, SplitScene] = {}
+        """The latest scenes that are split. Each of their frames needs this."""
         self._aged = time.monotonic()
         try:
             for root, size in self.files.mend().items():
@@ -277,6 +282,26 @@ class BlockStore(DiskCache):
             last = self._last_tree = root, read_tree(self, root)
         return last[1]
 
+    def split(self, root: Digest) -> SplitScene:
+        """Return the common files and the parts of a scene. Raises what `tree` raises."""
+        if (known := self._splits.get(root)) is not None:
+            return known
+        entries = self.tree(root)
+        if (listed := find_entry(entries, FRAMES_FILE)) is None:
+            return SplitScene(entries)
+        split = split_scene(entries, self.read_list(listed))
+        self._splits = dict([*self._splits.items(), (root, split)][-_SPLIT_SCENES:])
+        return split
+
+    def read_list(self, entry: TreeEntry) -> bytes:
+        """Return one of a scene's lists of files, or nothing if it is too long. Raises what `read_blob` raises."""
+        data = bytearray()
+        for chunk in self.read_blob(entry.root):
+            data += chunk
+            if len(data) > MAX_LIST_BYTES:
+                return b""
+        return bytes(data)
+
     def unpacker(self, progress: Callable[[int], None] = lambda _size: None) -> Unpacker:
         return Unpacker(self, self._compactor.assembled, progress)
 
@@ -287,21 +312,26 @@ class BlockStore(DiskCache):
         earlier: tuple[Path, Digest] | None = None,
         link: bool = False,
         progress: Callable[[int], None] = lambda _size: None,
+        parts: int = ALL_PARTS,
     ) -> None:
-        """Unpack the scene `root` into `folder`, unless that exists. Raises what `tree` and `Unpacker.unpack` raise.
+        """Unpack the common files and these `parts` of the scene `root` into `folder`, unless they are there. Other files
+        get placeholders. Raises what `tree` and `Unpacker.unpack` raise.
 
         With `link`, its files are hard links into the store, so nothing may be able to write to them. `earlier` is the
         folder and root of another version, with which unchanged files may be shared in any case.
         """
+        split, unpacker = self.split(root), self.unpacker(progress)
         if folder.exists():
+            unpacker.replace_placeholders(split.files_of(parts), folder, link=link)
             return
 
         def earlier_files() -> tuple[Path, set[TreeEntry]] | None:
             with suppress(BlockAbsent, BlockCorrupt):
-                return earlier and (earlier[0], set(read_tree(self, earlier[1])))
+                return earlier and (earlier[0], set(self.split(earlier[1]).common))
             return None
 
-        self.unpacker(progress).unpack(self.tree(root), folder, link=link, earlier=earlier_files)
+        wanted = [*split.common, *split.files_of(parts)]
+        unpacker.unpack(wanted, folder, link=link, earlier=earlier_files, placeholders=split.files_of(~parts))
 
     def tidy(self, check: Callable[[], None] = lambda: None) -> None:
         """Compact the store and expire what it has cached in memory. Call this regularly, from one thread at a time.
@@ -311,6 +341,7 @@ class BlockStore(DiskCache):
         if time.monotonic() - self._aged >= VERIFIED_SECONDS:
             self._aged = time.monotonic()
             self._last_tree = None
+            self._splits = {}
             self.files.age()
         try:
             self._compactor.run(check)

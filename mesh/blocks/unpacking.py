@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from mesh.blocks.disk import FULL, fault
 from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack
 from mesh.blocks.recipe import INLINE_MAX
+from mesh.blocks.split import is_placeholder, make_placeholder
 from mesh.blocks.tree import TreeEntry
 from mesh.blocks.walk import FileRun, read_blob
 from mesh.config.aside import make_folder
@@ -48,22 +49,22 @@ class Unpacker:
         *,
         link: bool,
         earlier: Callable[[], tuple[Path, set[TreeEntry]] | None],
+        placeholders: Sequence[TreeEntry] = (),
     ) -> None:
         """Create `folder`, which appears complete or not at all. Also raises NoRoomToUnpack.
 
         Without `link`, unchanged files are still shared with the version whose folder and files `earlier()` returns.
         """
-        temporary = folder.with_name(f".{folder.name}.{os.getpid()}-{self._cache.next_serial()}")
-        prefix = f"{temporary}{os.sep}"
-        try:
-            make_folder(folder.parent)
-            temporary.mkdir()
+        with self._temporary_beside(folder) as temporary:
+            prefix = f"{temporary}{os.sep}"
             link = link and self._can_link(temporary)
             if not link and (version := earlier()):
                 files = [entry for entry in files if not self._link_earlier(entry, temporary, *version)]
-            self._check_room(files, folder.parent, link=link)
-            for name in {entry.path.rpartition("/")[0] for entry in files}:
+            self._check_room(files, folder.parent, link=link, empty=placeholders)
+            for name in {entry.path.rpartition("/")[0] for entry in (*files, *placeholders)}:
                 os.makedirs(prefix + name, exist_ok=True)
+            for entry in placeholders:
+                make_placeholder(prefix + entry.path)
             for entry in files:
                 self.unpack_file(entry, prefix + entry.path, link=link)
             try:
@@ -71,6 +72,26 @@ class Unpacker:
             except OSError:
                 if not folder.exists():
                     raise
+
+    def replace_placeholders(self, files: Sequence[TreeEntry], folder: Path, *, link: bool) -> None:
+        """Add files to a folder that renderers may be reading. Each appears at once. Also raises NoRoomToUnpack."""
+        files = [entry for entry in files if is_placeholder(os.path.join(folder, entry.path))]
+        if not files:
+            return
+        with self._temporary_beside(folder) as temporary:
+            link = link and self._can_link(temporary)
+            self._check_room(files, folder.parent, link=link)
+            for entry in files:
+                self.unpack_file(entry, str(temporary / "file"), link=link)
+                os.replace(temporary / "file", folder / entry.path)
+
+    @contextmanager
+    def _temporary_beside(self, folder: Path) -> Iterator[Path]:
+        temporary = folder.with_name(f".{folder.name}.{os.getpid()}-{self._cache.next_serial()}")
+        try:
+            make_folder(folder.parent)
+            temporary.mkdir()
+            yield temporary
         except OSError as error:
             raise fault(folder.parent, error) from error
         except (BlockAbsent, BlockCorrupt):
@@ -180,9 +201,11 @@ class Unpacker:
         self._progress(entry.size)
         return True
 
-    def _check_room(self, files: Sequence[TreeEntry], folder: Path, *, link: bool) -> None:
+    def _check_room(
+        self, files: Sequence[TreeEntry], folder: Path, *, link: bool, empty: Sequence[TreeEntry] = ()
+    ) -> None:
         """Raise NoRoomToUnpack if the files do not fit. A few kilobytes of blocks may describe terabytes of files."""
-        folders = {entry.path[: entry.path.rfind("/") + 1] for entry in files}
+        folders = {entry.path[: entry.path.rfind("/") + 1] for entry in (*files, *empty)}
         size = sum(entry.size for entry in files) + _FOLDER_BYTES * sum(path.count("/") for path in folders)
         room = shutil.disk_usage(folder).free
         if size > room and link:

@@ -11,6 +11,7 @@ from mesh.blocks.config import FetchConfig
 from mesh.blocks.forecast import Forecast
 from mesh.blocks.recipe import Part
 from mesh.model.ids import Digest, NodeId
+from mesh.model.scene_parts import FileSelection
 
 
 class BlobState(Enum):
@@ -122,6 +123,8 @@ class Blob:
     tentative: bool = True
     """All who want it here may take that back."""
     forecast: Forecast = field(default_factory=Forecast)
+    selection: FileSelection | None = None
+    """The files that are wanted of a scene, unless some caller wants all of them."""
 
     def move(self, state: BlobState) -> None:
         if (self.state, state) not in BLOB_MOVES:

@@ -70,7 +70,8 @@ class Opening:
         check_limits(len(entries), sum(file.size for file in entries))
         scene_root = scene_root or await node.disk.put_tree(entries)
         # What is not of a job yet may have been evicted, for its own last files even.
-        if not await node.disk.whole(scene_root):
+        stored = await node.disk.survey(scene_root)
+        if stored.missing:
             raise SceneNotKept(
                 size=sum(file.size for file in entries) / 1e6,
                 folder=node.disk.store.folder,
@@ -102,7 +103,8 @@ class Opening:
         async with self._deliveries.opening(job, manifest, request.terms.destination):
             if request.source is not None:
                 self._remember(scene_root, request.source)
-            node.feed(sched.SubmitJob(job, manifest, node.me, node.rights.sign_job(job, policy), policy))
+            signature = node.rights.sign_job(job, policy)
+            node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, stored.parts))
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
             for name, words in _provenance(request.terms).items():

@@ -51,6 +51,10 @@ class Feature(IntEnum):
     """The node answers requests for previews and live logs (docs/design/previews.md). No job needs this."""
     PROVENANCE = 1 << 18
     """The node knows the revision and the ticket of a job (`mesh/model/provenance.py`). No job needs this."""
+    SCENE_PARTS = 1 << 16
+    """The node fetches and keeps single parts of a scene (docs/design/scene-parts.md). No job needs this."""
+    VOLUME_OUTPUT = 1 << 17
+    """The node knows the edit that names a job's output folder on a shared volume. No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -83,6 +83,8 @@ class Alarms:
                 self._components.copies.publish_restored(job)
             case (Alarm.SCENE, _) | (Alarm.DURABLE, _) | (Alarm.INPUTS, _):
                 pass  # settling handles these
+            case (Alarm.PARTS, _):
+                self._components.parts.retry(job)
             case (Alarm.RETAIN, _):
                 self._components.lifecycle.retain(job)
             case _:

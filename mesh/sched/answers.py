@@ -25,6 +25,8 @@ class Answers:
         job = self._core.jobs.get(event.job)
         if job is not None and isinstance(event, RenderFailed) and event.scene_gone:
             self._components.scenes.gone(job)
+        if job is not None and isinstance(event, RenderFailed) and event.needs_all:
+            self._components.parts.need_all(job)
         if job is not None and isinstance(event, RenderEnded) and event.load_seconds:
             self._components.scenes.loaded(job, event)
         if self._components.audits.on_render(event):
@@ -46,8 +48,11 @@ class Answers:
 
     def on_blob(self, event: BlobReady | BlobFailed) -> None:
         root, here = event.root, isinstance(event, BlobReady)
-        if self._components.scenes.on_blob(root, here=here):
+        parts = event.parts if isinstance(event, BlobReady) else None
+        if self._components.scenes.on_blob(root, here=here, parts=parts):
             self._components.thief.look_again()
+        for job in self._components.parts.on_blob(root, here=here):
+            self._components.scenes.confirm_copies(job)
         self._components.availability.on_blob(root, here=here)
         self._components.copies.on_blob(root, here=here)
         for job, position, teller in self._components.gathering.on_blob(root, here=here):

@@ -27,6 +27,8 @@ from mesh.sched.stealing.victim import Victim
 from mesh.sched.stealing.work_hints import WorkHints
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
+from mesh.sched.storage.part_copies import PartCopies
+from mesh.sched.storage.parts import PartFetcher
 from mesh.sched.storage.scenes import Scenes
 from mesh.sched.storage.scrub import Scrub
 from mesh.sched.sync.claims import Claims
@@ -46,7 +48,9 @@ class Components:
         self.replication = Replication(core, self.recorder, self.claims, self.work_hints.hints)
         self.dissemination = Dissemination(core, self.recorder, rights)
         self.roll_call = RollCall(core, self.dissemination, self.convictions)
-        self.scenes = Scenes(core, self.recorder)
+        self.parts = PartFetcher(core, self.recorder, self.replication.watch)
+        self.part_copies = PartCopies(core, self.parts, self.replication.watch)
+        self.scenes = Scenes(core, self.recorder, self.parts)
         self.copies = Copies(core, self.recorder)
         self.audits = Audits(core, self.recorder, self.convictions, rights)
         self.scrub = Scrub(core, self.recorder, self.copies)
@@ -55,7 +59,7 @@ class Components:
         self.ranking = Ranking(core)
         self.slots = Slots(core)
         self.failing = Failing(core, self.recorder)
-        self.runner = Runner(core, self.slots, self.failing, self.ranking, self.copies.on_stored)
+        self.runner = Runner(core, self.slots, self.failing, self.ranking, self.parts, self.copies.on_stored)
         self.recorder.listener = Consequences(core, self.copies, self.availability, self.audits, self.runner)
         self.gathering = Gathering(core)
         self.sources = SourceTracker(

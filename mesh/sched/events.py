@@ -9,6 +9,7 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.lanes import Lanes
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.scene_parts import SceneParts
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName
 from mesh.wire.ledger import ThumbnailFact
@@ -78,6 +79,8 @@ class SubmitJob:
     submitter: NodeId
     signature: bytes
     policy: JobPolicy = field(default_factory=JobPolicy)
+    parts: SceneParts | None = None
+    """Set if the scene is split."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from mesh.model.ids import JobId, NodeId
+from mesh.model.scene_parts import unpack_parts
 from mesh.sched.components import Components
 from mesh.sched.ledger.intervals import from_numbers
 from mesh.sched.notifications import WorkReassigned
@@ -10,7 +11,7 @@ from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.base import Message
-from mesh.wire.copies import CopyPixels, CopyScene, PixelsCopied, SceneCopied
+from mesh.wire.copies import CopyParts, CopyPixels, CopyScene, PixelsCopied, SceneCopied
 from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsKnown, JobWanted
 from mesh.wire.ledger import JobSummary, LedgerDelta, LedgerPulse, LedgerVector
 from mesh.wire.stealing import (
@@ -75,6 +76,7 @@ class Inbox:
                 | CopyPixels()
                 | PixelsCopied()
                 | CopyScene()
+                | CopyParts()
                 | SceneCopied()
             ):
                 job = self._known(sender, message.job)
@@ -120,6 +122,8 @@ class Inbox:
                 self._components.copies.on_copied(job, sender, message)
             case CopyScene():
                 self._components.scenes.on_copy_wanted(job, sender)
+            case CopyParts():
+                self._components.scenes.on_parts_wanted(job, unpack_parts(message.parts))
             case SceneCopied():
                 self._components.scenes.on_copied(job, sender, message.copied)
             case _:

@@ -28,7 +28,7 @@ class Settling:
                     settled[job_id] = None
         if not core.jobs:
             return
-        self._components.audits.start(self._components.slots.room_for_one)
+        self._components.audits.start(self._components.slots.room_for_one, self._components.parts.fetch_frame)
         self._components.runner.fill()
         if settled:
             self._components.requests.serve()
@@ -58,5 +58,6 @@ class Settling:
         self._components.replication.count_workers(job)
         self._components.scenes.want(job)
         self._components.scenes.make_durable(job)
+        self._components.part_copies.spread(job)
         if core.keeps(job):
             core.wake((Alarm.PATROL, job.id), core.now + core.config.settle_seconds / 2)

@@ -27,6 +27,7 @@ from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
+from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
 from mesh.sched.sync.durations import ended_ms
 from mesh.sched.view_types import (
     ActivityView,
@@ -286,6 +287,7 @@ class Views:
         ended = ended_ms(job)
         holders = [node for node in facts.scene_holders if node != job.submitter]
         durable_on = tuple(job.stored.durable_on) if job.submitter == core.me else tuple(holders)
+        is_copied = 0 < min(core.config.scene_copies, len(core.peers)) <= len(holders)
         return JobView(
             job=job.id,
             manifest=job.current_manifest,
@@ -302,7 +304,7 @@ class Views:
             elapsed=max(0, (core.unix_ms() if ended is None else ended) - job.manifest.submitted_ms) / 1000,
             eta=seconds_to_end(job, job.layout.total - done - facts.failed.size, core.me, core.now),
             durable_on=durable_on,
-            durable=job.stored.durable or 0 < min(core.config.scene_copies, len(core.peers)) <= len(holders),
+            durable=job.stored.durable or (is_copied and not uncopied_parts(core, job)),
             shares=tuple(
                 ShareView(
                     node,
@@ -391,6 +393,10 @@ class Views:
             and core.follows(job)
             and not any(map(core.alive, holders))
         )
+        if core.follows(job) and (parts := lost_parts(core, job)):
+            lost |= bool(
+                job.layout.positions(job.stored.parts.scene.frames_of(parts)).common(job.facts.missing)
+            )
         after, limited = waits_for(core, job), not job.open_work()
         inputs = job.manifest.inputs
         free = not (job.paused or after or kept_out or lost or limited or inputs)

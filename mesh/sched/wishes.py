@@ -41,7 +41,7 @@ class Wishes:
         job = self._components.recorder.open(record, event.job)
         self._components.recorder.write_down(job)
         core.out.append(Pin(job.id, job.manifest.scene_root))
-        self._components.scenes.have(job)
+        self._components.scenes.have(job, event.parts)
         self._components.adoption.adopt(job, job.facts.missing)
         self._components.dissemination.appoint(job)
         self._components.dissemination.announce(job)

@@ -8,7 +8,7 @@ from typing import Annotated
 from mesh.model.bounds import AtMost
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.wire.base import Message
-from mesh.wire.fields import Size
+from mesh.wire.fields import PartMask, Size
 
 MAX_BLOCK = 8192
 """Bytes of a block that travels with the request to copy it."""
@@ -40,9 +40,20 @@ class PixelsCopied(Message):
 
 @dataclass(frozen=True, slots=True)
 class CopyScene(Message):
-    """Fetch the job's scene and hold it; answered by SceneCopied once it is there."""
+    """Fetch the job's scene and hold it; answered by SceneCopied once it is there.
+
+    Between nodes that have `Feature.SCENE_PARTS`, this means only the common files.
+    """
 
     job: JobId
+
+
+@dataclass(frozen=True, slots=True)
+class CopyParts(Message):
+    """Fetch these parts of the job's scene and hold them. The receiver answers in the ledger."""
+
+    job: JobId
+    parts: PartMask
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,12 +8,13 @@ in virtual time. Machines never see bytes, sockets, clocks or disks.
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NewType
 
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.previews import NO_PHASES, UnitPhases
+from mesh.model.scene_parts import ALL_PARTS, FileSelection, SceneParts
 from mesh.model.tolerance import EXACT, Tolerance
 from mesh.model.units import Unit
 from mesh.wire.base import Message
@@ -137,13 +138,17 @@ class RenderFailed:
     """Files that the renderer looked for and that were not uploaded, if that is why."""
     scene: Digest | None = None
     """The root of the tree from which they were missing."""
+    needs_all: bool = False
+    """The renderer read a part of the scene that the unit was not given. That is no failure of the unit."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlobReady:
-    """Every block under `root` is on this node's disk."""
+    """Every block under `root` is on this node's disk, or of a scene at least the files that were selected."""
 
     root: Digest
+    parts: SceneParts | None = None
+    """Set if `root` is a scene that is split."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -247,6 +252,8 @@ class Fetch:
     fellows: tuple[NodeId, ...] = ()
     tentative: bool = False
     """Whoever asks may think better of it (DropBlob), and is told every few seconds how long it will take (BlobComing)."""
+    selection: FileSelection | None = field(default=None, compare=False)
+    """Fetch only these files of a scene. `root` is then the selection's key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -281,6 +288,8 @@ class Render:
     """Where the unit is a frame's last step alone: the pixels that it is made of, in order. They were fetched here."""
     piece_frames: tuple[int, ...] = ()
     """For a job with inputs, `pieces` are results of its source, and these are their frames."""
+    parts: int = ALL_PARTS
+    """The parts of the scene that the renderer needs. They are here."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from typing import Annotated
 
 from mesh.model.bounds import HOST_FORM, AtMost, Range
 from mesh.model.ids import NodeId
+from mesh.model.scene_parts import MAX_PARTS
 
 MAX_SPAN_NUMBERS = 4096
 MAX_SECONDS = 1e9
@@ -26,3 +27,5 @@ Nodes = Annotated[tuple[NodeId, ...], AtMost(64)]
 Host = Annotated[str, AtMost(64, HOST_FORM)]
 HostPort = tuple[Host, Annotated[int, Range(0, 65535)]]
 """Where somebody listens; an empty host and port 0 stand for nowhere."""
+PartMask = Annotated[bytes, AtMost(MAX_PARTS // 8)]
+"""Parts of a scene, as `pack_parts` writes them."""

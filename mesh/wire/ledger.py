@@ -17,7 +17,7 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.previews import NO_PHASES, ImageStatistics, UnitPhases
 from mesh.model.units import Unit
 from mesh.wire.base import Message
-from mesh.wire.fields import Counter, Seconds, Sentence, Size, Spans
+from mesh.wire.fields import Counter, PartMask, Seconds, Sentence, Size, Spans
 
 MAX_RUN = 512
 """Entries in one run of a delta."""
@@ -116,7 +116,7 @@ class AwayFact:
 
 @dataclass(frozen=True, slots=True)
 class SceneFact:
-    """Whether the author has every block of the scene."""
+    """Whether the author has the scene: all of it, or its common files and the `parts` that are listed."""
 
     held: bool
     too_far: Seconds = 0.0
@@ -127,6 +127,8 @@ class SceneFact:
     """How long the author took to unpack it and to open it in a renderer."""
     queued: Seconds | None = added(None)
     """The time from the job's submission until that began, without the transfer."""
+    parts: PartMask | None = added(None)
+    """None unless the scene is split. Release 0.1.0 ignores this, and turns to another holder if a block is not there."""
 
 
 @dataclass(frozen=True, slots=True)

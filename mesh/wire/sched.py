@@ -6,7 +6,7 @@ The messages are in `jobs.py`, `ledger.py`, `stealing.py`, `copies.py` and `trus
 from __future__ import annotations
 
 from mesh.wire.base import Message
-from mesh.wire.copies import CopyPixels, CopyScene, PixelsCopied, SceneCopied
+from mesh.wire.copies import CopyParts, CopyPixels, CopyScene, PixelsCopied, SceneCopied
 from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsKnown, JobWanted
 from mesh.wire.ledger import JobSummary, LedgerDelta, LedgerPulse, LedgerVector
 from mesh.wire.stealing import (
@@ -44,5 +44,6 @@ SCHED_MESSAGES: dict[int, type[Message]] = {
     61: WorkHint,
     62: JobForgotten,
     63: FinishFrame,
+    195: CopyParts,
 }
-"""Type numbers, never reused: 40 to 79 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""
+"""Type numbers, never reused: 40 to 79 and 195 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""

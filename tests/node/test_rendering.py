@@ -10,10 +10,12 @@ import trio
 import trio.testing
 
 from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
+from mesh.blocks.split import FRAMES_FILE
 from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing
 from mesh.engines.protocol import Failed, OpenRefused
 from mesh.errors import MeshError
 from mesh.model.ids import JobId, NodeId
+from mesh.model.scene_parts import ALL_PARTS
 from mesh.model.units import Unit
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.storage.disk import NodeDisk
@@ -31,7 +33,7 @@ class EmptyDisk:
     def __init__(self, wrong: MeshError | None = None) -> None:
         self._wrong = wrong
 
-    async def materialise(self, _root: bytes, _folder: Path, _earlier: object) -> None:
+    async def materialise(self, _root: bytes, _folder: Path, _earlier: object, parts: int) -> None:
         await trio.lowlevel.checkpoint()
         if self._wrong is not None:
             raise self._wrong
@@ -63,7 +65,10 @@ def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = No
 
 
 def heard(
-    tmp_path: Path, *said: EngineEvent | OpenRefused | Failed, wrong: MeshError | None = None
+    tmp_path: Path,
+    *said: EngineEvent | OpenRefused | Failed,
+    wrong: MeshError | None = None,
+    parts: int = ALL_PARTS,
 ) -> list[object]:
     """What the machines are told where the renderer was given a unit and has said that."""
     events: list[object] = []
@@ -72,7 +77,7 @@ def heard(
         made = rendering(tmp_path, events, wrong)
         async with trio.open_nursery() as nursery:
             made._nursery = nursery  # without a host that would start a process
-            made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1), NodeId(bytes(32))))
+            made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1), NodeId(bytes(32)), parts=parts))
             await trio.testing.wait_all_tasks_blocked()
             for one in said:
                 if isinstance(one, OpenRefused | Failed):
@@ -125,3 +130,10 @@ def test_a_scene_that_does_not_fit_onto_the_disk_is_no_fault_of_its_units(
 def test_of_a_unit_that_nobody_wants_any_more_nothing_is_said(tmp_path: Path) -> None:
     gone = EngineFailed(Attempt(9), "it broke", "", retryable=True)
     assert heard(tmp_path, gone, EnginePreparing(Attempt(9))) == heard(tmp_path)
+
+
+def test_a_placeholder_that_was_read_is_no_failure_unless_the_unit_had_all_files(tmp_path: Path) -> None:
+    read = EngineFailed(Attempt(1), "placeholder", "", retryable=False, missing=(FRAMES_FILE,))
+
+    assert heard(tmp_path, read, parts=0b1)[-1].needs_all
+    assert not heard(tmp_path, read)[-1].needs_all

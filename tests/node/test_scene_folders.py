@@ -22,9 +22,11 @@ class Spool:
     def __init__(self, store: BlockStore, scenes: Path) -> None:
         self._store, self.scenes = store, scenes
         self._tasks: list[Any] = []
-        disk = SimpleNamespace(
-            materialise=partial(trio.to_thread.run_sync, store.materialise), upkeep=Upkeep(store, print)
-        )
+
+        async def materialise(*arguments: Any, parts: int) -> None:
+            await trio.to_thread.run_sync(partial(store.materialise, *arguments, parts=parts))
+
+        disk = SimpleNamespace(materialise=materialise, upkeep=Upkeep(store, print))
         self.unpacked = SceneFolders(cast(Any, disk), scenes, lambda *task: self._tasks.append(task))
 
     def unpack(self, folder: str, shot: bytes) -> Digest:

@@ -216,9 +216,11 @@ class Farm:
 
     def submit(self, index: int, of: Manifest, policy: JobPolicy | None = None) -> JobId:
         host = self.hosts[index]
-        self.world.disk(host).blobs[of.scene_root] = None
+        self.world.disk(host).blobs |= dict.fromkeys((of.scene_root, *self.world.part_keys(of.scene_root)))
         job = job_id(of)
-        event = SubmitJob(job, of, host.place.node, b"", policy or JobPolicy())
+        event = SubmitJob(
+            job, of, host.place.node, b"", policy or JobPolicy(), self.world.parts(host, of.scene_root)
+        )
         self.simulation.deliver(host, event)
         return job
 

@@ -11,8 +11,9 @@ import random
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from mesh.model.ids import Digest, JobId
+from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
+from mesh.model.scene_parts import FileSelection, FrameRange, SceneParts
 from mesh.model.units import Unit
 from mesh.sched.events import RestoredRecord
 from mesh.wire.effects import (
@@ -96,6 +97,8 @@ class FarmWorld:
     """Seconds each host has spent rendering."""
     spent: dict[JobId, float] = field(default_factory=dict)
     """Seconds all hosts have spent on each job."""
+    split: dict[Digest, tuple[FrameRange, ...]] = field(default_factory=dict)
+    """The scenes that are split. A disk has each part under the key of its selection."""
     _opened: dict[tuple[int, int, Digest], float] = field(default_factory=dict)
     """(host, life, scene) -> when it is open."""
     _engines: dict[int, dict[Attempt, Rendering]] = field(default_factory=dict)
@@ -169,7 +172,7 @@ class FarmWorld:
     def _fetch(self, simulation: Simulation, host: Host, effect: Fetch) -> None:
         disk = self.disk(host)
         if effect.root in disk.blobs:
-            simulation.deliver(host, BlobReady(effect.root))
+            simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
             return
         life = host.life
 
@@ -181,7 +184,7 @@ class FarmWorld:
                 simulation.deliver(host, BlobFailed(effect.root, "the disk is full"))
             elif source:
                 disk.blobs[effect.root] = None
-                simulation.deliver(host, BlobReady(effect.root))
+                simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
             else:
                 simulation.deliver(host, BlobFailed(effect.root, "nobody has it"))
 
@@ -189,6 +192,17 @@ class FarmWorld:
             simulation.now + self.fetch_seconds,
             lambda: self.transfers.begin(simulation, host, effect.root, arrive),
         )
+
+    def part_keys(self, scene: Digest) -> list[Digest]:
+        numbers = range(len(self.split.get(scene, ())))
+        return [FileSelection(scene, NodeId(b""), number).key for number in numbers]
+
+    def parts(self, host: Host, scene: Digest) -> SceneParts | None:
+        """Return what a host's disk reports about a scene that is split."""
+        if scene not in self.split:
+            return None
+        blobs, keys = self.disk(host).blobs, enumerate(self.part_keys(scene))
+        return SceneParts(self.split[scene], sum(1 << number for number, key in keys if key in blobs))
 
     def _source(self, simulation: Simulation, host: Host, effect: Fetch) -> bool:
         """Whether a live holder can be reached that has it."""
@@ -212,6 +226,10 @@ class FarmWorld:
     def _render(self, simulation: Simulation, host: Host, effect: Render) -> None:
         here = self.disk(host).blobs
         assert effect.manifest.scene_root in here, f"{host.place.index} was to render without the scene"
+        if parts := self.parts(host, effect.manifest.scene_root):
+            assert not parts.read_by(effect.unit.frame) & ~(parts.here & effect.parts), (
+                "a frame lacks its files"
+            )
         alone = self._finishes(effect.manifest, effect.unit.start) or effect.manifest.inputs is not None
         assert bool(effect.pieces) == alone, "a last step without pieces, or pieces for something else"
         engine = self._engine(host)

@@ -13,6 +13,7 @@ import trio
 
 from mesh.blocks.disk import fault
 from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt, DiskFault, NoRoomToUnpack
+from mesh.blocks.split import FRAMES_FILE
 from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
 from mesh.engines.events import (
@@ -30,6 +31,7 @@ from mesh.engines.series import scene_folder
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
 from mesh.model.previews import UnitPhases
+from mesh.model.scene_parts import ALL_PARTS
 from mesh.model.status import Stage
 from mesh.model.units import Unit
 from mesh.node.rendering.installed import Installed
@@ -54,6 +56,10 @@ from mesh.wire.effects import (
 
 logger = logging.getLogger(__name__)
 
+_NEEDS_ALL = (
+    "a frame may read the caches or sequences of other frames, so this node fetches all files of the scene"
+)
+
 
 @dataclass(slots=True)
 class _Running:
@@ -68,6 +74,7 @@ class _Running:
     """Whether the engine has the unit. Until then, its scene is being unpacked."""
     unpack_seconds: float = 0.0
     log: Digest | None = None
+    has_all_parts: bool = True
 
 
 class RenderExecutor:
@@ -123,9 +130,10 @@ class RenderExecutor:
     def render(self, effect: Render) -> None:
         manifest, unit = effect.manifest, effect.unit
         running = _Running(effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions)
+        running.has_all_parts = effect.parts == ALL_PARTS
         self._running[effect.attempt] = running
         folder = scene_folder(self._scenes, manifest, effect.submitter)
-        if effect.pieces or not self._unpacked.has(folder):
+        if effect.pieces or not self._unpacked.has(folder, effect.parts):
             self._start(self._render_when_unpacked, effect, running, folder)
         else:
             self._render(effect, running, folder)
@@ -165,7 +173,7 @@ class RenderExecutor:
     async def _render_when_unpacked(self, effect: Render, running: _Running, folder: Path) -> None:
         try:
             began = trio.current_time()
-            await self._unpacked.unpack(running.scene, folder)
+            await self._unpacked.unpack(running.scene, folder, effect.parts)
             running.unpack_seconds = trio.current_time() - began
         except MeshError as error:
             gone = isinstance(error, BlockAbsent | BlockCorrupt)
@@ -264,6 +272,12 @@ class RenderExecutor:
             case EngineDone(payload=Path() as payload):
                 self._start(self._store, news, payload, running)
                 return _ended(news, running, _size_of(payload))
+            case EngineFailed(missing=missing) if missing == (FRAMES_FILE,) and not running.has_all_parts:
+                del self._running[news.attempt]
+                self._warn(running.job, _NEEDS_ALL)
+                self._answer(
+                    RenderFailed(running.job, running.unit, news.attempt, _NEEDS_ALL, needs_all=True)
+                )
             case EngineFailed():
                 self._start(self._report, news, running)
         return None

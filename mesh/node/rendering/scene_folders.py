@@ -11,6 +11,7 @@ from pathlib import Path
 import trio
 
 from mesh.model.ids import Digest
+from mesh.model.scene_parts import ALL_PARTS
 from mesh.node.storage.disk import NodeDisk
 
 
@@ -24,17 +25,23 @@ class SceneFolders:
         self._locks: dict[Path, trio.Lock] = {}
         self._roots: dict[Path, Digest] = {}
         """The root digest of each completely unpacked folder, oldest first."""
+        self._parts: dict[Path, int] = {}
+        """The parts of the scene that each folder has."""
         self._numbers = count()
 
-    def has(self, folder: Path) -> bool:
-        return folder in self._roots and folder.exists()  # a user or a cleanup job may delete it
+    def has(self, folder: Path, parts: int = ALL_PARTS) -> bool:
+        # A user or a cleanup job may delete the folder.
+        return folder in self._roots and not parts & ~self._parts[folder] and folder.exists()
 
-    async def unpack(self, root: Digest, folder: Path) -> None:
-        """Unpack the scene `root` into `folder`. Raises the errors of `BlockStore.materialise`."""
+    async def unpack(self, root: Digest, folder: Path, parts: int = ALL_PARTS) -> None:
+        """Unpack the scene `root` with these parts into `folder`. Raises the errors of `BlockStore.materialise`."""
         async with self._locks.setdefault(folder, trio.Lock()):
+            if self.has(folder, parts):
+                return
+            before = self._parts[folder] if self.has(folder, 0) else 0
             series = [each for each in self._roots.items() if each[0].parent == folder.parent != self._scenes]
-            await self._disk.materialise(root, folder, series[-1] if series else None)
-            self._roots[folder] = root
+            await self._disk.materialise(root, folder, series[-1] if series else None, parts=parts)
+            self._roots[folder], self._parts[folder] = root, before | parts
 
     def keep(self, roots: Collection[Digest], folders: Collection[Path]) -> None:
         """Remove all unpacked scenes except those in `roots` or `folders`, and have the store compacted."""
@@ -44,6 +51,7 @@ class SceneFolders:
                 continue
             del self._locks[folder]
             self._roots.pop(folder, None)
+            self._parts.pop(folder, None)
             # Rename first, because the scene may be needed again while its files are being deleted.
             with suppress(OSError):
                 gone = folder.rename(self._scenes / f".gone-{next(self._numbers)}")

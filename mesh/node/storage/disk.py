@@ -21,9 +21,11 @@ from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, Di
 from mesh.blocks.file_index import Stored
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
+from mesh.blocks.survey import Survey, survey
 from mesh.blocks.tree import TreeEntry
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
+from mesh.model.scene_parts import ALL_PARTS, FileSelection
 from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.model.transfer import UNPACKING
 from mesh.node.monitoring.internal_errors import STRICT
@@ -161,12 +163,16 @@ class NodeDisk:
 
     async def _ask_local(self, effect: blocks.AskLocal) -> None:
         try:
-            missing = await trio.to_thread.run_sync(self.store.missing, effect.root, limiter=self._limiter)
-        except (BadRecipe, BadTree, DiskFault) as error:
+            found = await self.survey(effect.root, effect.selection)
+        except (BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault) as error:
             self._hear(error)
             self._answer(blocks.LocalFailed(effect.root, str(error)))
         else:
-            self._answer(blocks.LocalAnswer(effect.root, missing))
+            self._answer(blocks.LocalAnswer(effect.root, found.missing, found.parts))
+
+    async def survey(self, root: Digest, selection: FileSelection | None = None) -> Survey:
+        """Run `survey` in a thread."""
+        return await trio.to_thread.run_sync(survey, self.store, root, selection, limiter=self._limiter)
 
     # --- audits ---------------------------------------------------------------------------------------
 
@@ -248,7 +254,9 @@ class NodeDisk:
         """Return the files of the scene `root`. Raises the errors of `BlockStore.tree`."""
         return await trio.to_thread.run_sync(self.store.tree, root, limiter=self._limiter)
 
-    async def materialise(self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None) -> None:
+    async def materialise(
+        self, root: Digest, folder: Path, earlier: tuple[Path, Digest] | None, parts: int = ALL_PARTS
+    ) -> None:
         """Run `BlockStore.materialise` in a thread, and measure its progress."""
 
         def progress(size: int) -> None:
@@ -256,9 +264,10 @@ class NodeDisk:
             meter.advance(size)
 
         def unpack() -> None:
-            if not folder.exists():
-                meter.total = sum(entry.size for entry in self.store.tree(root))
-                self.store.materialise(root, folder, earlier, self._link_files, progress)
+            split = self.store.split(root)
+            wanted = (*(() if folder.exists() else split.common), *split.files_of(parts))
+            meter.total = sum(entry.size for entry in wanted)
+            self.store.materialise(root, folder, earlier, self._link_files, progress, parts)
 
         with self.transfers.measuring(UNPACKING, 0, root) as meter:
             await trio.to_thread.run_sync(unpack, limiter=self._unpackers)

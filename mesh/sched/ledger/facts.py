@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.rerenders import Rerenders
+from mesh.model.scene_parts import ALL_PARTS, unpack_parts
 from mesh.sched.ledger.effort import Effort
 from mesh.sched.ledger.failures import Failures
 from mesh.sched.ledger.holders import Holders
@@ -72,7 +73,8 @@ class Facts:
         self.failures = Failures(layout, attempts)
         self.holders = Holders()
         self.verdicts = Verdicts()
-        self.scene_holders: dict[NodeId, None] = {}
+        self.scene_holders: dict[NodeId, int] = {}
+        """The nodes that have the scene, each with the mask of its parts there."""
         self.phases: dict[NodeId, NodePhases] = {}
         self.too_far: dict[NodeId, float] = {}
         """Nodes that the scene would reach only after the job's end, and in how many seconds."""
@@ -137,7 +139,8 @@ class Facts:
             if entry.scene.too_far:
                 self.too_far[author] = entry.scene.too_far
             if entry.scene.held:
-                self.scene_holders[author] = None
+                parts = entry.scene.parts
+                self.scene_holders[author] = ALL_PARTS if parts is None else unpack_parts(parts)
             else:
                 self.scene_holders.pop(author, None)
         elif entry.thumbnail is not None:
@@ -145,6 +148,10 @@ class Facts:
         elif entry.warning.isprintable() and entry.warning and len(self.warnings) < _MAX_WARNINGS:
             self.warnings.setdefault(entry.warning, author)
         return change
+
+    def parts_of(self, node: NodeId) -> int:
+        """Return the mask of the scene's parts that a node holds."""
+        return self.scene_holders.get(node, 0)
 
     def retry(self, epoch: int) -> None:
         """Forgives all failures of earlier epochs."""

@@ -17,6 +17,7 @@ from mesh.sched.state.estimates import inverse, seconds_left, usual_pace
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
 from mesh.sched.state.work import Run
+from mesh.sched.storage.parts import PartFetcher
 from mesh.wire.effects import (
     Attempt,
     Render,
@@ -46,6 +47,7 @@ class Runner:
         slots: Slots,
         failing: Failing,
         ranking: Ranking,
+        parts: PartFetcher,
         stored: Callable[[Job, RenderDone, tuple[Digest, ...]], None],
     ) -> None:
         """`stored` is called for every unit whose pixels are on this disk, with the pieces that a last step was made of."""
@@ -53,6 +55,7 @@ class Runner:
         self._slots = slots
         self._failing = failing
         self._ranking = ranking
+        self._parts = parts
         self._stored = stored
 
     # --- questions ----------------------------------------------------------------------------------
@@ -76,7 +79,8 @@ class Runner:
             if self.ready(job):
                 if self.first_to_try(job) is not None:
                     return jobs, True
-                jobs.append(job)
+                if not job.stored.parts.failed:  # or nodes would keep stealing frames that none can render
+                    jobs.append(job)
         return jobs, False
 
     # --- starting -----------------------------------------------------------------------------------
@@ -111,7 +115,7 @@ class Runner:
                 last_step = job.work.gathered()
                 if last_step is not None and self._awaits_copy(job):
                     kept_until = max(kept_until, core.now + _KEEP_SLOT)
-                elif last_step is not None:
+                elif last_step is not None and self._parts.prepare(job, last_step):
                     return self._start_beside(job, (last_step, last_step + 1))
                 kept_until = max(kept_until, job.work.slot_kept_until())
         if core.now < kept_until:
@@ -122,7 +126,7 @@ class Runner:
         for job in ranked:
             if job.work.owned and self.ready(job):
                 span = self.first_to_try(job)
-                if span is not None:
+                if span is not None and self._parts.prepare(job, span[0]):
                     return self._start_beside(job, span)
         return None
 
@@ -153,6 +157,8 @@ class Runner:
         """The next unit that is owned and may be tried here. What a node was rendering that is gone now comes first: its frame
         has waited long enough."""
         startable = job.startable()
+        if job.stored.parts.failed:
+            startable = startable.without(self._parts.blocked(job))
         return self._first_of(job, startable.common(job.trade.interrupted)) or self._first_of(job, startable)
 
     def _first_of(self, job: Job, spans: IntervalSet) -> Interval | None:
@@ -190,7 +196,10 @@ class Runner:
         unit = job.layout.unit(*span)
         step = job.work.last_steps.get(run.start)
         pieces = ((), ()) if step is None else (step.pieces, step.frames)
-        core.out.append(Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces))
+        parts = job.stored.parts.to_unpack(unit.frame)
+        core.out.append(
+            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts)
+        )
         core.notify(UnitStarted(job.id, unit))
         core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)
         core.claims_changed(job)
@@ -283,7 +292,7 @@ class Runner:
         if run is not None:
             job.work.stop(run, keep=True)
             self._core.claims_changed(job)
-            if not (event.scene_gone or event.unstored):
+            if not (event.scene_gone or event.unstored or event.needs_all):
                 self._failing.failed(job, (run.start, run.stop), event)
 
     def on_stall(self, job: Job) -> None:

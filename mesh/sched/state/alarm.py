@@ -59,6 +59,8 @@ class Alarm(StrEnum):
     """Publish what an earlier life rendered."""
     SCENE = "scene"
     """Fetch the scene again."""
+    PARTS = "parts"
+    """Try again to fetch the parts of the scene that did not arrive."""
     DURABLE = "durable"
     """Ask others again to keep the scene."""
     INPUTS = "inputs"

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 
 from mesh.model.ids import Digest, NodeId
+from mesh.sched.state.parts import PartState
 from mesh.wire.records import StoredRecord
 
 
@@ -51,6 +52,8 @@ class Stored:
     """Written by `storage`."""
 
     scene: SceneState = SceneState.ABSENT
+    """If the scene is split, this is the state of its common files."""
+    parts: PartState = field(default_factory=PartState)
     replaced_root: Digest | None = None
     """The tree that `scene` is about, once an edit has replaced the manifest's."""
     scene_seconds: float = 0.0
@@ -81,6 +84,7 @@ class Stored:
         """What cannot be found out again after a life that a mistake of ours ended."""
         if before.scene is SceneState.HERE:  # one that was to be fetched may never have been asked for
             self.scene = before.scene
+        self.parts = PartState(before.parts.scene, asked=before.parts.asked, needs_all=before.parts.needs_all)
         self.scene_asked, self.replaced_root = before.scene_asked, before.replaced_root
         self.durable, self.durable_on = before.durable, before.durable_on
         self.insisted = before.insisted

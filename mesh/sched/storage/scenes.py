@@ -1,7 +1,8 @@
 """Having a job's scene where it is needed: to render, and so that a submission outlives its submitter.
 
 Every node that may render a job fetches its scene as soon as it knows the job, so that nobody sits on
-claimed work while downloading. The submitter also asks a few nodes to copy it, able to render or not.
+claimed work while downloading. The submitter also asks a few nodes to copy it, able to render or not. Of a scene
+that is split, both concern only the common files; `parts.py` and `part_copies.py` handle the rest.
 
 A site that the scene would reach only after the job's end is left out. Nobody knows beforehand what a link carries, nor how much
 of the scene is there from other jobs, so the transfer begins, is measured, and stops. It goes on when the job takes longer.
@@ -9,7 +10,11 @@ of the scene is there from other jobs, so the transfer begins, is measured, and 
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from mesh.model.features import Feature
 from mesh.model.ids import Digest, NodeId
+from mesh.model.scene_parts import ALL_PARTS, FileSelection, SceneParts
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobDurable
 from mesh.sched.state.alarm import Alarm
@@ -17,6 +22,8 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import SceneState
+from mesh.sched.storage.part_copies import uncopied_parts
+from mesh.sched.storage.parts import PartFetcher
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyScene, SceneCopied
 from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded
@@ -32,7 +39,8 @@ _MEASURE_SECONDS = 120.0
 
 
 class Scenes:
-    def __init__(self, core: Core, recorder: Recorder) -> None:
+    def __init__(self, core: Core, recorder: Recorder, parts: PartFetcher) -> None:
+        self._parts = parts
         self._core = core
         self._recorder = recorder
 
@@ -45,12 +53,13 @@ class Scenes:
         if self._comes_too_late(job, margin=1.0):
             self._ask_how_long(job)
             core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
-        elif core.i_can_render(job) or job.stored.scene_asked:
+        elif core.i_can_render(job) or job.stored.scene_asked or job.facts.parts_of(core.me) > 0:
             job.stored.scene = SceneState.FETCHING
             job.stored.fetch_began = core.now
             root = job.scene_root
             core.out.append(Pin(job.id, root))
-            core.out.append(Fetch(root, self._holders(job), tuple(core.other_able(job)), tentative=True))
+            common, fellows = FileSelection(root, job.submitter), tuple(core.other_able(job))
+            core.out.append(Fetch(root, self._holders(job), fellows, tentative=True, selection=common))
 
     def _follow_edit(self, job: Job) -> None:
         """If an edit has replaced the job's tree, fetch the new one and make it durable. Running units keep the old one."""
@@ -63,6 +72,7 @@ class Scenes:
         self.gone(job)
         stored.scene, stored.replaced_root = SceneState.ABSENT, job.scene_root
         stored.durable, stored.durable_on, stored.asked_to_copy = False, {}, {}
+        stored.parts.coming = 0
 
     def let_go(self, job: Job) -> None:
         """The job has ended. Who was asked for a copy still makes it, unless the job is cancelled: frames may be rendered again."""
@@ -112,7 +122,7 @@ class Scenes:
         jobs = self._core.jobs.values()
         return [job for job in jobs if job.stored.scene is SceneState.FETCHING and job.scene_root == root]
 
-    def on_blob(self, root: Digest, here: bool) -> list[Job]:
+    def on_blob(self, root: Digest, here: bool, parts: SceneParts | None = None) -> list[Job]:
         """Returns the jobs whose scene has just come."""
         core = self._core
         ready = []
@@ -124,17 +134,21 @@ class Scenes:
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
                 core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
                 continue
-            self.have(job, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
-            for asker in job.stored.scene_askers:
-                core.send(asker, SceneCopied(job.id, copied=True))
-            job.stored.scene_askers.clear()
+            self.have(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
+            self._parts.keep(job)
+            self.confirm_copies(job)
             ready.append(job)
         return ready
 
-    def have(self, job: Job, transfer: float = 0.0) -> None:
+    def have(self, job: Job, parts: SceneParts | None, transfer: float = 0.0) -> None:
         """Record that the scene is on this disk, after a fetch of `transfer` seconds."""
-        job.stored.scene = SceneState.HERE
-        self._recorder.append(job, Entry(scene=SceneFact(held=True, transfer=transfer)))
+        state = job.stored.parts
+        job.stored.scene, state.scene = SceneState.HERE, parts or SceneParts()
+        state.needs_all |= (
+            job.manifest.inputs is not None
+        )  # its units are not numbered like the scene's frames
+        fact = SceneFact(held=True, transfer=transfer, parts=state.announced())
+        self._recorder.append(job, Entry(scene=fact))
 
     def loaded(self, job: Job, event: RenderEnded) -> None:
         """Record how long the scene took to open, and how long the job had waited for this node."""
@@ -142,13 +156,19 @@ class Scenes:
         if job.stored.scene is SceneState.HERE:
             spent = job.facts.phases.get(core.me, NodePhases()).transfer + event.load_seconds + event.seconds
             queued = min(max(0.0, core.since(job.manifest.submitted_ms) - spent), MAX_SECONDS)
-            fact = SceneFact(held=True, load=min(event.load_seconds, MAX_SECONDS), queued=queued)
+            fact = SceneFact(
+                held=True,
+                load=min(event.load_seconds, MAX_SECONDS),
+                queued=queued,
+                parts=job.stored.parts.announced(),
+            )
             self._recorder.append(job, Entry(scene=fact))
 
     def gone(self, job: Job) -> None:
         """What was here cannot be read from this disk: it is fetched again, from whoever has it."""
         if job.stored.scene is SceneState.HERE:
             job.stored.scene = SceneState.ABSENT
+            job.stored.parts.scene = replace(job.stored.parts.scene, here=0)
             self._recorder.append(job, Entry(scene=SceneFact(held=False)))
 
     # --- durability of a submission -----------------------------------------------------------------
@@ -162,7 +182,7 @@ class Scenes:
         peers = core.possible_holders(job)
         enough = min(core.config.scene_copies, len(peers))
         if len(live) >= enough:
-            if not job.stored.durable and live:
+            if not job.stored.durable and live and self._parts_are_copied(job):
                 job.stored.durable = True
                 core.touch(job)
                 core.notify(JobDurable(job.id, tuple(live)))
@@ -183,13 +203,35 @@ class Scenes:
             job.stored.asked_to_copy[node] = None
             core.send(node, CopyScene(job.id))
 
+    def _parts_are_copied(self, job: Job) -> bool:
+        """After a restart, the ledger shows that the scene is split before the disk has told into what."""
+        if job.facts.parts_of(self._core.me) > 0 and job.stored.scene is not SceneState.HERE:
+            return False
+        return not uncopied_parts(self._core, job)
+
     def on_copy_wanted(self, job: Job, sender: NodeId) -> None:
-        if job.stored.scene is SceneState.HERE:
-            self._core.send(sender, SceneCopied(job.id, copied=True))
-            return
-        job.stored.scene_asked = True
         job.stored.scene_askers[sender] = None
-        self.want(job)
+        self.on_parts_wanted(job, 0 if self._spreads_parts(sender) else ALL_PARTS)
+        self.confirm_copies(job)
+
+    def on_parts_wanted(self, job: Job, parts: int) -> None:
+        self._parts.keep(job, parts)
+        if job.stored.scene is not SceneState.HERE:
+            job.stored.scene_asked = True
+            self.want(job)
+
+    def confirm_copies(self, job: Job) -> None:
+        """Answer the nodes whose requests for a copy are now fulfilled."""
+        stored = job.stored
+        for asker in list(stored.scene_askers) if stored.scene is SceneState.HERE else ():
+            if stored.parts.scene.is_complete or self._spreads_parts(asker):
+                del stored.scene_askers[asker]
+                self._core.send(asker, SceneCopied(job.id, copied=True))
+
+    def _spreads_parts(self, node: NodeId) -> bool:
+        """A node of release 0.1.0 takes a confirmed copy for the whole scene."""
+        peer = self._core.peers.get(node)
+        return peer is not None and bool(peer.features & Feature.SCENE_PARTS)
 
     def on_copied(self, job: Job, sender: NodeId, copied: bool) -> None:
         if copied:

@@ -188,9 +188,12 @@ class Audits:
 
     # --- rendering again ----------------------------------------------------------------------------
 
-    def start(self, room: Callable[[], bool]) -> None:
+    def start(self, room: Callable[[], bool], fetch_frame: Callable[[Job, int], bool]) -> None:
         """Begins the next check where there is room for it: before other work, for audits are few. Also of a
-        paused job, or all that a liar publishes meanwhile would count unseen."""
+        paused job, or all that a liar publishes meanwhile would count unseen.
+
+        `fetch_frame(job, frame)` fetches the files of a frame, and returns whether they are here.
+        """
         core = self._core
         while self._waiting and room():
             check = self._waiting.popleft()
@@ -200,13 +203,20 @@ class Audits:
                 or job.cancelled
                 or not core.i_can_render(job)
                 or not job.facts.verdicts.counts(*check.key)
+                or job.stored.parts.failed & job.stored.parts.needed_by(check.piece.frame)
             ):
                 self._taken.pop((check.job, *check.key), None)
                 continue
+            if not fetch_frame(job, check.piece.frame):
+                self._waiting.append(check)
+                return
             attempt = core.next_attempt()
             self._running[attempt] = check
             core.audits_running += 1
-            core.out.append(Render(job.id, job.current_manifest, check.piece, attempt, job.submitter))
+            parts = job.stored.parts.to_unpack(check.piece.frame)
+            core.out.append(
+                Render(job.id, job.current_manifest, check.piece, attempt, job.submitter, parts=parts)
+            )
             self._due[attempt] = core.now + core.config.progress_seconds
             core.wake((Alarm.AUDIT, job.id, attempt), self._due[attempt])
             return

@@ -1,0 +1,56 @@
+"""Finds out what the store lacks of a blob, or of some files of a scene."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from mesh.blocks.recipe import Part
+from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE, find_entry
+from mesh.blocks.store import BlockStore
+from mesh.blocks.tree import TreeEntry
+from mesh.blocks.walk import missing_parts
+from mesh.model.ids import Digest
+from mesh.model.scene_parts import FileSelection, SceneParts
+
+
+class Survey(NamedTuple):
+    missing: tuple[Part, ...]
+    files: Sequence[TreeEntry] = ()
+    """The selected files of a scene. They are known once its table and its lists of files have arrived."""
+    parts: SceneParts | None = None
+    """Set if nothing is missing, and the blob is a scene that is split."""
+
+
+def survey(store: BlockStore, root: Digest, selection: FileSelection | None = None) -> Survey:
+    """Check the selected files, or else the whole blob `root`. If nothing is missing, they are durable.
+
+    Raises BadRecipe, BadTree, BlockAbsent, BlockCorrupt and DiskFault.
+    """
+    scene, table = root if selection is None else selection.scene, list[Sequence[TreeEntry]]()
+
+    def lists(tree: Digest) -> Sequence[TreeEntry]:
+        table.append(store.tree(tree))
+        return [entry for name in (FRAMES_FILE, VOLUMES_FILE) if (entry := find_entry(table[0], name))]
+
+    if missing := missing_parts(store, scene, store.complete, lists):
+        return Survey(missing)
+    if not table:
+        store.flush()
+        return Survey(())
+    split, part = store.split(scene), selection and selection.part
+    files = table[0] if selection is None else split.common if part is None else split.files_of(1 << part)
+    if missing := missing_parts(store, scene, store.complete, lambda _scene: files):
+        return Survey(missing, files)
+    parts = SceneParts(split.ranges, _complete(store, split.parts)) if split.parts and part is None else None
+    store.flush()
+    return Survey((), files, parts)
+
+
+def _complete(store: BlockStore, parts: Sequence[Sequence[TreeEntry]]) -> int:
+    absent = store.absent([entry.root for part in parts for entry in part])
+    return sum(
+        1 << number
+        for number, part in enumerate(parts)
+        if all(entry.root not in absent and store.has_file(entry.root) for entry in part)
+    )

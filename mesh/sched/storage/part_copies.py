@@ -1,0 +1,127 @@
+"""Spreads the safety copies of a split scene's parts over the nodes.
+
+A part that a node has fetched for rendering counts as a copy. Each other part goes to the node that has claimed its frames,
+which would fetch it anyway, unless that node already has its share. The submitter sends the requests, and while it is away
+the job's first keeper does. The ledger shows which copies exist.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+
+from mesh.model.features import Feature
+from mesh.model.ids import NodeId
+from mesh.model.scene_parts import numbers_in, pack_parts
+from mesh.sched.state.alarm import Alarm
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.storage.parts import PartFetcher
+from mesh.wire.copies import CopyParts
+
+_DEALING_SECONDS = 2.0
+"""How long the first requests wait, so that nodes have claimed their frames by then."""
+_REMINDER_SECONDS = 10.0
+"""Open requests are repeated, because a message may be lost and a node forgets them when it restarts."""
+_NODES_PER_COPY = 3
+"""A part gets a further copy only if no node then holds more than a third of the parts."""
+
+
+def uncopied_parts(core: Core, job: Job) -> int:
+    """Return the parts that no online node has, apart from the submitter."""
+    if not job.stored.parts.scene.ranges:
+        return 0
+    others = (node for node in job.facts.scene_holders if node != job.submitter and core.alive(node))
+    return _with_fewer_than(1, map(job.facts.parts_of, others)) & job.stored.parts.scene.every
+
+
+def lost_parts(core: Core, job: Job) -> int:
+    """Return the parts that no online node has."""
+    submitters = job.facts.parts_of(job.submitter) if core.alive(job.submitter) else 0
+    return uncopied_parts(core, job) & ~submitters
+
+
+class PartCopies:
+    def __init__(self, core: Core, parts: PartFetcher, watch: Callable[[Job], None]) -> None:
+        """`watch(job)` has the job's ledger sent to this node."""
+        self._core = core
+        self._parts = parts
+        self._watch = watch
+
+    def spread(self, job: Job) -> None:
+        """Ask for the copies that are missing, if that is this node's task."""
+        core, state = self._core, job.stored.parts
+        is_mine = job.submitter == core.me or (not core.alive(job.submitter) and core.leads(job))
+        if not (state.scene.ranges and is_mine):
+            return
+        if state.next_check is None:
+            state.next_check = core.now + _DEALING_SECONDS
+        if core.now >= state.next_check:
+            state.next_check = core.now + core.config.settle_seconds
+            self._watch(job)
+            self._request(job)
+            if not state.requests:
+                return
+        core.wake((Alarm.DURABLE, job.id), state.next_check)
+
+    def _request(self, job: Job) -> None:
+        core, state, every = self._core, job.stored.parts, job.stored.parts.scene.every
+        nodes = self._candidates(job)
+        held = {node: job.facts.parts_of(node) & every for node in (core.me, *core.peers.nodes())}
+        obtainable = ~_with_fewer_than(1, held.values())
+        before = {node: state.requests.get(node, 0) & obtainable & ~held[node] for node in nodes}
+        planned = {node: parts | before.get(node, 0) for node, parts in held.items() if node != job.submitter}
+        copies = min(core.config.scene_copies, max(1, len(nodes) // _NODES_PER_COPY))
+        # Without the submitter, one more copy is needed to survive the next failure.
+        copies = min(len(nodes), max(copies, 1 if core.alive(job.submitter) else 2))
+        share = -(-copies * len(state.scene.ranges) // max(1, len(nodes)))
+        for copy in range(1, copies + 1):
+            lacking = _with_fewer_than(copy, planned.values()) & every & obtainable
+            self._assign(job, lacking, nodes, planned, share)
+        state.requests = {node: parts for node in nodes if (parts := planned[node] & ~held[node])}
+        reminds = core.now >= state.next_reminder
+        if reminds:
+            state.next_reminder = core.now + _REMINDER_SECONDS
+        for node, parts in state.requests.items():
+            if node == core.me:
+                self._parts.keep(job, parts)
+            elif reminds or parts != before[node]:
+                core.send(node, CopyParts(job.id, pack_parts(parts)))
+
+    def _assign(
+        self, job: Job, parts: int, nodes: list[NodeId], planned: dict[NodeId, int], share: int
+    ) -> None:
+        """Add each part to what one more node is to hold."""
+        unclaimed = []
+        for number in numbers_in(parts):
+            frames = job.layout.positions(job.stored.parts.scene.frames_of(1 << number))
+            claimants = (node for node, claim in job.replica.claims.items() if frames.common(claim.spans))
+            for node in claimants:
+                if node in nodes and not planned[node] >> number & 1 and planned[node].bit_count() < share:
+                    planned[node] |= 1 << number
+                    break
+            else:
+                unclaimed.append(number)
+        for number in unclaimed:
+            free = [node for node in nodes if not planned[node] >> number & 1]
+            if free:
+                # Filling one node after the other keeps neighbouring frames together.
+                node = min(free, key=lambda node: max(0, planned[node].bit_count() + 1 - share))
+                planned[node] |= 1 << number
+
+    def _candidates(self, job: Job) -> list[NodeId]:
+        """Prefer the nodes of this site, and among those the ones that may render the job."""
+        core = self._core
+        infos = (core.peers.get(node) for node in core.possible_holders(job))
+        able = [one for one in infos if one and one.features & Feature.SCENE_PARTS and not one.full]
+        near = [one for one in able if one.site == core.capacity.site] or able
+        nodes = [one.node for one in near if core.can_render(job, one)] or [one.node for one in near]
+        return nodes if job.submitter == core.me else [core.me, *nodes]
+
+
+def _with_fewer_than(copies: int, holdings: Iterable[int]) -> int:
+    """Return the mask of the parts that are in fewer than `copies` of these masks."""
+    at_least = [-1] + [0] * copies
+    for parts in holdings:
+        for count in range(copies, 0, -1):
+            at_least[count] |= at_least[count - 1] & parts
+    return ~at_least[copies]
