@@ -1,0 +1,113 @@
+"""How fast the web page is on a farm of 500 machines and 2,000 jobs, one of which has 10,000 frames, and what it costs the node.
+
+The peers are the targets. `drivers/large_farm.py` is the node, and `ui_probe.js` measures inside the page.
+"""
+
+from __future__ import annotations
+
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import psutil
+from playwright.sync_api import Browser, Page
+
+from mesh.config.paths import Paths
+from mesh.control.client import Client
+from tools.bench.report import Case, cost
+from tools.harness.browser import chromium
+
+FIRST_PAINT_SECONDS = 1.0
+UPDATE_MS = 50.0
+FRAME_SECONDS = 1.0
+NODE_PERCENT = 5.0
+
+LOADS = 3
+UPDATES = 4
+SCROLLED_FRAMES = 45
+FINISHED_FRAMES = 4
+IDLE_SECONDS, OPEN_SECONDS = 3.0, 8.0
+
+
+def run() -> list[Case]:
+    with tempfile.TemporaryDirectory() as folder:
+        command = (sys.executable, "-m", "tools.bench.drivers.large_farm", folder)
+        with (
+            subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as node,
+            chromium() as browser,
+        ):
+            assert node.stdout is not None
+            job = f"/jobs/{node.stdout.readline().strip()}"
+            with Client.connect(Paths(Path(folder), Path(folder))) as client:
+                link = client.web_link().url
+            process = psutil.Process(node.pid)
+            idle = process.cpu_percent(IDLE_SECONDS)
+            return [
+                _first_paint(browser, link),
+                *_one_page(browser, link, job, lambda frame: print(frame, file=node.stdin, flush=True)),
+                _ten_pages(browser, link, job, process, idle),
+            ]
+
+
+def _open(browser: Browser, link: str) -> Page:
+    """A page with an empty cache, whose overview has been painted."""
+    page = browser.new_page(viewport={"width": 1280, "height": 800})
+    page.add_init_script(path=Path(__file__).with_name("ui_probe.js"))
+    page.goto(link)
+    page.evaluate("() => probe.firstPaint")
+    return page
+
+
+def _show(page: Page, path: str) -> None:
+    page.evaluate("() => probe.allJobsArrived()")
+    page.evaluate("(path) => { location.hash = path; }", path)
+    page.evaluate("() => probe.updates(1)")
+
+
+def _first_paint(browser: Browser, link: str) -> Case:
+    """No other page is open, so the node starts its feed from nothing each time."""
+    times = []
+    for _ in range(LOADS):
+        with _open(browser, link) as page:
+            times.append(page.evaluate("() => probe.firstPaint") / 1000)
+    return cost("first useful paint", statistics.median(times), FIRST_PAINT_SECONDS, "target", "s")
+
+
+def _one_page(browser: Browser, link: str, job: str, finish: Callable[[int], None]) -> list[Case]:
+    updates, long_tasks, delays = [], 0, []
+    with _open(browser, link) as page:
+        for path in ("/", "/jobs", "/machines", job):
+            _show(page, path)
+            updates.append(statistics.median(page.evaluate("(count) => probe.updates(count)", UPDATES)))
+            if path != "/":
+                long_tasks += page.evaluate("(frames) => probe.scroll(frames)", SCROLLED_FRAMES)
+        page.evaluate("() => { scrollTo(0, 0); return probe.updates(1); }")
+        # Each frame ends just after an update, which is the worst moment.
+        for frame in range(1, FINISHED_FRAMES + 1):
+            began = time.time()
+            finish(frame)
+            delays.append(page.evaluate("(frame) => probe.thumbnail(frame)", frame) / 1000 - began)
+    return [
+        cost("an update, in the slowest view", max(updates), UPDATE_MS, "target", "ms"),
+        Case("long tasks while scrolling", long_tasks, 0, "target", "tasks", 0.0 if long_tasks else 1.0),
+        cost("a finished frame is visible", max(delays), FRAME_SECONDS, "target", "s"),
+    ]
+
+
+def _ten_pages(browser: Browser, link: str, job: str, node: psutil.Process, idle: float) -> Case:
+    """`idle` is what the node uses without any page, to play the farm."""
+    with browser.new_context() as context:
+        context.add_init_script(path=Path(__file__).with_name("ui_probe.js"))
+        first = context.new_page()
+        first.goto(link)
+        first.evaluate("() => probe.allJobsArrived()")
+        for path in ("/", "/", "/jobs", "/jobs", "/machines", "/machines", "/sites", job, job):
+            last = context.new_page()
+            last.goto(f"{link.partition('#')[0]}#{path}")
+        last.evaluate("async () => { await probe.allJobsArrived(); await probe.updates(5); }")
+        share = node.cpu_percent(OPEN_SECONDS) - idle
+    return cost("ten open pages, on the node", share, NODE_PERCENT, "target", "% of a core")
