@@ -91,9 +91,10 @@ class Views:
         """What a node was last called; empty where it was never seen."""
         return self._core.names.get(node, "")
 
-    def job(self, job_id: JobId) -> JobView | None:
+    def job(self, job_id: JobId, *, shares: bool = True) -> JobView | None:
+        """Without `shares`, the view leaves out each node's share, which is most of its cost on a large farm."""
         job = self._core.jobs.get(job_id)
-        return None if job is None else self._view(job)
+        return None if job is None else self._view(job, shares)
 
     def manifest(self, job_id: JobId) -> Manifest | None:
         """What was submitted: one look, where a whole view counts everything."""
@@ -277,7 +278,7 @@ class Views:
         job = self._core.jobs.get(job_id)
         return (0, 0) if job is None else (job.logs.count, job.logs.checksum)
 
-    def _view(self, job: Job) -> JobView:
+    def _view(self, job: Job, shares: bool) -> JobView:
         core, facts = self._core, job.facts
         follows = core.follows(job)
         done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
@@ -314,7 +315,7 @@ class Views:
                     share.redone,
                     share.failures,
                 )
-                for node, share in facts.effort.shares.items()
+                for node, share in (facts.effort.shares.items() if shares else ())
             ),
             activities=tuple(self._activities(job)),
             failures=tuple(

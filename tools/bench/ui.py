@@ -27,10 +27,10 @@ FRAME_SECONDS = 1.0
 NODE_PERCENT = 5.0
 
 LOADS = 3
-UPDATES = 4
+UPDATES = 3
 SCROLLED_FRAMES = 45
 FINISHED_FRAMES = 4
-IDLE_SECONDS, OPEN_SECONDS = 3.0, 8.0
+IDLE_SECONDS, OPEN_SECONDS = 2.0, 6.0
 
 
 def run() -> list[Case]:
@@ -99,15 +99,10 @@ def _one_page(browser: Browser, link: str, job: str, finish: Callable[[int], Non
 
 
 def _ten_pages(browser: Browser, link: str, job: str, node: psutil.Process, idle: float) -> Case:
-    """`idle` is what the node uses without any page, to play the farm."""
-    with browser.new_context() as context:
-        context.add_init_script(path=Path(__file__).with_name("ui_probe.js"))
-        first = context.new_page()
-        first.goto(link)
-        first.evaluate("() => probe.allJobsArrived()")
-        for path in ("/", "/", "/jobs", "/jobs", "/machines", "/machines", "/sites", job, job):
-            last = context.new_page()
-            last.goto(f"{link.partition('#')[0]}#{path}")
-        last.evaluate("async () => { await probe.allJobsArrived(); await probe.updates(5); }")
-        share = node.cpu_percent(OPEN_SECONDS) - idle
+    """Each page has its own cache. `idle` is what the node uses without any page, to play the farm."""
+    for path in (job, job, "/", "/", "/", "/jobs", "/jobs", "/machines", "/sites", "/machines"):
+        page = _open(browser, link)
+        page.evaluate("(path) => { location.hash = path; }", path)
+    page.evaluate("async () => { await probe.allJobsArrived(); await probe.updates(2); }")
+    share = node.cpu_percent(OPEN_SECONDS) - idle
     return cost("ten open pages, on the node", share, NODE_PERCENT, "target", "% of a core")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import replace
 from typing import Any
 
 from mesh.control.feed.messages import KEYS, FarmSummary
@@ -18,11 +17,12 @@ from mesh.model.status import ENDED, EventStatus, JobState, JobStatus, NodeStatu
 from mesh.model.units import Unit
 from mesh.node.runtime import Node
 from mesh.node.status.report import SHOWN_EVENTS, job_status, node_status, pace, reasons
+from mesh.node.status.transfers import SceneTransfers
 from mesh.orders.events import OrdersLearned
 from mesh.roster.roster import RosterChanged
 from mesh.sched import notifications as sched
 from mesh.sched.events import Watch
-from mesh.sched.view_types import ActivityView
+from mesh.sched.view_types import ActivityView, JobView
 from mesh.wire.gossip import Meta
 
 RELIST_SECONDS = 10.0
@@ -58,14 +58,16 @@ class NodeSource:
         self._views = node.core.scheduler.views
         self._pending = pending
         self._describe = describe
-        self._reasons = reasons(node)
-        self._jobs = Table(KEYS["jobs"], self._job, batch=120, turns=(12, 4, 4), group=_job_group)
-        self._nodes = Table(KEYS["nodes"], self._member, batch=1000, turns=(32,))
+        self._reasons = reasons(
+            node, lambda job: self._running.get(job) or self._views.job(job, shares=False)
+        )
+        self._jobs = Table(KEYS["jobs"], self._job, batch=100, turns=(4, 2, 2), group=_job_group)
+        self._nodes = Table(KEYS["nodes"], self._member, batch=1000, turns=(24,))
         self._machines = Table(
             KEYS["machines"],
             lambda key: machines.entry(NodeId(key)),
             batch=1000,
-            turns=(32, 8),
+            turns=(32, 4),
             group=lambda machine: 0 if machine.pending else 1,
         )
         # Jobs come first, because building them finds out what the nodes are rendering.
@@ -75,6 +77,9 @@ class NodeSource:
             "machines": self._machines,
         }
         self._activities: dict[JobId, dict[NodeId, list[ActivityView]]] = {}
+        self._running: dict[JobId, JobView] = {}
+        """The latest views of the jobs that are being rendered. The reasons of waiting jobs refer to them."""
+        self._transferring: dict[NodeId, gossip.Member] = {}
         self._settings: dict[NodeId, object] = {}
         self._watched: set[JobId] = set()
         self._relist_at = 0.0
@@ -149,22 +154,30 @@ class NodeSource:
     def _job(self, key: bytes) -> JobStatus | None:
         job = JobId(key)
         self._activities.pop(job, None)
+        self._running.pop(job, None)
         if self._pending.name(job) is not None:
             return self._pending.status(job)
-        view = self._views.job(job)
+        # The shares of all jobs would be most of the snapshot, and `GET /v1/jobs/{id}` has them.
+        view = self._views.job(job, shares=False)
         if view is None:
             return None
-        for activity in view.activities:
-            self._activities.setdefault(job, {}).setdefault(activity.node, []).append(activity)
-        # The shares of all jobs would be most of the snapshot, and `GET /v1/jobs/{id}` has them.
-        return self._describe(job_status(self._node, replace(view, shares=()), self._reasons))
+        if view.activities:
+            self._running[job] = view
+            by_node = self._activities[job] = {}
+            for activity in view.activities:
+                by_node.setdefault(activity.node, []).append(activity)
+        scenes = SceneTransfers(() if view.buckets_done else self._transferring.values())
+        return self._describe(job_status(self._node, view, self._reasons, scenes))
 
     def _member(self, key: bytes) -> NodeStatus | None:
         node = NodeId(key)
         member = self._node.core.membership.view(node)
+        self._transferring.pop(node, None)
         if member is None:
             self._settings.pop(node, None)
             return None
+        if member.meta.transfer:
+            self._transferring[node] = member
         self._settings[node] = _settings(member.meta)
         doing = [activity for job in self._activities.values() for activity in job.get(node, ())]
         return node_status(self._node, member, doing or self._gossiped(node, member.meta))

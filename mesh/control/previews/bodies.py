@@ -18,7 +18,7 @@ class FrameSheet:
     """Further changes are ready."""
     tiles: tuple[FrameTile, ...]
     rendering: tuple[RenderingFrame, ...]
-    """All frames that are being rendered, whatever the cursor."""
+    """All frames that are being rendered, whatever the cursor. A list of hundreds can be a few seconds old."""
     phases: tuple[str, ...]
     """The names of the numbers in each tile's `phases`."""
     rate: float

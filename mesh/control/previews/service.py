@@ -20,7 +20,7 @@ from mesh.model.features import SUPPORTED
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
-from mesh.model.previews import PHASES
+from mesh.model.previews import PHASES, RenderingFrame
 from mesh.node.errors import UnknownFrame
 from mesh.node.previews.errors import NoFrameImage
 from mesh.node.previews.images import THUMBNAIL
@@ -28,12 +28,15 @@ from mesh.node.previews.progress import bucket_areas, rendering_frames
 from mesh.node.previews.service import PreviewService
 from mesh.node.runtime import Node
 from mesh.sched.events import Watch
-from mesh.sched.frame_ledger import FinishedFrame
+from mesh.sched.frame_ledger import FinishedFrame, FrameLedger
 from mesh.sched.view_types import JobView
 from mesh.wire.previews import ImageOptions
 
 DEFAULT_RATE = 24.0
 _RATE_SECONDS = 1.0
+_FRESH_FRAMES = 25
+_REUSE_SECONDS = 0.02
+"""For each frame of a list that has more than `_FRESH_FRAMES`."""
 _LEDGER_SECONDS = 5.0
 """How long to wait for the results of a job whose ledger other nodes keep."""
 
@@ -61,6 +64,7 @@ class NodePreviews:
         self._node, self._view, self._is_pending = node, view, is_pending
         self._views, self._name = node.core.scheduler.views, node.directory.node_name
         self._previews = PreviewService(node)
+        self._rendering: dict[JobId, tuple[float, tuple[RenderingFrame, ...]]] = {}
         self.run, self.describe = self._previews.run, self._previews.describe
 
     def flagged(self, job: JobId) -> str:
@@ -80,7 +84,7 @@ class NodePreviews:
             reset=changes.reset,
             more=changes.more,
             tiles=changes.tiles,
-            rendering=rendering_frames(sheet.ledger, self._views.activities_of(job), self._name),
+            rendering=self._rendering_frames(job, sheet.ledger),
             phases=PHASES,
             rate=float(rate or DEFAULT_RATE),
             movie=playable_movie(self._views, job) is not None,
@@ -153,6 +157,17 @@ class NodePreviews:
         if first is None:
             raise NothingToDownload(name=manifest.name)
         return FrameDownload(files.archive_name(), zipped(first, stream))
+
+    def _rendering_frames(self, job: JobId, ledger: FrameLedger) -> tuple[RenderingFrame, ...]:
+        """Every open page asks twice a second, so a long list is reused for a time that grows with its length."""
+        now = trio.current_time()
+        self._rendering = {one: kept for one, kept in self._rendering.items() if kept[0] > now}
+        if job in self._rendering:
+            return self._rendering[job][1]
+        frames = rendering_frames(ledger, self._views.activities_of(job), self._name)
+        if len(frames) > _FRESH_FRAMES:
+            self._rendering[job] = now + len(frames) * _REUSE_SECONDS, frames
+        return frames
 
     def _watch(self, job: JobId, frame: int | None = None) -> Manifest:
         """Check a request, and have the job's ledger sent to this node for a while."""

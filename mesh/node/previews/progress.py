@@ -28,7 +28,7 @@ def rendering_frames(
     for frame, running in sorted(by_frame.items()):
         done = ledger.positions_done(frame) + sum(one.fraction * one.unit.size for one in running)
         nodes = tuple(dict.fromkeys(name(one.node) for one in running))
-        found.append(RenderingFrame(frame, min(1.0, done / ledger.layout.buckets), nodes))
+        found.append(RenderingFrame(frame, round(min(1.0, done / ledger.layout.buckets), 3), nodes))
     return tuple(found)
 
 

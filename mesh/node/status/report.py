@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from functools import partial
+from functools import lru_cache, partial
 
 from mesh.config.values import write_endpoint
 from mesh.gossip.events import Member
@@ -53,6 +53,7 @@ _PREPARING: dict[int, str] = {
 }
 SHOWN_FAILURES = 5
 SHOWN_MISSING = 20
+_feature_names = lru_cache(16)(feature_names)
 
 
 def mesh_status(node: Node) -> MeshStatus:
@@ -133,7 +134,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         through=_through(node, member) if here else "",
         out_of_reach=here and member.out_of_reach,
         release=meta.release if meta.features else UNANNOUNCED_RELEASE,
-        features=feature_names(meta.features),
+        features=_feature_names(meta.features),
         hold=hold_name(meta.hold),
         hold_text=node.directory.hold(member.node),
         hold_until_ms=meta.hold_until_ms,

@@ -2,10 +2,14 @@
 
 import { url } from "./lib/api.js";
 import { capitalised, count, duration, number } from "./lib/format.js";
+import { Throttle } from "./lib/throttle.js";
 import { badge, progress } from "./lib/widgets.js";
 
 /** @type {Record<Api.JobStatus["state"], import("./lib/widgets.js").Tone>} */
 const TONES = { waiting: "idle", running: "busy", paused: "warn", done: "good", failed: "bad", cancelled: "idle" };
+
+/** @type {Throttle<string>} */
+const posters = new Throttle(10_000);
 
 /** @param {Api.JobStatus} job */
 export function hasEnded(job) {
@@ -54,9 +58,11 @@ export function thumbnailUrl(job, frame, version) {
 }
 
 /**
- * The thumbnail of the frame that was finished last, or undefined.
+ * The thumbnail of the frame that was finished last, or undefined. It changes at most every 10 seconds.
  * @param {Api.JobStatus} job
  */
 export function latestThumbnailUrl(job) {
-  return job.latest ? thumbnailUrl(job, job.latest.frame, job.latest.version) : undefined;
+  if (!job.latest) return undefined;
+  const src = thumbnailUrl(job, job.latest.frame, job.latest.version);
+  return hasEnded(job) ? src : posters.show(job.job, src, src);
 }

@@ -69,7 +69,7 @@ def test_a_machine_shows_its_equipment_and_history(farm, pages, width, theme):
 
     expect(fact(page, "Release")).to_have_text(__version__)
     expect(fact(page, "Render threads")).to_have_text("1")
-    expect(fact(page, "Memory for renderers")).to_contain_text("GB")
+    expect(fact(page, "Memory")).to_contain_text("GB")
     expect(fact(page, "sleep")).to_have_text("sleep-2")
     expect(fact(page, "Renders")).to_have_text("always")
     history = page.get_by_role("table", name="History").get_by_role("row", name=f"past-{width}")

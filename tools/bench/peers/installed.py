@@ -58,6 +58,7 @@ PEERS: dict[str, tuple[Peer, ...]] = {
     "project": _optional(RSYNC, RESTIC, *NAMESPACES),
     "rays": (_module("embreex"),),
     "sched": _optional(_module("distributed", "MESH_BENCH_PYTHON"), _module("ray", "MESH_BENCH_PYTHON")),
+    "ui": (Peer("chromium", "apt install chromium"),),
     "wan": (Peer("iperf3", "apt install iperf3"), Peer("nft", "apt install nftables"), *NAMESPACES),
 }
 

@@ -47,7 +47,7 @@ const ACTIONS = [
   },
   {
     label: "Wake",
-    icon: "theme",
+    icon: "play",
     applies: (machine) => obeys(machine) && machine.live?.state !== "alive",
     run: (machines) => order("wake", machines),
   },
@@ -179,7 +179,7 @@ const SETTINGS = [
   {
     name: "threads",
     label: "Render threads",
-    hint: "0 for one per core.",
+    hint: "0 for one per core. Leave it empty for the machine's own setting.",
     current: override("threads"),
     parse: (text) => (text ? Number(text) : null),
     attributes: { type: "number", min: 0 },

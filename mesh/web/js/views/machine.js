@@ -70,7 +70,7 @@ function drawFigures(node, online) {
   const figures = [
     ["Processor load", online ? percent(node.load) : "Unknown", online && loadMeter(node)],
     ["Render threads", node.slots],
-    ["Memory for renderers", node.memory_bytes > 0 ? bytes(node.memory_bytes) : "Unknown"],
+    ["Memory", node.memory_bytes > 0 ? bytes(node.memory_bytes) : "Unknown"],
     ["Devices", devices(node) || "None"],
   ];
   return h(
@@ -139,7 +139,7 @@ function drawNode({ short, site, status, live }) {
       Relay: live?.through,
       "Round trip": live?.rtt_ms && `${live.rtt_ms.toFixed(1)} ms`,
       Sandbox: status?.confined,
-      "Frames since its start": status && number(status.frames_done),
+      Frames: status && `${number(status.frames_done)} since its start`,
     }),
   );
 }

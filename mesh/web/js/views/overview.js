@@ -14,6 +14,7 @@ import {
 import { h } from "../lib/dom.js";
 import { count, moment, number } from "../lib/format.js";
 import { href } from "../lib/router.js";
+import { Throttle } from "../lib/throttle.js";
 import { callout, card, empty } from "../lib/widgets.js";
 import { may } from "../session.js";
 import { Picture } from "./job/picture.js";
@@ -24,6 +25,9 @@ const MAX_JOBS = 6;
 const MAX_PROBLEMS = 4;
 const MAX_NAMED_MACHINES = 24;
 const MAX_EVENTS = 8;
+
+/** @type {Throttle<Api.JobStatus>} */
+const latestJob = new Throttle(3000);
 
 /** @returns {import("../lib/router.js").View} */
 export function open() {
@@ -76,6 +80,7 @@ function drawLatest(picture) {
   /** @type {Api.JobStatus | undefined} */
   let job;
   for (const one of farm.jobs) if ((one.latest?.unix_ms ?? -1) > (job?.latest?.unix_ms ?? -1)) job = one;
+  if (job) job = latestJob.show("", `${job.job} ${job.latest?.frame} ${job.latest?.version}`, job);
   if (!job?.latest) return card("Latest frame", empty("The latest frame of any job appears here."));
   const { frame, version, unix_ms } = job.latest;
   const name = `${job.name}, frame ${frame}`;

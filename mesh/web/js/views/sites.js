@@ -161,7 +161,7 @@ function drawSite(site, busiest) {
 function drawRelay(node, busiest) {
   const active = node.office === "relay";
   const reached = node.via.length > 0 ? `reached through ${node.via.join(" and ")}` : "";
-  const detail = [node.outside || reached, node.why, ...node.cons].filter(Boolean).join(" · ");
+  const detail = [node.outside || reached, node.why].filter(Boolean).join(" · ");
   return h(
     "div.relay",
     { key: node.node },
