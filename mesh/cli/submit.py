@@ -68,6 +68,12 @@ from mesh.cli.terms import terms_options
     is_flag=True,
     help="Also upload files outside the project folder that SCENE refers or links to.",
 )
+@click.option(
+    "--snapshot",
+    metavar="FILE",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="Render this copy of a .blend as if it were saved as SCENE. The Blender add-on sends unsaved work this way.",
+)
 @repository_options
 @click.option(
     "--detach",
@@ -109,7 +115,7 @@ def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **give
     Each SCENE becomes a job of its own, and so does each --scene. Nothing is submitted unless all of them pass the checks.
 
     SCENE can also be a job file (.toml), which holds these options for one job or many. Options on the command line replace
-    those in the file.
+    those in the file. A .zip that `mesh archive` has written is rendered again as it was.
 
     Each renderer has its own options. To list them, name a scene: `mesh submit shot.blend --help`.
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import click
 
+from mesh.cli.archive import verify_archive
 from mesh.cli.common import json_option, print_json
 from mesh.cli.misuse import MeshCommand
 from mesh.errors import ExitCode
@@ -21,7 +22,7 @@ _FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 
 
 @click.command(cls=MeshCommand)
-@click.argument("folder", metavar="DIR", type=_FOLDER)
+@click.argument("folder", metavar="DIR|FILE", type=click.Path(exists=True, path_type=Path))
 @click.option(
     "--original",
     "originals",
@@ -39,16 +40,20 @@ _FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
 )
 @json_option
 def verify(folder: Path, originals: tuple[Path, ...], schemas: tuple[Path, ...], as_json: bool) -> None:
-    """Check a DCP or an IMF package.
+    """Check a DCP, an IMF package or a job's archive.
 
     It checks hashes, references, durations, XML schemas, and the JPEG 2000 profile and bit rate of every frame. The package
-    may come from any program, and no node is needed. The exit code is 1 if the package has an error.
+    may come from any program, and no node is needed. The exit code is 1 if the package has an error. In a zip file
+    that `mesh archive` has written, it checks every file against its checksum.
 
     \b
     Examples:
       mesh verify film-dcp
       mesh verify film-fix --original film-imf --json
+      mesh verify still-life.zip
     """
+    if not folder.is_dir():
+        sys.exit(verify_archive(folder, as_json=as_json))
     with _progress() as progress:
         result = verifying.verify(folder, originals, progress, schemas)
     if as_json:

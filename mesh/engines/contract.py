@@ -89,6 +89,8 @@ class Wish(Generic[Options]):
     """The absolute paths of the files that `--with` names. Those that the plan omits are added beside the scene."""
     name_after_scene: bool = False
     """If the options choose one of a file's scenes, include that scene in `Plan.name`."""
+    snapshot: Path | None = field(default=None, kw_only=True)
+    """A file with the content to render in place of the scene file's own. Only set if the engine `takes_snapshots`."""
     builds: tuple[Build, ...] | None = None
     """This machine's builds, if the scene is planned in a sandbox, where they cannot be detected."""
 
@@ -344,6 +346,8 @@ class Engine(ABC, Generic[Options]):
     """True if only child programs, and never the renderer process itself, run a scene's code. Programs started by
     `mesh.engines.programs.run` can then read their own `/proc/self`, which Blender and GPU drivers need.
     """
+    takes_snapshots: ClassVar[bool] = False
+    """Its `plan` inspects `Wish.snapshot` in place of the scene file."""
     retraces: ClassVar[bool] = False
     """It can report the path of one sample: see `retrace`."""
 
@@ -436,6 +440,10 @@ class Engine(ABC, Generic[Options]):
         empty.
         """
         return ""
+
+    def from_archive(self, options: Options) -> Options:
+        """Adapts the options of an archived job, which anybody may have written, before it is submitted again."""
+        return options
 
     def for_rehearsal(self, options: Options) -> Options | None:  # noqa: ARG002 - most have no file map
         """Options with which the submitter's machine can cheaply see which files a frame needs, or None if there are none."""

@@ -17,6 +17,8 @@ class SceneMovie:
     sound: Path | None
     notes: tuple[str, ...]
     """How the movie differs from what the scene asks for, as continuations of `Note: `."""
+    mixed: tuple[str, ...] = ()
+    """The files from which `sound` was mixed."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -42,6 +42,7 @@ PARTS: Mapping[str, Part] = {
     "pending": Part(2, ("pending/*",)),
     "deliveries": Part(2, ("deliveries/*",)),
     "sources": Part(2, ("sources/*",)),
+    "checkouts": Part(2, ("checkouts/**/*",)),
     "records": Part(2, ("records.sqlite*",)),
     "blocks": Part(2, ("blocks/**/*",)),
     "orders": Part(2, ("orders",)),

@@ -47,6 +47,8 @@ class Destination:
     """Whether the node writes the frames. If not, it only remembers the place."""
     frames: str = ""
     """The frames to write, as a frame set. Empty selects all."""
+    within: str = ""
+    """If set, nothing is written while a symbolic link in the output leads out of this folder."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,6 +65,23 @@ def uncounted():
     _Seen.changes = before
 
 
+def save_copy(path):
+    """Save a copy with unchanged relative paths. The open file keeps its state, including the mark for unsaved changes."""
+    before, was_dirty = (_Seen.on_disk, _Seen.file), bpy.data.is_dirty
+    try:
+        bpy.ops.wm.save_as_mainfile(filepath=path, copy=True, relative_remap=False)
+    finally:
+        _Seen.on_disk, _Seen.file = before
+    if was_dirty:
+        bpy.app.timers.register(_mark_unsaved, first_interval=0.1)
+
+
+def _mark_unsaved():
+    """Older Blenders clear the mark a moment after saving a copy, and would then quit without asking."""
+    if not bpy.data.is_dirty:
+        bpy.ops.ed.undo_push(message="Render on the Farm")
+
+
 def _values(group):
     values = (getattr(group, one.identifier) for one in group.bl_rna.properties if not one.is_readonly)
     return [value for value in values if isinstance(value, (int, float, str))]

@@ -102,6 +102,8 @@ class Sending(Errand):
         self.arrived = Arrived(words[0])
         self._earlier = earlier
         self._words = words
+        self._snapshot = words[2] if words[1:2] == ["--snapshot"] else ""
+        """The temporary copy that is sent in place of the saved file, if any."""
         self._frame = frame
         self._picture = picture
         self._code = code
@@ -109,10 +111,16 @@ class Sending(Errand):
         self._history = history
 
     def do(self):
-        if self._start:
-            self.stage = "starting the farm on this machine"
-            self._farm.start_node(self._code)
-        trouble = self._submit()
+        try:
+            if self._start:
+                self.stage = "starting the farm on this machine"
+                self._farm.start_node(self._code)
+            trouble = self._submit()
+        finally:
+            if self._snapshot:
+                with suppress(OSError):
+                    os.unlink(self._snapshot)
+                    os.rmdir(os.path.dirname(self._snapshot))
         if self._unwanted:
             if self.job:
                 self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
@@ -154,7 +162,8 @@ class Sending(Errand):
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
             if self._history:
-                self._history.add(self.job, self.arrived.stamps if self.is_repeatable else None)
+                shows_file = self.is_repeatable and not self._snapshot
+                self._history.add(self.job, self.arrived.stamps if shows_file else None)
 
     def _bring(self, frame, picture):
         self.arrived.add(frame, picture)

@@ -2,6 +2,7 @@
 """What the buttons do. None of them keeps a window waiting for the mesh."""
 
 import os
+import tempfile
 import time
 
 import bpy
@@ -23,25 +24,31 @@ def file_name():
     return os.path.splitext(os.path.basename(bpy.data.filepath))[0] or "untitled"
 
 
-def save():
-    """Have the file on disk as it is in the window, and say where: the mesh renders what is there. Raises RuntimeError."""
-    if images := edits.unsaved_images():  # F12 writes none of them, and what is written over is gone
+def scene_words(scene):
+    """Put the scene on the disk as it is in memory, and return the arguments that submit it. Raises RuntimeError."""
+    if images := edits.unsaved_images():  # saving them would overwrite files that F12 leaves alone
         raise RuntimeError(unsaved_words(images))
-    if not bpy.data.filepath:
-        # Always in one place, by which nodes know it for the scene that they have open.
+    file = bpy.data.filepath
+    if not file or not (scene.render_mesh.save_first or os.path.exists(file)):
+        # The path is always the same, so that nodes can reuse the scene that they have open.
         copy = os.path.join(bpy.app.tempdir, "render_mesh", f"{file_name()}.blend")
         os.makedirs(os.path.dirname(copy), exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
-        return copy
-    if edits.is_replaced():  # else another scene would be rendered, or somebody's work written over
+        return [copy]
+    if not scene.render_mesh.save_first:
+        # It is not in Blender's temporary folder, because the submit continues if Blender is closed.
+        snapshot = os.path.join(tempfile.mkdtemp(prefix="render-mesh-"), "snapshot.blend")
+        edits.save_copy(snapshot)
+        return [file, "--snapshot", snapshot]
+    if edits.is_replaced():  # another scene would be rendered, or somebody's work overwritten
         raise RuntimeError(_REPLACED)
-    if not edits.is_saved(bpy.context.scene):
+    if not edits.is_saved(scene):
         bpy.ops.wm.save_mainfile()
-    return bpy.data.filepath
+    return [file]
 
 
 class Sender:
-    """Saves the file and sends it. Where no mesh runs on this computer, it offers to start one."""
+    """Sends the scene to the farm. If no node is running on this machine, it offers to start one."""
 
     start: bpy.props.BoolProperty(options={"SKIP_SAVE", "HIDDEN"})
     code: bpy.props.StringProperty(
@@ -80,7 +87,7 @@ class Sender:
             return {"CANCELLED"}
         scene = context.scene
         try:
-            words = [save(), "--scene", scene.name, *scene.render_mesh.words()]
+            words = [*scene_words(scene), "--scene", scene.name, *scene.render_mesh.words()]
             self.send(scene, words, {"start": self.start, "code": self.code.strip()})
         except (RuntimeError, OSError) as error:
             self.report({"ERROR"}, str(error))
@@ -89,7 +96,7 @@ class Sender:
 
 
 class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
-    """Save the file and render the current frame on the farm"""
+    """Render the current frame on the farm"""
 
     bl_idname = "render_mesh.frame"
     bl_label = "Render Frame on the Farm"
@@ -100,7 +107,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
-    """Save the file and render all frames on the farm, into the scene's output folder. You can keep working, close Blender or shut down"""
+    """Render all frames on the farm, into the scene's output folder. You can keep working, close Blender or shut down"""
 
     bl_idname = "render_mesh.animation"
     bl_label = "Render Animation on the Farm"

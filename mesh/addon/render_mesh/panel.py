@@ -53,7 +53,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
         if bpy.data.filepath:
-            _write(context, layout, "Both buttons save the .blend file", icon="FILE_TICK")
+            layout.prop(context.scene.render_mesh, "save_first")
         if images := edits.unsaved_images():
             _write(context, layout, unsaved_words(images), icon="ERROR")
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")

@@ -47,6 +47,14 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         ),
         default=True,
     )
+    save_first: bpy.props.BoolProperty(
+        name="Save Before Rendering",
+        description=(
+            "Save the .blend file before it is sent to the farm. "
+            "If this is off, the scene is sent as it is in memory, and your file is not touched"
+        ),
+        default=True,
+    )
     priority: bpy.props.IntProperty(
         name="Priority",
         description="A job with priority 2 gets twice as many machines as a job with priority 1",

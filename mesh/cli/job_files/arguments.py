@@ -12,8 +12,9 @@ from pathlib import Path
 import click
 
 from mesh.cli.completers import complete_files
-from mesh.cli.engine_options import EngineOption, choose_engine
+from mesh.cli.engine_options import EngineOption
 from mesh.cli.job_files.reading import BadJobFile, JobEntry, JobKey
+from mesh.cli.submitting.command import choose_renderer
 from mesh.config import values
 from mesh.config.unknown_keys import similar
 from mesh.errors import BadFrameSet, Mistakes
@@ -36,7 +37,7 @@ def arguments_of(
         scenes = _scenes(entry)
     engine = [f"--engine={name}" for name in entry.texts("engine")]
     try:
-        choose_engine(context, [*engine, *(os.path.join(entry.folder, scene) for scene in scenes)])
+        choose_renderer(context, [*engine, *(os.path.join(entry.folder, scene) for scene in scenes)])
     except click.BadParameter as error:
         raise BadJobFile(entry.keys["engine"].place, error.message) from None
     options = {

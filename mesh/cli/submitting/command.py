@@ -5,7 +5,10 @@ from __future__ import annotations
 import inspect
 import re
 import sys
+from collections.abc import Sequence
+from contextlib import suppress
 from copy import copy
+from pathlib import Path
 from typing import Any, ClassVar
 
 import click
@@ -13,7 +16,7 @@ import click
 from mesh.cli.common import Sectioned
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
 from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
-from mesh.cli.submitting.words import split_job_files, with_guessed_url
+from mesh.cli.submitting.words import ARCHIVE, files_of_type, split_job_files, with_guessed_url
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
 
@@ -41,6 +44,16 @@ def note_submitting() -> None:
     click.get_current_context().meta[_SUBMITS] = True
 
 
+def choose_renderer(ctx: click.Context, words: Sequence[str]) -> None:
+    """Like `choose_engine`, but an archive selects the engine of its job."""
+    for file in files_of_type(ARCHIVE, words, ctx.command.params)[:1]:
+        from mesh.cli.submitting.archived import engine_of_archive
+
+        with suppress(MeshError):  # planning reports it, together with any other errors
+            words = ("--engine", engine_of_archive(Path(file)).name)
+    choose_engine(ctx, words)
+
+
 class Resolution(click.ParamType[tuple[int, int]]):
     """`960x540`."""
 
@@ -62,7 +75,7 @@ class Resolution(click.ParamType[tuple[int, int]]):
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
 _MOVIE = ("movie_file", "movie_preset", "movie_fps", "movie_sound", "movie_burn_in")
-_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output", *REPOSITORY_OPTIONS)
+_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output", "snapshot", *REPOSITORY_OPTIONS)
 """Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 
@@ -88,9 +101,11 @@ class SubmitCommand(Sectioned):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         try:
-            choose_engine(ctx, args)
+            if ctx.obj is FROM_JOB_FILE:  # its renderer is chosen already
+                return super().parse_args(ctx, args)
+            choose_renderer(ctx, args)
             args = with_guessed_url(args, self.get_params(ctx))
-            if ctx.obj is not FROM_JOB_FILE and not ctx.resilient_parsing:
+            if not ctx.resilient_parsing:
                 files, options = split_job_files(args, self.params)
                 if files:  # the options are parsed for each job, because they depend on its renderer
                     ctx.params = {"scene": files, "job_options": options}

@@ -54,6 +54,17 @@ class SubmitFlags:
     """The working copy that holds the scenes, once they are checked out."""
     may_guess: bool = True
     """Whether git or svn may be run in the scene's folder, to find out about the user's working copy."""
+    confined_to: Path | None = None
+    """If set, the jobs can read and write only inside this folder."""
+
+    @property
+    def readable(self) -> Path | None:
+        """The only folder that the jobs can read, if they are confined."""
+        return self.checkout.root if self.confined_to and self.checkout else self.confined_to
+
+    @property
+    def snapshot(self) -> Path | None:
+        return self.given.get("snapshot")
 
     @property
     def checks_out(self) -> bool:

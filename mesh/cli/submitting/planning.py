@@ -19,10 +19,12 @@ from mesh.cli.submitting.movie import plan_movie
 from mesh.cli.submitting.repository import check_out
 from mesh.cli.submitting.scene_movie import plan_scene_movie
 from mesh.cli.submitting.targets import SceneTarget, scene_targets
+from mesh.cli.submitting.words import is_archive
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.bodies import CheckRequest
 from mesh.control.client import Client
+from mesh.control.delivery.place import check_within
 from mesh.control.errors import NoNode
 from mesh.control.movies.wish import BadMovie, MovieWish
 from mesh.control.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
@@ -82,6 +84,9 @@ class PlannedJob:
 
 def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> list[PlannedJob]:
     """Check everything about all scenes, and add each error to `mistakes`. The result is valid only if there are none."""
+    if flags.snapshot:
+        with mistakes:
+            _check_snapshot(files, flags)
     if flags.checks_out:
         with mistakes:
             files, flags = check_out(files, flags)
@@ -90,6 +95,16 @@ def plan_jobs(files: Sequence[Path], flags: SubmitFlags, mistakes: Mistakes) -> 
     scenes = chosen_scenes(chosen_engine(click.get_current_context()), flags.given)
     planned = [_plan_job(target, flags, mistakes) for target in scene_targets(files, scenes, flags.name)]
     return [job for job in planned if job is not None]
+
+
+def _check_snapshot(files: Sequence[Path], flags: SubmitFlags) -> None:
+    renderer = chosen_engine(click.get_current_context())
+    if not renderer.takes_snapshots:
+        raise click.UsageError(f"The renderer {renderer.name} does not support --snapshot.")
+    if len(files) > 1 or flags.wait_for_files or flags.checks_out:
+        raise click.UsageError(
+            "--snapshot needs a single SCENE, and cannot be used with --wait-for-files or a checkout."
+        )
 
 
 def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
@@ -118,8 +133,13 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
     order: JobOrder | None = None
     planned: PlannedJob | None = None
     with mistakes:
-        job = _request(target, flags)
-        order = _order(job, flags)
+        if is_archive(target.file, flags.engine):
+            from mesh.cli.submitting.archived import prepare_archived
+
+            order = ReadyOrder(prepare_archived(target, flags))
+        else:
+            job = _request(target, flags)
+            order = _order(job, flags)
     with mistakes:
         check_look(flags.look, () if order is None else order.files)
     with mistakes:
@@ -132,6 +152,8 @@ def _plan_job(target: SceneTarget, flags: SubmitFlags, mistakes: Mistakes) -> Pl
                 movie = plan_movie(order, frames, flags)
                 if flags.given.get("movie_file") is None:
                     movie = plan_scene_movie(order, frames, flags, pattern.folder)
+                if movie is not None:
+                    movie = replace(movie, within=str(flags.confined_to or ""))
                 planned = PlannedJob(order, flags, pattern, frames, output, movie)
     with mistakes:
         _ask_node(job, order, flags)
@@ -158,6 +180,7 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
         flags.allow_missing,
         config.engines.get(renderer.name, {}),
         name_after_scene=by_scene,
+        snapshot=flags.snapshot,
     )
     terms, libraries = flags.terms, config.libraries
     if checkout := flags.checkout:
@@ -166,7 +189,17 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
             replace(terms, source=replace(checkout.source, path=path)),
             (*libraries, str(checkout.root)),
         )
-    return JobWish(renderer, wish, name, terms, flags.allow_outside, libraries, flags.extra, look=flags.look)
+    return JobWish(
+        renderer,
+        wish,
+        name,
+        terms,
+        flags.allow_outside,
+        libraries,
+        flags.extra,
+        flags.readable,
+        look=flags.look,
+    )
 
 
 def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:
@@ -174,6 +207,9 @@ def _order(job: JobWish, flags: SubmitFlags) -> JobOrder:
     if not flags.wait_for_files:
         with telling(f"Scanning {scene.name}."):
             prepared = prepare(job)
+        if flags.snapshot:
+            entry = replace(prepared.files[0], local=flags.snapshot, size=flags.snapshot.stat().st_size)
+            prepared = replace(prepared, files=(entry, *prepared.files[1:]))
         # The node must not add files from a working copy by itself, because that may hold another revision by then.
         return ReadyOrder(replace(prepared, source=None) if flags.checkout else prepared)
     if flags.frames is None and job.engine.knows_frames:
@@ -196,6 +232,8 @@ def _output(
     files = () if order is None else order.files
     name = target.name or target.file.stem if order is None else order.name
     pattern = parse_output(output, name, flags.formats, len(frames), files)
+    if flags.confined_to:
+        check_within(pattern.folder, flags.confined_to)
     if flags.deliver or not flags.detach:
         frames = frames_to_write(pattern, frames, flags.existing, () if order is None else order.beside)
         with work_folder(pattern) as work:

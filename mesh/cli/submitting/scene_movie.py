@@ -11,6 +11,7 @@ from mesh.cli.orders import JobOrder, ReadyOrder
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.control.movies.sources import FrameSource
 from mesh.control.movies.wish import BadMovie, MovieWish, NoEncoder, check_movie
+from mesh.control.outside import inside_test
 from mesh.errors import MeshError
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 
@@ -32,6 +33,8 @@ def plan_scene_movie(
         movie = plan.movie.movie(_scratch_folder())
         if movie is None:
             return None
+        if flags.readable and not all(map(inside_test((flags.readable,)), movie.mixed)):
+            raise BadMovie(file=f"of {order.name}", reason=f"it has sounds from outside {flags.readable}")
         output = folder / movie.output.name
         wish = MovieWish(
             output, sound=movie.sound, overwrite=flags.given["overwrite"], settings=movie.settings

@@ -91,7 +91,9 @@ def send_job(
     # With --detach, the node only remembers the place, and only if the user chose one.
     if flags.deliver or (flags.detach and planned.output is not None):
         destination = destination_of(planned.output, flags.formats, flags.look, flags.existing)
-        order = order.with_terms(destination=replace(destination, deliver=flags.deliver))
+        order = order.with_terms(
+            destination=replace(destination, deliver=flags.deliver, within=str(flags.confined_to or ""))
+        )
     warnings: list[str] = []
     with storing_progress() as progress:
         receipt = order.send(client, note_submitting, warnings.append, progress)

@@ -13,7 +13,7 @@ from mesh.cli.engine_options import options_of
 from mesh.cli.submitting.repository import GUESS
 from mesh.engines.registry import engines
 
-JOB_FILE = ".toml"
+JOB_FILE, ARCHIVE = ".toml", ".zip"
 
 
 def split_job_files(
@@ -39,6 +39,11 @@ def files_of_type(extension: str, words: Sequence[str], params: Sequence[click.P
     ):
         return []
     return [word for word in _arguments(words, params) if word.lower().endswith(extension)]
+
+
+def is_archive(file: Path, engine: str | None) -> bool:
+    """`engine` is the value of --engine, with which a .zip is a scene."""
+    return not engine and bool(files_of_type(ARCHIVE, [os.path.abspath(file)], ()))
 
 
 def with_guessed_url(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:

@@ -32,6 +32,27 @@ class NotMounted(MeshError):
     kind = "NotMounted"
 
 
+class LeadsOutside(MeshError):
+    """{path} leads outside {folder}, where this job must write its files. Choose a place inside, without links that leave it."""
+
+    kind = "LeadsOutside"
+
+
+def check_within(output: Path, folder: str | Path) -> None:
+    """Raises LeadsOutside if the `output` folder, a folder below it or an unfinished file in it is a link out of `folder`."""
+    real = os.path.realpath(folder)
+
+    def check(path: str | Path) -> None:
+        if not Path(os.path.realpath(path)).is_relative_to(real):
+            raise LeadsOutside(path=path, folder=folder)
+
+    check(output)
+    for place, folders, names in os.walk(output):
+        # A finished file replaces a link of its name. Only those in a work folder are opened for writing.
+        for name in (*folders, *(names if os.path.basename(place).startswith(".mesh-") else ())):
+            check(os.path.join(place, name))
+
+
 @dataclass(frozen=True, slots=True)
 class Place:
     folder: str
@@ -41,6 +62,8 @@ class Place:
     """`folder` without symbolic links, by which two jobs are found to write the same files."""
     mount: str
     """The mount point that held the folder when it was chosen."""
+    within: str = ""
+    """See `Destination.within`."""
 
     @property
     def pattern(self) -> OutputPattern:
@@ -76,8 +99,10 @@ class Place:
         return Path(self.folder, f".mesh-{short(job)}")
 
     def open(self, job: JobId) -> None:
-        """Creates the work folder, and the destination if it is missing. Raises NotMounted, OSError."""
+        """Creates the work folder, and the destination if it is missing. Raises NotMounted, LeadsOutside, OSError."""
         self._check_mounted()
+        if self.within:
+            check_within(Path(self.folder), self.within)
         self.work(job).mkdir(parents=True, exist_ok=True)
 
     def close(self, job: JobId, written: Iterable[str]) -> None:
@@ -103,7 +128,9 @@ def locate(destination: Destination, name: str, frames: int, finished: Sequence[
     pattern = parse_output(destination.output, name, formats, frames, finished)
     real = Path(os.path.realpath(pattern.folder))
     mount = next((folder for folder in (real, *real.parents) if os.path.ismount(folder)), Path(real.anchor))
-    return Place(str(pattern.folder), pattern.stem, pattern.endings, str(real), str(mount))
+    return Place(
+        str(pattern.folder), pattern.stem, pattern.endings, str(real), str(mount), destination.within
+    )
 
 
 def check_destination(destination: Destination) -> None:

@@ -56,7 +56,7 @@ class MoviePlan:
     def joining(self, build: str, scene: StoredScene, segments: JobId) -> SubmitRequest:
         """`scene` holds the entry and the sound."""
         wish, request = self.wish, self._request(build, scene)
-        destination = Destination(str(wish.output.absolute()), overwrite=wish.overwrite)
+        destination = Destination(str(wish.output.absolute()), overwrite=wish.overwrite, within=wish.within)
         return replace(
             request,
             frames=(1,),

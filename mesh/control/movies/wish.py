@@ -45,6 +45,8 @@ class MovieWish:
     """For a source that has no view transform of its own."""
     look: Look = field(default_factory=Look)
     """For frames of the built-in renderer."""
+    within: str = ""
+    """See `Destination.within`."""
 
 
 def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:

@@ -38,6 +38,7 @@ class Blender(Engine[Options]):
     frame_range = range(-1_048_574, 1_048_575)  # Blender clamps other numbers without a warning
     writes_files = True
     renders_in_child = True
+    takes_snapshots = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
         from mesh.engines.blender.builds import known
@@ -125,6 +126,9 @@ class Blender(Engine[Options]):
             else ""
         )
         return f"`mesh engines` lists what each node supports. {how_to_get(options)}{plain}"
+
+    def from_archive(self, options: Options) -> Options:
+        return replace(options, origin="")  # or it could share a renderer process with the user's own scenes
 
     def for_rehearsal(self, options: Options) -> Options:
         return replace(options, device=Device.CPU, samples=1)

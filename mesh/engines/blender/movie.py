@@ -68,7 +68,7 @@ def scene_movie(program: str, wish: Wish[Options], frames: Sequence[int], folder
         blender.ask("mix_sound", scene=facts["scene"], path=str(sound))
     asked, used = facts["audio_codec"], settings.audio.name
     notes += () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
-    return SceneMovie(output, settings, sound, notes)
+    return SceneMovie(output, settings, sound, notes, tuple(facts["sounds"]))
 
 
 def movie_settings(facts: Any) -> MovieSettings:

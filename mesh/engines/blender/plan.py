@@ -24,6 +24,7 @@ from mesh.engines.blender.movie import scene_movie
 from mesh.engines.blender.playback import playback_files
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Device, Options
+from mesh.engines.blender.snapshot import in_place_of, with_real_paths
 from mesh.engines.blender.uploads import uploads
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
 from mesh.engines.contract import Build, Plan, Wish
@@ -64,9 +65,10 @@ class NotAsItIs(MeshError):
 def plan(wish: Wish[Options]) -> Plan[Options]:
     """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
-    build = _build_for(scene, wish)
+    wish = replace(wish, scene=in_place_of(scene, wish.snapshot) if wish.snapshot else scene)
+    build = _build_for(wish.scene, wish)
     program = BuildLocation.read(build.place).program
-    facts = _look(program, scene, wish)
+    facts = with_real_paths(_look(program, wish.scene, wish), wish.scene, scene)
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     options = replace(options, looked_by=numbers(build.name)[:2])

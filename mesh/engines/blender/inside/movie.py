@@ -32,7 +32,7 @@ def describe(file: str, wishes: dict[str, Any], first: int, last: int) -> dict[s
         return None
     scene.frame_start, scene.frame_end = first, last  # they are part of the file name, and limit the mix
     sounds = [sound for sound in bpy.data.sounds if sound.users > sound.use_fake_user]
-    paths = (bpy.path.abspath(one.filepath, library=one.library) for one in sounds if not one.packed_file)
+    paths = [bpy.path.abspath(one.filepath, library=one.library) for one in sounds if not one.packed_file]
     return {name: getattr(render.ffmpeg, name, None) for name in _SETTINGS} | {
         "scene": scene.name,
         "file_format": image.file_format,
@@ -41,6 +41,7 @@ def describe(file: str, wishes: dict[str, Any], first: int, last: int) -> dict[s
         "deep": image.color_depth not in ("", "8"),
         "alpha": image.color_mode == "RGBA",
         "has_sound": bool(sounds),
+        "sounds": paths,
         "missing_sounds": sorted({os.path.normpath(path) for path in paths if not os.path.isfile(path)}),
     }
 

@@ -1,0 +1,37 @@
+"""Lets Blender open a copy of a .blend as if it were in the original's place.
+
+Relative paths start at the file's folder, and disk caches are named after the file. So the copy is opened through a folder of
+links that mirrors this machine's disk, in which only the link to the .blend leads elsewhere.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from mesh.engines.blender.scene_view import SceneView
+from mesh.engines.file_map import FileMap
+
+
+def in_place_of(scene: Path, snapshot: Path) -> Path:
+    """Return a path at which `snapshot` has the name and surroundings of `scene`. It exists until this process exits."""
+    view = SceneView(Path("/"), FileMap("/", str(scene), "/"), Path(_temporary_folder().name))
+    link = Path(view.place(str(scene)))
+    link.unlink(missing_ok=True)
+    link.symlink_to(os.path.abspath(snapshot))
+    return link
+
+
+def with_real_paths(facts: Any, opened: Path, scene: Path) -> Any:
+    """Translate the paths that Blender has found in `opened` to those that it would have found in `scene`."""
+    mirror = str(opened).removesuffix(str(scene))
+    return json.loads(json.dumps(facts).replace(json.dumps(mirror)[1:-1], "")) if mirror else facts
+
+
+@cache
+def _temporary_folder() -> TemporaryDirectory[str]:
+    return TemporaryDirectory(prefix="mesh-snapshot-", ignore_cleanup_errors=True)
