@@ -18,7 +18,7 @@ from mesh.control.packages.request import PackageRequest
 from mesh.control.packages.sounds import SoundSource, plan_sounds, require_pyav
 from mesh.control.packages.staging import check_output
 from mesh.engines.jpeg2000_options import MOVIE_FILE
-from mesh.errors import Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.media.settings import ViewTransform
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.traits import Picture
@@ -34,6 +34,13 @@ if TYPE_CHECKING:
     from mesh.media.movie_frames import MovieTimeline
 
 _MAX_REELS = 500
+
+
+class NoPackageFrames(MeshError):
+    """No package can be made of {name}: {reason}."""
+
+    kind = "NoPackageFrames"
+    exit_code = ExitCode.USAGE
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +84,7 @@ def _reworded() -> Iterator[None]:
     try:
         yield
     except NoMovieFrames as error:
-        raise BadPackageRequest(reason="in {name}, {reason}".format_map(error.details)) from error
+        raise NoPackageFrames(**error.details) from error
 
 
 def _find_source(request: PackageRequest, client: Client | None) -> tuple[FrameSource, MovieTimeline | None]:
