@@ -33,7 +33,7 @@ from mesh.sched.view_types import JobView
 from mesh.wire.previews import ImageOptions
 
 DEFAULT_RATE = 24.0
-_RATE_SECONDS = 1.0
+_RATE_SECONDS = 5.0
 _FRESH_FRAMES = 25
 _REUSE_SECONDS = 0.02
 """For each frame of a list that has more than `_FRESH_FRAMES`."""

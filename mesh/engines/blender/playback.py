@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from hashlib import blake2b
 from pathlib import Path
 from typing import Any
@@ -37,7 +38,7 @@ def playback_files(blender: Program, facts: Any, work: Path) -> dict[str, bytes]
         view = ViewTransform(View.AGX, facts["view"]["exposure"])
         with suppress(BlenderDied, BlenderFailed, OSError):  # the frames do not depend on it
             files[VIEW_TABLE] = _view_table(blender, facts["view"], work)
-            view = ViewTransform(exposure=view.exposure, table=VIEW_TABLE)
+            view = replace(view, table=VIEW_TABLE)
     return files | {PLAYBACK_FILE: encode_playback(Playback(exact_rate(facts["rate"]), view))}
 
 

@@ -46,7 +46,7 @@ class Playbacks:
             return Playback()
 
         if job not in self._known or self._retry_at.get(job, float("inf")) <= trio.current_time():
-            self._retry_at.pop(job, None)
+            self.forget(job)
             self._known[job] = await trio.to_thread.run_sync(ask_engine)
         return self._known[job]
 
