@@ -67,7 +67,7 @@ def archive(job: str, file: Path, overwrite: bool, as_json: bool) -> None:
 
 
 def verify_archive(file: Path, *, as_json: bool) -> ExitCode:
-    """Check every file of an archive against its checksum, and print the result. Raises BadArchive."""
+    """Check every file of an archive against its checksum, and print the result. Raises UnusableArchive."""
     with open_archive(file) as opened:
         job, problems = opened.job, list(opened.problems(_progress("Checked")))
     if as_json:

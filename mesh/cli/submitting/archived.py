@@ -15,7 +15,7 @@ from mesh.cli.common import telling
 from mesh.cli.engine_options import chosen_engine, read_options
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.targets import SceneTarget
-from mesh.control.archives.reading import BadArchive, open_archive
+from mesh.control.archives.reading import UnusableArchive, open_archive
 from mesh.control.collection import select_frames
 from mesh.control.convert import to_json
 from mesh.control.restrictions import allows_scripts, runs_template
@@ -36,13 +36,13 @@ class ArchiveNeedsPermission(MeshError):
 
 
 def engine_of_archive(file: Path) -> Engine[Any]:
-    """Raises BadArchive and NoEngine."""
+    """Raises UnusableArchive and NoEngine."""
     with open_archive(file) as archive:
         job = archive.job
     if job.features & ~SUPPORTED:
-        raise BadArchive(file, "its job needs a newer release. Upgrade mesh on this machine")
+        raise UnusableArchive(file, "its job needs a newer release. Upgrade mesh on this machine")
     if engine(job.engine).internal:
-        raise BadArchive(
+        raise UnusableArchive(
             file, "its job processes the frames of another job. Submit the archive of that job instead"
         )
     return engine(job.engine)

@@ -40,10 +40,10 @@ _DAMAGED = (
 """What zipfile raises for damaged data."""
 
 
-class BadArchive(MeshError):
+class UnusableArchive(MeshError):
     """{file} is not a usable archive of a job: {reason}."""
 
-    kind = "BadArchive"
+    kind = "UnusableArchive"
     exit_code = ExitCode.USAGE
 
     def __init__(self, file: Path, reason: object) -> None:
@@ -51,7 +51,7 @@ class BadArchive(MeshError):
 
 
 class JobArchive:
-    """An open archive. Its methods raise BadArchive."""
+    """An open archive. Its methods raise UnusableArchive."""
 
     def __init__(self, file: Path, archive: zipfile.ZipFile) -> None:
         self._file, self._archive = file, archive
@@ -59,10 +59,10 @@ class JobArchive:
         self._members = {member.filename: member for member in members}
         if len(self._members) < len(members):
             ((name, _),) = Counter(member.filename for member in members).most_common(1)
-            raise BadArchive(file, f"it has several files named {name!r}")
+            raise UnusableArchive(file, f"it has several files named {name!r}")
         if not self._members.keys() >= _MAX_BYTES.keys():
             hint = "If it is a zipped project, unpack it and submit the scene file"
-            raise BadArchive(
+            raise UnusableArchive(
                 file, f"it lacks {DESCRIPTION} or {CHECKSUMS}, which `mesh archive` writes. {hint}"
             )
         lines = self._read(CHECKSUMS).decode("utf-8", "replace").split("\n")
@@ -83,7 +83,7 @@ class JobArchive:
             try:
                 for chunk in self._verified(name):
                     progress(len(chunk))
-            except BadArchive as error:
+            except UnusableArchive as error:
                 yield str(error.details["reason"])
 
     def extract_scene(self, folder: Path) -> tuple[LocalFile, ...]:
@@ -92,12 +92,12 @@ class JobArchive:
         try:
             check_paths([name.removeprefix(SCENE) for name in names])
         except BadTree as error:
-            raise BadArchive(self._file, error.details["reason"]) from None
+            raise UnusableArchive(self._file, error.details["reason"]) from None
         total = sum(self._members[name].file_size for name in names if name in self._members)
         check_limits(len(names), total)
         if total > shutil.disk_usage(folder).free:
             reason = f"its scene needs {size(total)} in {folder.parent}. Free some space, or set TMPDIR to a larger disk"
-            raise BadArchive(self._file, reason)
+            raise UnusableArchive(self._file, reason)
         extracted = []
         for name in names:
             path = name.removeprefix(SCENE)
@@ -110,65 +110,67 @@ class JobArchive:
     def _describe(self) -> ArchivedJob:
         data = self._read(DESCRIPTION)
         if hashlib.sha256(data).hexdigest() != self._checksums.get(DESCRIPTION):
-            raise BadArchive(self._file, f"{DESCRIPTION} does not match its checksum")
+            raise UnusableArchive(self._file, f"{DESCRIPTION} does not match its checksum")
         try:
             given = json.loads(data)
             if isinstance(given, dict) and given.get("format", FORMAT) != FORMAT:
-                raise BadArchive(self._file, f"it has format {given['format']}. Upgrade mesh on this machine")
+                raise UnusableArchive(
+                    self._file, f"it has format {given['format']}. Upgrade mesh on this machine"
+                )
             job = from_json(ArchivedJob, given, DESCRIPTION)
             encode_record(job.picture)  # checks its bounds
         except (ValueError, RecursionError, Unencodable) as error:
-            raise BadArchive(self._file, f"its description is not valid ({error})") from None
+            raise UnusableArchive(self._file, f"its description is not valid ({error})") from None
         if not all(_FRAME_FILE.fullmatch(name) and name.isprintable() for name in job.picture.files):
-            raise BadArchive(self._file, "the file names of its frames are not valid")
+            raise UnusableArchive(self._file, "the file names of its frames are not valid")
         if SCENE + job.entry not in self._checksums:
-            raise BadArchive(self._file, f"it lacks its scene file {job.entry!r}")
+            raise UnusableArchive(self._file, f"it lacks its scene file {job.entry!r}")
         for frames in filter(None, (job.frames, job.rendered)):
             parse_ranges(frames)
         return job
 
     def _read(self, name: str) -> bytes:
         if self._members[name].file_size > _MAX_BYTES[name]:
-            raise BadArchive(self._file, f"{name} is larger than {size(_MAX_BYTES[name])}")
+            raise UnusableArchive(self._file, f"{name} is larger than {size(_MAX_BYTES[name])}")
         return b"".join(self._chunks(name))
 
     def _verified(self, name: str) -> Iterator[bytes]:
         try:
             check_path(name)
         except BadTree as error:
-            raise BadArchive(self._file, error.details["reason"]) from None
+            raise UnusableArchive(self._file, error.details["reason"]) from None
         if name not in self._members:
-            raise BadArchive(self._file, f"{name} is missing")
+            raise UnusableArchive(self._file, f"{name} is missing")
         if name not in self._checksums:
-            raise BadArchive(self._file, f"{name} is not listed in {CHECKSUMS}")
+            raise UnusableArchive(self._file, f"{name} is not listed in {CHECKSUMS}")
         digest = hashlib.sha256()
         for chunk in self._chunks(name):
             digest.update(chunk)
             yield chunk
         if digest.hexdigest() != self._checksums[name]:
-            raise BadArchive(self._file, f"{name} does not match its checksum")
+            raise UnusableArchive(self._file, f"{name} does not match its checksum")
 
     def _chunks(self, name: str) -> Iterator[bytes]:
         """zipfile stops at the declared size, but limits its memory only for these two methods."""
         member = self._members[name]
         if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED) or member.flag_bits & 1:
-            raise BadArchive(self._file, f"{name} is encrypted, or not compressed with deflate")
+            raise UnusableArchive(self._file, f"{name} is encrypted, or not compressed with deflate")
         try:
             with self._archive.open(member) as stream:
                 while chunk := stream.read(CHUNK):
                     yield chunk
         except (*_DAMAGED, OSError) as error:
-            raise BadArchive(self._file, f"{name} is damaged ({error})") from None
+            raise UnusableArchive(self._file, f"{name} is damaged ({error})") from None
 
 
 @contextmanager
 def open_archive(file: Path) -> Iterator[JobArchive]:
-    """Raises BadArchive and BadFrameSet."""
+    """Raises UnusableArchive and BadFrameSet."""
     try:
         archive = zipfile.ZipFile(file)
     except OSError as error:
-        raise BadArchive(file, f"it cannot be read ({error.strerror})") from None
+        raise UnusableArchive(file, f"it cannot be read ({error.strerror})") from None
     except _DAMAGED:
-        raise BadArchive(file, "it is not a zip file, or it is truncated") from None
+        raise UnusableArchive(file, "it is not a zip file, or it is truncated") from None
     with archive:
         yield JobArchive(file, archive)

@@ -40,10 +40,10 @@ class BadArchiveName(MeshError):
     exit_code = ExitCode.USAGE
 
 
-class JobChanged(MeshError):
+class RerenderedMeanwhile(MeshError):
     """Frames of {name} were rendered again while it was being archived, so nothing was written. Run the command again."""
 
-    kind = "JobChanged"
+    kind = "RerenderedMeanwhile"
 
 
 class _Members:
@@ -85,7 +85,7 @@ def write_archive(
 ) -> ArchivedJob:
     """Archive a job that has ended. `file` appears only once it is complete. `progress` gets the size of each piece.
 
-    Raises BadArchiveName, JobChanged, and the errors of the node, the collector and the disk.
+    Raises BadArchiveName, RerenderedMeanwhile, and the errors of the node, the collector and the disk.
     """
     plan, detail = client.plan(job), client.job(job)
     described = _describe(plan, detail)
@@ -160,7 +160,7 @@ def _add_frames(members: _Members, client: Client, job: str, described: Archived
         )
         for written in (update for update in collector.run() if isinstance(update, FrameWritten)):
             if written.frame not in missing:
-                raise JobChanged(name=described.name)
+                raise RerenderedMeanwhile(name=described.name)
             missing.remove(written.frame)
             for path in (Path(name) for name, _ in written.files):
                 name = FRAMES + path.relative_to(folder).as_posix()
@@ -169,7 +169,7 @@ def _add_frames(members: _Members, client: Client, job: str, described: Archived
                         members.add(name, _chunks(source), path.stat().st_size, compress=False)
                 path.unlink()
     if missing:
-        raise JobChanged(name=described.name)
+        raise RerenderedMeanwhile(name=described.name)
 
 
 def _chunks(source: BinaryIO) -> Iterator[bytes]:

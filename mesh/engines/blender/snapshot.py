@@ -6,7 +6,6 @@ links that mirrors this machine's disk, in which only the link to the .blend lea
 
 from __future__ import annotations
 
-import json
 import os
 from functools import cache
 from pathlib import Path
@@ -29,7 +28,15 @@ def in_place_of(scene: Path, snapshot: Path) -> Path:
 def with_real_paths(facts: Any, opened: Path, scene: Path) -> Any:
     """Translate the paths that Blender has found in `opened` to those that it would have found in `scene`."""
     mirror = str(opened).removesuffix(str(scene))
-    return json.loads(json.dumps(facts).replace(json.dumps(mirror)[1:-1], "")) if mirror else facts
+
+    def translate(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {translate(key): translate(item) for key, item in value.items()}
+        if isinstance(value, list):
+            return [translate(item) for item in value]
+        return value.replace(mirror, "") if isinstance(value, str) else value
+
+    return translate(facts) if mirror else facts
 
 
 @cache
