@@ -17,6 +17,7 @@ import pytest
 
 from mesh.cli.app import COMMANDS, program
 from mesh.cli.engine_options import choose_engine
+from mesh.cli.job_files.reading import parse_job_file
 from mesh.config.load import load_config
 from mesh.engines.blender.machine_settings import read_settings
 from mesh.engines.registry import renderers
@@ -123,7 +124,11 @@ def test_make_targets_and_tools_that_are_named_exist() -> None:
 def test_settings_are_accepted_as_printed(name: str, tmp_path: Path) -> None:
     file = tmp_path / "mesh.toml"
     for block in page(name).blocks("toml"):
-        if "project" not in tomllib.loads(block):  # that one is a pyproject.toml
+        if not {"file", "job"}.isdisjoint(tomllib.loads(block)):
+            for entry in parse_job_file(file, block.encode(), pytest.fail):
+                options = options_of("submit", *entry.texts("file"))
+                assert {f"--{key}" for key in entry.keys.keys() - {"file", "bake"}} <= options
+        elif "project" not in tomllib.loads(block):  # that one is a pyproject.toml
             file.write_text(block)
             read_settings(load_config(file).engines.get("blender", {}))
 
