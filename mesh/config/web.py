@@ -17,7 +17,6 @@ class WebPermission(StrEnum):
     COMMANDS = "commands"
     FILES = "files"
     FOLDERS = "folders"
-    CHECKOUTS = "checkouts"
 
 
 _URL = re.compile(
@@ -49,6 +48,6 @@ class WebConfig:
     """Set this to false if a reverse proxy provides TLS. It requires `url`."""
     allow: tuple[WebPermission, ...] = setting((), values.tuple_of(values.one_of(WebPermission)))
     """What web requests may also do: allow a scene's `scripts`, run `commands` from templates, read `files` on this
-    machine, choose output `folders` on it, or start `checkouts`."""
+    machine, or choose output `folders` on it."""
     max_upload: int = setting(4 * 1000**3, values.size(1000, "a size such as 4 GB"))
     """The largest file that may be uploaded. A zip may unpack to four times this size."""

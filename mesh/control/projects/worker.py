@@ -128,7 +128,7 @@ def main() -> None:
     try:
         if task.unpack is not None:
             _unpack(task.unpack, Path(task.folder))
-        answer = WorkerAnswer(task.plan and _plan(task.plan, Path(task.folder)))
+        answer = WorkerAnswer(None if task.plan is None else _plan(task.plan, Path(task.folder)))
     except MeshError as error:
         answer = WorkerAnswer(refusals=tuple(map(_refusal, error.each)))
     Path(ANSWER_FILE).write_text(json.dumps(to_json(answer)), "ascii")

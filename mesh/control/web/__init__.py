@@ -2,6 +2,7 @@
 
     bodies, routes, client   login links and sessions in the API
     service                  creates links, and opens a port when one is first needed
+    host, errors             what the service needs of its node; its errors
     logins                   the stored links and sessions
     visitor, checks          who sent a request, and whether they may call its route
 

@@ -18,7 +18,6 @@ _ACTIONS = {
     WebPermission.COMMANDS: "run a command template",
     WebPermission.FILES: "use files on the node's machine",
     WebPermission.FOLDERS: "choose a folder on the node's machine",
-    WebPermission.CHECKOUTS: "start a checkout",
 }
 
 
