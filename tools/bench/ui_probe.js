@@ -7,7 +7,11 @@ async function painted() {
 }
 
 async function until(condition) {
-  while (!condition()) await new Promise(requestAnimationFrame);
+  const deadline = performance.now() + 60_000;
+  while (!condition()) {
+    if (performance.now() > deadline) throw new Error(`The page never reached ${condition}`);
+    await new Promise(requestAnimationFrame);
+  }
   await painted();
 }
 

@@ -97,7 +97,7 @@ class NodeSource:
 
     def prepare(self) -> None:
         """Call this before the tables are refreshed."""
-        self._jobs.mark_new(filter(self._pending.name, self._pending.ids()))
+        self._jobs.mark_new(job for job in self._pending.ids() if self._pending.name(job) is not None)
         if time.monotonic() >= self._relist_at:
             self._relist_at = time.monotonic() + RELIST_SECONDS
             self._jobs.mark_new(self._views.jobs())
