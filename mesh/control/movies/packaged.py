@@ -48,9 +48,8 @@ class PackageSource:
         files = []
         for index, one in enumerate(self._package.folders):
             root = one.asset_map.path.parent
-            documents = (one.asset_map, *one.packing_lists, *one.playlists.values())
             own = pictures.intersection(asset.path for asset in one.asset_map.assets.values())
-            for path in sorted(own.union(document.path for document in documents)):
+            for path in sorted(own.union(one.documents)):
                 name = f"{package_folder(index)}/{path.relative_to(root).as_posix()}"
                 files.append(LocalFile(name, path, path.stat().st_size))
         return tuple(files)

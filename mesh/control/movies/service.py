@@ -100,7 +100,7 @@ class NodeMovies:
 
         if request.output and (not os.path.isabs(request.output) or "\0" in request.output):
             raise BadMovie(file=request.output, reason="the node needs an absolute path")
-        frames = planned_frames(detail, source, request.frames, partial(trio.from_thread.run, read))
+        frames = planned_frames(detail, source, request.frames, lambda blob: trio.from_thread.run(read, blob))
         wish = MovieWish(
             Path(request.output or frames.name + usual_extension(request.preset)),
             request.preset or None,

@@ -38,6 +38,11 @@ class PackageFolder:
     playlists: Mapping[UUID, Playlist]
     """By the ID under which the packing list has each."""
 
+    @property
+    def documents(self) -> list[Path]:
+        lists, playlists = self.packing_lists, self.playlists.values()
+        return [self.asset_map.path, *(one.path for one in lists), *(one.path for one in playlists)]
+
 
 @dataclass(frozen=True, slots=True)
 class FrameSpan:

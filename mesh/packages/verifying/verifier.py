@@ -46,7 +46,7 @@ def verify(
     package, playlists = Package([own, *others]), own.playlists.values()
     standard = next(("IMF" if one.is_imf else "DCP" for one in playlists), "")
     files = check_listings(own, log)
-    check_schemas([one.path for one in (own.asset_map, *own.packing_lists, *playlists)], schemas, log)
+    check_schemas(own.documents, schemas, log)
     for playlist in playlists:
         CompositionCheck(package, playlist, log).run()
 
