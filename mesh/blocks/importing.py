@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import chain
-from typing import BinaryIO
+from typing import BinaryIO, NamedTuple
 
 from mesh.blocks.chunking import cut
 from mesh.blocks.errors import FileChanged
@@ -37,6 +37,15 @@ _COPY_SHARE = 0.15
 _BATCH_BYTES, _BATCH_FILES = 8 << 20, 512
 
 
+class SourceFile(NamedTuple):
+    name: str
+    """Its path in the scene."""
+    path: str
+    """Its absolute path on this machine."""
+    mark: str
+    size: int
+
+
 class NotTheSameFile(Exception):
     """This process cannot read the file that a client has named, or finds a different file under that name."""
 
@@ -57,10 +66,10 @@ class Importer:
         self._marks: dict[str, Stored] = {}
         self._gathered = 0
 
-    def add(self, path: str, mark: str) -> Stored:
+    def add(self, path: str, mark: str, seen: Callable[[bytes], object] = len) -> Stored:
         """Store the file that has this path and mark. Call `commit` after the last file.
 
-        Raises FileChanged if it is modified while it is read, and NotTheSameFile.
+        `seen` is called with each chunk. Raises FileChanged if it is modified while it is read, and NotTheSameFile.
         """
         try:
             status = os.stat(path)
@@ -68,14 +77,21 @@ class Importer:
                 raise NotTheSameFile(path)
             settled = is_settled(status)
             with open(path, "rb", buffering=0) as file:
-                stored = self._add(self._read(file, path, status), status.st_size)
+                stored = self._add(self._read(file, path, status, seen), status.st_size)
         except (OSError, ValueError) as error:
             raise NotTheSameFile(path) from error
-        self._held.add(stored[0])
-        self._roots.add(stored[0])
         if settled:
             self._marks[mark] = stored
-        self._gathered += status.st_size
+        return self._gather(stored)
+
+    def add_stream(self, chunks: Iterator[bytes], size: int) -> Stored:
+        """Store a file of `size` bytes. If `chunks` raises, nothing of the file is stored."""
+        return self._gather(self._add(chunks, size))
+
+    def _gather(self, stored: Stored) -> Stored:
+        self._held.add(stored[0])
+        self._roots.add(stored[0])
+        self._gathered += stored[1]
         if self._gathered >= _BATCH_BYTES or len(self._recipes) >= _BATCH_FILES:
             self.commit()
         return stored
@@ -89,10 +105,13 @@ class Importer:
         complete.update(self._roots)
         self._recipes, self._blocks, self._roots, self._marks, self._gathered = {}, [], set(), {}, 0
 
-    def _read(self, file: BinaryIO, path: str, status: os.stat_result) -> Iterator[bytes]:
+    def _read(
+        self, file: BinaryIO, path: str, status: os.stat_result, seen: Callable[[bytes], object]
+    ) -> Iterator[bytes]:
         left = status.st_size
         while left and (chunk := file.read(min(left, _READ))):
             left -= len(chunk)
+            seen(chunk)
             yield chunk
         if left or mark_from(os.fstat(file.fileno())) != mark_from(status):
             raise FileChanged(file=path)

@@ -14,6 +14,7 @@ from mesh.cli.completers import complete_files, complete_jobs, list_of, one_of
 from mesh.cli.delivering import WrittenReporter, destination_of, remembered
 from mesh.cli.look import check_look, look_options, read_look
 from mesh.cli.misuse import MeshCommand, slips
+from mesh.cli.volume_paths import translate_paths
 from mesh.config.paths import Paths
 from mesh.control.outputs import Format, OutputPattern, frames_to_write, parse_output
 from mesh.engines.protocol import Existing
@@ -64,6 +65,7 @@ def output_options(command: Command) -> Command:
             "-o",
             "--output",
             metavar="PATH",
+            callback=translate_paths,
             shell_complete=complete_files,
             help="Where to write the frames: a folder, or a pattern such as out/shot.####.exr, in which #### stands for the "
             "padded frame number. Default: renders.",

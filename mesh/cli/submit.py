@@ -19,10 +19,11 @@ from mesh.cli.submitting.repository import repository_options
 from mesh.cli.submitting.scene_movie import notes_to_show
 from mesh.cli.submitting.sending import submit_jobs
 from mesh.cli.terms import terms_options
+from mesh.cli.volume_paths import translate_paths
 
 
 @click.command(cls=SubmitCommand, checks=True)
-@click.argument("scene", nargs=-1, required=True, type=click.Path(path_type=Path))
+@click.argument("scene", nargs=-1, required=True, type=click.Path(path_type=Path), callback=translate_paths)
 @click.option(
     "--frames",
     metavar="SET",
@@ -53,6 +54,7 @@ from mesh.cli.terms import terms_options
 @click.option(
     "--with",
     "extra",
+    callback=translate_paths,
     metavar="PATH",
     multiple=True,
     type=click.Path(readable=False),

@@ -95,6 +95,8 @@ def _read_table(base: Any, table: object, path: str, report: _Report) -> Any:
             changes[known.name] = _read_table(current, value, name, report)
         elif "each" in known.metadata:
             changes[known.name] = _read_each(known.metadata["each"], value, name, report)
+            for reason, remedy in known.metadata.get("check", lambda _tables: ())(changes[known.name]):
+                report.error(name, reason, remedy)
         else:
             _read_setting(changes, known, value, name, report)
     return replace(base, **changes)

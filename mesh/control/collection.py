@@ -223,6 +223,14 @@ class Collector:
             self.outstanding.note(frame, error)
         return None
 
+    def adopt(
+        self, frame: int, pixels: Digest | None, files: tuple[tuple[str, str], ...]
+    ) -> FrameWritten | None:
+        """Count a frame whose `files` another node has written, if it made them from the frame's current result."""
+        if _made_of(self._ready[frame]) != {pixels}:
+            return None
+        return self._count_written(frame, Written(files))
+
     def _remember(self, page: ResultPage) -> None:
         """Note results, and which frames they complete."""
         self.name, self.job = page.status.name, page.status.job
@@ -300,6 +308,10 @@ class Collector:
                 written = self.writer.write(self._request(frame, self._picture, payloads, existing))
         except OSError as error:
             raise disk_error(error, self.pattern.folder) from error
+        return self._count_written(frame, written)
+
+    def _count_written(self, frame: int, written: Written) -> FrameWritten:
+        entries = self._ready[frame]
         # A finished frame is one result, of the node that took the last step over the pieces of all.
         pieces = [one for one in self._entries[frame] if entries[0].finished and not one.finished]
         nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))

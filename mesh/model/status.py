@@ -345,6 +345,10 @@ class MeshStatus:
     """That no other node answers although some should, what was tried, and what to do; empty where there is nobody to miss."""
     offline_renderers: tuple[OfflineRenderer, ...] = ()
     """A job can be queued for these if no online node has its renderer. The most common comes first."""
+    fetched_bytes: int = 0
+    """The uncompressed size of the scene files and results that this node has fetched from others since it started."""
+    volume_bytes: int = 0
+    """The size of the files that it has read from shared volumes instead."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ import secrets
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack
+from functools import partial
 
 import trio
 from cryptography import x509
@@ -58,6 +59,7 @@ from mesh.node.rendering.installed import Installed, withheld
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.order_file import load_orders
 from mesh.node.storage.stores import Stores
+from mesh.node.volumes.reader import VolumeReader
 from mesh.roster import roster
 from mesh.sites import events as sites
 from mesh.wire.codec import BadMessage
@@ -195,6 +197,10 @@ class NodeParts(ABC):
             fingerprint=self.identity.fingerprint,
         )
         self.disk = self._stores.disk
+        warn = partial(self.event_log.warn, "volume")
+        self.disk.volumes = VolumeReader(
+            self.disk.store, self.disk.transfers, self.config.paths, self.me, self.core.fetcher.wants, warn
+        )
         self.rendering = RenderExecutor(
             self.disk,
             spool=self.paths.spool,

@@ -169,6 +169,8 @@ class Keyboard(Protocol):
 
 
 class Locations(Protocol):
+    SYSTEM: str
+    """The key of this system in `[[paths]]`: `linux`, `macos` or `windows`."""
     BLENDERS: tuple[str, ...]
     """Glob patterns for the usual places of a Blender executable."""
     FLATPAKS: tuple[str, ...]

@@ -48,6 +48,8 @@ class EditName(OpenEnum):
     SUCCESSOR = "successor", Feature.SUCCESSORS  # words: the job that replaces this one, in hex
     # words: the root of the tree that replaces the manifest's, in hex; number: 1 if it has more files
     SCENE = "scene", Feature.ADDED_FILES
+    # words: the volume, the folder in it and the name pattern to which rendering nodes may write frames; none for nowhere
+    VOLUME_OUTPUT = "volume-output", Feature.VOLUME_OUTPUT
     SOURCE = "source", Feature.PROVENANCE  # words: the four fields of a `SourceRevision`
     TICKET = "ticket", Feature.PROVENANCE  # words: one, see `JobTerms.ticket`
 
@@ -61,6 +63,7 @@ BOOKKEEPING = frozenset(
         EditName.DELIVERED,
         EditName.DURATION,
         EditName.UNLISTED,
+        EditName.VOLUME_OUTPUT,
         EditName.SOURCE,
         EditName.TICKET,
     }

@@ -15,6 +15,7 @@ from mesh.cli.completers import complete_files
 from mesh.cli.engine_options import EngineOption
 from mesh.cli.job_files.reading import BadJobFile, JobEntry, JobKey
 from mesh.cli.submitting.command import choose_renderer
+from mesh.cli.volume_paths import on_this_machine
 from mesh.config import values
 from mesh.config.unknown_keys import similar
 from mesh.errors import BadFrameSet, Mistakes
@@ -135,4 +136,4 @@ def _names_file(option: click.Option) -> bool:
 
 def _path(text: str) -> str:
     """Expand `~` as a shell would, and accept the separators of Windows."""
-    return os.path.expanduser(text.replace("\\", "/"))
+    return os.path.expanduser(on_this_machine(text).replace("\\", "/"))

@@ -4,6 +4,9 @@
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     record.py     what is stored of a delivery, and the rules for which frames are due
     place.py      the destination on the disk: its file names, its mount and its work folder
+    sharing.py    invites rendering nodes to write to a destination on a shared volume
+    direct.py     their side: writes the frames that this node renders
+    receipts.py   the files on the volume by which the two agree
     writers.py    the writer processes that all deliveries share
     host.py       what they need of the node
     routes.py     the endpoints, with their bodies.py, client.py and interface.py

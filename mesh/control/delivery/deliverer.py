@@ -14,15 +14,17 @@ from typing import TypeVar
 
 import trio
 
+from mesh.config.volumes import Volume
 from mesh.control.client import Client
 from mesh.control.collection import Collector, FrameWritten, Writer
 from mesh.control.delivery.record import DeliveryRecord, frames_in
+from mesh.control.delivery.sharing import SharedWriting
 from mesh.control.outputs import disk_error
 from mesh.control.shelf import Shelf
 from mesh.engines.protocol import Existing
 from mesh.engines.writer_client import NameTaken
 from mesh.errors import MeshError
-from mesh.model.delivery import DeliveryState
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import few_ranges
 from mesh.model.ids import JobId, short
 from mesh.model.status import ENDED
@@ -55,6 +57,7 @@ class Depot:
     writer: Writer
     shelf: Shelf[DeliveryRecord]
     arrived: Callable[[JobId, FrameWritten], None]
+    volumes: Sequence[Volume] = ()
     threads: trio.CapacityLimiter = field(default_factory=lambda: trio.CapacityLimiter(4))
     saving: trio.Lock = field(default_factory=trio.Lock)
 
@@ -77,6 +80,7 @@ class Deliverer:
         self.is_serving = False
         self._saved = record if saved else None
         self._collector: Collector | None = None
+        self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
         self._pause = 0.0
         self._retry_at = 0.0
         self._reported_at = -math.inf
@@ -94,6 +98,8 @@ class Deliverer:
         self.follow_results()
         if trio.current_time() >= self._retry_at:
             await self._try()
+        if self._depot.volumes:
+            await self._shared.announce(self.record, is_under_way=self._state() in UNDER_WAY)
         if self._retry_at > trio.current_time():
             self._wake(self._retry_at)
         await self.try_to_save()
@@ -237,6 +243,12 @@ class Deliverer:
         """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
         record = self.record
         existing = record.existing(frame)
+        if receipt := await self._shared.receipt(record, frame):
+            if self._shared.is_being_written(frame, receipt):
+                return None
+            if written := collector.adopt(frame, receipt.pixels, receipt.files):
+                return written
+            existing = Existing.OVERWRITE  # the files are from another result of this job
         if existing is Existing.REFUSE and frame not in frames_in(record.begun):
             if file := await self._in_thread(record.place.file_in_the_way, frame):
                 raise NameTaken(

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
+from mesh.config.volumes import Volume
 from mesh.control.client import Client
 from mesh.control.delivery.writers import Writers
 from mesh.model.ids import JobId, NodeId
@@ -29,10 +30,18 @@ class DeliveryHost:
     warn: Callable[[str, str], None]
     """Takes the kind and the text of an event."""
     writers: Writers = field(default_factory=Writers)
+    volumes: tuple[Volume, ...] = ()
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView]) -> DeliveryHost:
         connect = partial(Client, node.paths)
         return cls(
-            node.me, node.core.scheduler.views, view, node.feed, node.revision, connect, node.event_log.warn
+            node.me,
+            node.core.scheduler.views,
+            view,
+            node.feed,
+            node.revision,
+            connect,
+            node.event_log.warn,
+            volumes=node.config.paths,
         )

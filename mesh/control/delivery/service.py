@@ -61,7 +61,9 @@ class Deliveries:
         """`folder` has a file for each job with a destination. The scheduler must have restored its jobs."""
         self._host = host
         shelf = Shelf(DeliveryRecord, folder, partial(host.warn, "disk-damaged"), _LOSS)
-        self._depot = Depot(host.views, host.feed, host.connect, host.writers, shelf, self._arrived)
+        self._depot = Depot(
+            host.views, host.feed, host.connect, host.writers, shelf, self._arrived, host.volumes
+        )
         self._deliverers: dict[JobId, Deliverer] = {}
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()

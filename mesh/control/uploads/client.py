@@ -14,9 +14,19 @@ from mesh.control import errors
 from mesh.control.base_client import CHUNK, BaseClient
 from mesh.control.bodies import LONG_WAIT, StoredBlob
 from mesh.control.uploads.bodies import UploadRequest, UploadStatus
+from mesh.errors import MeshError
 
 
 class UploadClient(BaseClient):
+    def has_volumes(self) -> bool:
+        """Return whether the node's mesh.toml names any shared volumes."""
+        from mesh.config.load import load_config
+
+        try:
+            return bool(load_config(self._paths.config_file).paths)
+        except MeshError:
+            return False
+
     def start_upload(self, request: UploadRequest) -> UploadStatus:
         """Have the node read the files of a scene from this machine's disk."""
         return self._post(UploadStatus, "/v1/uploads", request)

@@ -44,7 +44,10 @@ def store_scene(
 
     `sent` is called with the size of each file. Raises UnreadableSceneFile, FileChanged and the node's errors.
     """
-    if is_large(files) and (scene := _have_read(client, describe(files), progress)) is not None:
+    # Only if the node reads the files itself can it tell other nodes where they are on a volume.
+    if (is_large(files) or client.has_volumes()) and (
+        scene := _have_read(client, describe(files), progress)
+    ) is not None:
         for file in files:
             sent(file.size)
         return scene

@@ -8,14 +8,14 @@ from hashlib import blake2b
 
 import trio
 
-from mesh.blocks.importing import NotTheSameFile
+from mesh.blocks.importing import NotTheSameFile, SourceFile
 from mesh.control.errors import BadRequest, UnreadableSceneFile
 from mesh.control.uploads.bodies import UploadRequest, UploadStatus
 from mesh.control.uploads.sending import UnknownUpload, describe
 from mesh.errors import MeshError
 from mesh.model.ids import Digest
 from mesh.node.storage.disk import NodeDisk
-from mesh.node.storage.scene_import import SceneImport, SourceFile
+from mesh.node.storage.scene_import import SceneImport
 from mesh.scenes.pack import SceneFile
 
 POLL_SECONDS = 0.5

@@ -73,6 +73,8 @@ def mesh_status(node: Node) -> MeshStatus:
         jobs=jobs,
         events=node.event_log.newest(SHOWN_EVENTS),
         cache_bytes=usage.bytes,
+        fetched_bytes=node.disk.exchange.received,
+        volume_bytes=node.disk.volumes.copied,
         cache_limit_bytes=usage.capacity,
         frames_a_minute=pace(jobs),
         alone=node.network_monitor.alone,

@@ -47,6 +47,8 @@ class BlockExchange:
         written: Callable[[], None] = lambda: None,
     ) -> None:
         """`written()` is called after blocks of a scene's files have been saved."""
+        self.received = 0
+        """The uncompressed size of the blocks that other nodes have sent since this one started."""
         self._written = written
         self._store = store
         self._limiter = limiter
@@ -59,6 +61,9 @@ class BlockExchange:
         self._recent = MemoryCache(_RECENT_BYTES)
 
     def save(self, effect: SaveBlock) -> None:
+        self.received += (
+            len(effect.block.data) if effect.part.is_recipe else effect.part.size or len(effect.block.data)
+        )
         self._unsaved.append(effect)
         self._news.set()
 

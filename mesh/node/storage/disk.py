@@ -24,7 +24,7 @@ from mesh.blocks.store import BlockStore
 from mesh.blocks.survey import Survey, survey
 from mesh.blocks.tree import TreeEntry
 from mesh.errors import MeshError
-from mesh.model.ids import Digest, JobId
+from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.scene_parts import ALL_PARTS, FileSelection
 from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.model.transfer import UNPACKING
@@ -33,6 +33,7 @@ from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWrit
 from mesh.node.storage.block_exchange import BlockExchange
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.upkeep import Upkeep
+from mesh.node.volumes.reader import VolumeReader
 from mesh.wire.codec import Unencodable, encode_record
 from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob
 
@@ -63,6 +64,10 @@ class NodeDisk:
         """With `link_files`, scene folders share their files with the store. That needs a sandbox that forbids writing."""
         self._link_files = link_files
         self.transfers = Transfers()
+        self.volumes = VolumeReader(
+            store, self.transfers, (), NodeId(b""), lambda _key: False, logger.warning
+        )
+        """The node replaces this with a reader for the volumes in its settings."""
         self.upkeep = Upkeep(store, refused)
         self.store = store
         self.records = records
@@ -164,6 +169,9 @@ class NodeDisk:
     async def _ask_local(self, effect: blocks.AskLocal) -> None:
         try:
             found = await self.survey(effect.root, effect.selection)
+            lacking = found.files if found.missing else ()
+            if lacking and effect.selection and await self.volumes.read(effect.selection, lacking):
+                found = await self.survey(effect.root, effect.selection)
         except (BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault) as error:
             self._hear(error)
             self._answer(blocks.LocalFailed(effect.root, str(error)))

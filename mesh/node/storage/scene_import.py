@@ -10,15 +10,15 @@ import shutil
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import NamedTuple
 
 import trio
 
 from mesh.blocks.errors import DiskFault, NoRoomToStore
 from mesh.blocks.file_index import Stored
-from mesh.blocks.importing import Importer, NotTheSameFile
+from mesh.blocks.importing import Importer, NotTheSameFile, SourceFile
 from mesh.blocks.meter import Meter
 from mesh.blocks.recipe import BLOCK_MAX
+from mesh.blocks.split import VOLUMES_FILE
 from mesh.blocks.tree import TreeEntry, check_limits, check_paths
 from mesh.errors import MeshError
 from mesh.model.ids import Digest
@@ -26,6 +26,7 @@ from mesh.model.transfer import STORING
 from mesh.model.words import size
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.upkeep import SYNC_SECONDS
+from mesh.node.volumes.proofs import Proofs
 
 READERS = 2
 """Threads for large files. Most of their time is spent outside the interpreter's lock, unlike that of small files."""
@@ -33,20 +34,12 @@ HELD_SECONDS = 120.0
 """How long a stored scene is protected from eviction, so that its job can be submitted and pin it."""
 
 
-class SourceFile(NamedTuple):
-    name: str
-    """Its path in the scene."""
-    path: str
-    """Its absolute path on this machine."""
-    mark: str
-    size: int
-
-
 class SceneImport:
     def __init__(self, disk: NodeDisk, files: Sequence[SourceFile]) -> None:
         self._disk = disk
         self._store = disk.store
-        self._files = files
+        self._proofs = Proofs(disk.store, disk.volumes.config, disk.volumes.me)
+        self._files = [file for file in files if file.name != VOLUMES_FILE]
         self._holder = object()
         self._held: set[Digest] = set()
         self._stored: list[Stored | None] = []
@@ -79,7 +72,8 @@ class SceneImport:
         self._held.update(stored[0] for stored in known if stored)
         store.hold(self._holder, self._held)
         self._stored = [stored if stored and store.has_file(stored[0]) else None for stored in known]
-        new = [number for number, stored in enumerate(self._stored) if stored is None]
+        unproven = self._proofs.find(files, self._stored)
+        new = [at for at, stored in enumerate(self._stored) if stored is None or files[at] in unproven]
         needed, room = sum(files[number].size for number in new), shutil.disk_usage(store.folder).free
         if needed > room and needed > (room := room + store.evictable()):
             raise NoRoomToStore(needed=size(needed), folder=store.folder, room=size(room))
@@ -119,16 +113,22 @@ class SceneImport:
         try:
             for queue in queues:
                 while (number := _next(queue)) is not None:
-                    self._stored[number] = importer.add(self._files[number].path, self._files[number].mark)
+                    self._stored[number] = self._proofs.add(importer, self._files[number])
         except BaseException:
             with suppress(DiskFault):
                 importer.commit()
+                self._proofs.save()
             raise
         importer.commit()
+        self._proofs.save()
 
     def _put_tree(self) -> Digest:
         pairs = zip(self._files, self._stored, strict=True)
-        root = self._store.put_tree(TreeEntry(file.name, *stored) for file, stored in pairs if stored)
+        listed = self._proofs.entries()
+        self._held.update(entry.root for entry in listed)
+        root = self._store.put_tree(
+            (*listed, *(TreeEntry(file.name, *stored) for file, stored in pairs if stored))
+        )
         self._store.hold(self._holder, [root])
         return root
 

@@ -43,6 +43,7 @@ _WORDS = {
     EditName.RERENDER: 1,
     EditName.SUCCESSOR: 1,
     EditName.SCENE: 1,
+    EditName.VOLUME_OUTPUT: 3,
     EditName.SOURCE: 4,
     EditName.TICKET: 1,
 }

@@ -6,6 +6,8 @@ import os
 import platform
 from pathlib import Path
 
+SYSTEM: str = "linux"
+
 BLENDERS: tuple[str, ...] = (
     "/opt/blender*/blender",
     "/opt/*/blender*/blender",

@@ -1,0 +1,19 @@
+"""Resolves paths that other nodes name on a volume. This blocks for as long as the mount hangs, so call it in a thread."""
+
+from __future__ import annotations
+
+import errno
+import os
+from pathlib import Path
+
+
+def resolve_inside(folder: str | Path, relative: str | Path) -> Path:
+    """Return the real path of `relative` in `folder`. Raises OSError if `..`, a link or an absolute path leads outside."""
+    try:
+        root = Path(os.path.realpath(os.path.join(folder, "")))
+        path = Path(os.path.realpath(root / relative))
+    except ValueError as error:  # a zero byte, or text that this system cannot encode
+        raise OSError(errno.EINVAL, os.strerror(errno.EINVAL)) from error
+    if not path.is_relative_to(root):
+        raise OSError(errno.EACCES, f"it is outside {folder}")
+    return path
