@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
+from collections import deque
 from pathlib import Path
 
 from mesh.engines.command import BadArguments, Options, chosen
@@ -13,6 +14,7 @@ from mesh.engines.programs import run
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
 
+_MAX_LOG_LINES = 200
 _PERCENT = re.compile(r"(\d{1,3}(?:\.\d+)?) ?%")
 _STEM = "frame"
 """What a command's output is called, without its ending: all that begins with it is named after the user's frame."""
@@ -33,13 +35,15 @@ class CommandSession(Session):
         folder = self._scene.work / str(unit.frame)
         shutil.rmtree(folder, ignore_errors=True)  # of an attempt that was given up
         folder.mkdir()
+        log: deque[str] = deque(maxlen=_MAX_LOG_LINES)
 
         def heard(line: str) -> None:
+            log.append(line)
             for found in _PERCENT.findall(line)[-1:]:
                 control.progress(min(1.0, float(found) / 100))
 
         run(self._command(unit.frame, folder), folder, unit, control, heard)
-        return Files(unit, tuple(self._written(folder)))
+        return Files(unit, tuple(self._written(folder)), "\n".join(log))
 
     def _command(self, frame: int, folder: Path) -> tuple[str, ...]:
         scene = self._scene
