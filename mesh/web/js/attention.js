@@ -2,7 +2,7 @@
 
 import { farm } from "./farm.js";
 import { hasEnded } from "./job_status.js";
-import { capitalised, count } from "./lib/format.js";
+import { count } from "./lib/format.js";
 
 /** @typedef {{tone: "warn" | "bad", subject: string, path: string, text: string}} Problem */
 
@@ -17,7 +17,7 @@ export function attention() {
   const since = Date.now() - RECENT_MS;
   const jobs = farm.jobs.filter((job) => !hasEnded(job) || (job.state !== "cancelled" && job.ended_ms > since));
   const problems = [...jobs.flatMap(jobProblems), ...farm.nodes.flatMap(machineProblems)];
-  if (farm.alone) problems.unshift({ tone: "bad", subject: "Network", path: "/sites", text: capitalised(farm.alone) });
+  if (farm.alone) problems.unshift({ tone: "bad", subject: "Network", path: "/sites", text: farm.alone });
   return problems.sort((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
 }
 
@@ -39,7 +39,7 @@ function machineProblems(node) {
   const path = `/machines/${node.node}`;
   return listed(node.name, [
     ["bad", path, node.distrusted.join(" ")],
-    ["warn", path, node.state === "dead" && "It stopped answering. Other machines take over its work."],
+    ["warn", path, node.state === "dead" && "it stopped answering. Other machines take over its work."],
     ["warn", path, node.key_trouble],
   ]);
 }
@@ -50,5 +50,5 @@ function machineProblems(node) {
  * @returns {Problem[]}
  */
 function listed(subject, checks) {
-  return checks.flatMap(([tone, path, text]) => (text ? [{ tone, subject, path, text: capitalised(text) }] : []));
+  return checks.flatMap(([tone, path, text]) => (text ? [{ tone, subject, path, text }] : []));
 }

@@ -44,7 +44,7 @@ export function open() {
         problems
           .slice(0, problems.length - hidden)
           .map(({ tone, subject, path, text }) =>
-            callout(tone, h("a", { href: `#${path}` }, h("strong", {}, subject)), " ", text),
+            callout(tone, h("a", { href: `#${path}` }, h("strong", {}, subject)), ": ", text),
           ),
         hidden > 0 && h("button", { onclick: () => (allProblems = true) }, `Show ${number(hidden)} more`),
       )

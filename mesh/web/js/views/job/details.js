@@ -2,7 +2,7 @@
 
 import { farm } from "../../farm.js";
 import { h } from "../../lib/dom.js";
-import { bytes, capitalised, count, moment } from "../../lib/format.js";
+import { bytes, count, moment } from "../../lib/format.js";
 import { callout, card, facts } from "../../lib/widgets.js";
 
 /** @param {Api.JobStatus} job */
@@ -21,7 +21,7 @@ export function drawDetails(job) {
       "Job",
       facts({
         ID: h("code", {}, job.short),
-        Renderer: `${job.engine} ${job.build}`,
+        Renderer: job.build.startsWith(job.engine) ? job.build : `${job.engine} ${job.build}`,
         Frames: job.frames,
         Size: job.width > 0 && `${job.width} × ${job.height}`,
         Samples: job.samples > 0 && job.samples,
@@ -54,7 +54,7 @@ export function drawDetails(job) {
     problems.length > 0 &&
       card(
         "Problems",
-        problems.map((text) => callout("bad", capitalised(text))),
+        problems.map((text) => callout("bad", text)),
       ),
     events.length > 0 &&
       card(

@@ -82,7 +82,7 @@ export class FrameView {
           { "aria-label": "Viewer" },
           this.#drawStage(job, this.#flipbook.page ?? { frame, src }, mapped, absent),
           this.#drawTransport(job, frame, src),
-          this.#drawControls(look, about?.detail.layers ?? [], Boolean(src) && buckets.length > 0),
+          src && this.#drawControls(look, about?.detail.layers ?? [], buckets.length > 0),
         ),
         src && this.#picture.error && callout("warn", this.#picture.error),
       ),

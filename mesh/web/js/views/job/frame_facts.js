@@ -71,10 +71,10 @@ function drawAttempt({ node, running, seconds, failure, text }) {
     "div.attempt",
     {},
     h("div.row", {}, h("h3.grow.clip", {}, node), h("span.muted", {}, running ? "running" : duration(seconds))),
-    failure && callout("bad", capitalised(failure)),
+    failure && callout("bad", failure),
     text
       ? h("pre.log", { tabindex: 0, role: "group", "aria-label": `Log of ${node}`, drawn: followEnd }, text)
-      : h("p.muted", {}, "The renderer printed nothing."),
+      : h("p.muted", {}, "There is no output from the renderer."),
   );
 }
 

@@ -58,9 +58,14 @@ export class Grid {
       });
     return [
       h(
-        "div.row",
+        "div.row.filters",
         { key: "filters" },
-        h("div.row.grow", { role: "group", "aria-label": "Frames to show" }, buttons, drawParts(frames)),
+        h(
+          "div.row.grow",
+          { role: "group", "aria-label": "Frames to show" },
+          buttons.length > 1 && buttons,
+          drawParts(frames),
+        ),
         may("artist") && this.#drawRerender(job, filtered ?? flagged, show === "failed" ? "failed" : "flagged"),
       ),
       frames.length > 0

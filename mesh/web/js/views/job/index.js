@@ -5,7 +5,7 @@ import { farm } from "../../farm.js";
 import { framesText, jobProgress, stateBadge, timeText } from "../../job_status.js";
 import { url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { capitalised, moment } from "../../lib/format.js";
+import { moment } from "../../lib/format.js";
 import { icon } from "../../lib/icons.js";
 import { href, place } from "../../lib/router.js";
 import { callout, tabs } from "../../lib/widgets.js";
@@ -92,7 +92,7 @@ function drawMessages(job) {
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
     ["warn", "Warning", job.warnings.join("\n")],
   ];
-  return messages.map(([tone, name, text]) => text && callout(tone, h("strong", {}, `${name}. `), capitalised(text)));
+  return messages.map(([tone, name, text]) => text && callout(tone, h("strong", {}, `${name}: `), text));
 }
 
 /**

@@ -17,11 +17,11 @@ const TICKS = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 30
  * @param {Sheet} sheet
  */
 export function drawTimes(job, sheet) {
-  const plot = sheet.derive("plot", (tiles) => {
+  return sheet.derive("times", (tiles) => {
     const done = tiles.filter((tile) => tile.state === "done");
-    return done.length > 0 ? drawPlot(job, sheet, done) : empty("Times appear when the first frame is done.");
+    if (done.length === 0) return empty("Times appear when the first frame is done.");
+    return h("div.times", { key: "times" }, card("Time per frame", drawPlot(job, sheet, done)), drawShares(done));
   });
-  return h("div.times", { key: "times" }, card("Time per frame", plot), job.shares.length > 0 && drawShares(job));
 }
 
 /**
@@ -117,36 +117,26 @@ function frameLink(job, { frame, seconds }) {
   );
 }
 
-/** @param {Api.JobStatus} job */
-function drawShares(job) {
-  const columns = ["Frames", "Buckets", "Render time"];
-  return card(
-    "By machine",
-    h(
-      "table.table",
-      {},
+/** @param {Api.FrameTile[]} done */
+function drawShares(done) {
+  /** @type {Map<string, {frames: number, seconds: number}>} */
+  const shares = new Map();
+  for (const { nodes, seconds } of done) {
+    const name = nodes.length === 1 ? nodes[0] : "Split across machines";
+    const share = shares.get(name) ?? { frames: 0, seconds: 0 };
+    shares.set(name, { frames: share.frames + 1, seconds: share.seconds + seconds });
+  }
+  const heads = [h("th", {}, "Machine"), h("th.number", {}, "Frames"), h("th.number", {}, "Mean time")];
+  const rows = [...shares]
+    .sort(([, a], [, b]) => b.frames - a.frames)
+    .map(([name, { frames, seconds }]) =>
       h(
-        "thead",
+        "tr",
         {},
-        h(
-          "tr",
-          {},
-          h("th", {}, "Machine"),
-          columns.map((name) => h("th.number", {}, name)),
-        ),
+        h("td.text", {}, name),
+        h("td.number", {}, number(frames)),
+        h("td.number", {}, duration(seconds / frames)),
       ),
-      h(
-        "tbody",
-        {},
-        job.shares.map(({ node, name, frames, buckets, seconds }) =>
-          h(
-            "tr",
-            { key: node },
-            h("td.text", {}, h("a", { href: href(`/machines/${node}`) }, name)),
-            [number(frames), number(buckets), duration(seconds)].map((text) => h("td.number", {}, text)),
-          ),
-        ),
-      ),
-    ),
-  );
+    );
+  return card("By machine", h("table.table", {}, h("thead", {}, h("tr", {}, heads)), h("tbody", {}, rows)));
 }

@@ -1,0 +1,232 @@
+"""The overview and the views of one job, with frames from real renderers."""
+
+from __future__ import annotations
+
+import io
+import json
+import re
+import zipfile
+
+import pytest
+from PIL import Image, ImageStat
+from playwright.sync_api import expect
+
+from mesh.control.bodies import JobAction
+from mesh.model.status import JobState
+from tests.support.gltf_builder import little_room
+from tests.support.web_pages import PHONE, check_accessibility, go, notices
+
+BLACK, MAGENTA = 3, 6
+MARKUP = "<img src=x onerror=alert(1)>"
+
+
+def submit_script(farm, folder, name, script, frames, *options):
+    """Submit a shell script that gets the frame number, the output file and the scene's folder."""
+    (folder / "frame.sh").write_text(script)
+    template = ("--engine", "command", "--template", "script", "--resolution", "64x36", "--frames", frames)
+    return submit(farm, folder / "frame.sh", name, *template, *options)
+
+
+def submit(farm, scene, name, *options):
+    printed = farm.mesh("submit", scene, "--name", name, "--detach", "--json", *options)
+    return json.loads(printed.splitlines()[-1])["job"]
+
+
+def finished(farm, job):
+    farm.wait_for_job(job, lambda status: status.state is JobState.DONE)
+    return job
+
+
+@pytest.fixture(scope="module")
+def pictures(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("shot")
+    for frame in range(1, 9):
+        colour = {BLACK: (0, 0, 0), MAGENTA: (255, 0, 255)}.get(frame, (120 + frame, 130, 110))
+        Image.new("RGB", (64, 36), colour).save(folder / f"{frame}.png")
+    return folder
+
+
+@pytest.fixture(scope="module")
+def shot(farm, pictures):
+    script = f'echo "{MARKUP} $1"; cp "$3/$1.png" "$2"'
+    return finished(farm, submit_script(farm, pictures, "shot", script, "1-8", "--with", "*.png"))
+
+
+def tile(page, frame):
+    return page.get_by_role("link", name=re.compile(rf"Frame\s*{frame}\b"))
+
+
+def shown_colour(image):
+    """The mean colour of an image element as the browser draws it, once it has loaded."""
+    expect(image).to_have_js_property("complete", True)
+    return ImageStat.Stat(Image.open(io.BytesIO(image.screenshot())).convert("RGB")).mean
+
+
+def downloaded(page, name):
+    with page.expect_download() as download:
+        page.get_by_role("link", name=name, exact=True).click()
+    return download.value
+
+
+def test_thumbnails_appear_while_the_page_is_open(farm, pages, pictures):
+    job = submit_script(
+        farm, pictures, "arriving", 'cp "$3/$1.png" "$2"', "1-2", "--with", "*.png", "--paused"
+    )
+    page = pages.open(farm.link(), f"/jobs/{job[:8]}")
+    expect(tile(page, 2)).to_contain_text("Waiting")
+    farm.client.act(job, JobAction.RESUME)
+    assert shown_colour(tile(page, 2).locator("img")) == pytest.approx((122, 130, 110), abs=4)
+    expect(page.locator(".job-header")).to_contain_text("2 of 2 frames")
+
+
+def test_the_overview_leads_to_frames_that_look_wrong_and_one_click_renders_them_again(farm, pages, shot):
+    page = pages.open(farm.link())
+    expect(page.get_by_role("heading", level=1)).to_have_text("3 machines online, no jobs to render")
+    expect(page.get_by_role("region", name="Latest frame").locator("img")).not_to_have_js_property(
+        "naturalWidth", 0
+    )
+    expect(page.locator(".site")).to_contain_text(["berlin", "paris"])
+    problem = page.locator(".callout", has_text="2 frames look wrong")
+    expect(problem).to_be_visible()
+    check_accessibility(page)
+
+    problem.get_by_role("link", name="shot").click()
+    expect(page.locator(".tiles li")).to_contain_text(["Black", "Magenta"])
+    before = tile(page, BLACK).locator("img").get_attribute("src")
+    page.get_by_role("button", name="Render 2 flagged frames again").click()
+    expect(notices(page)).to_contain_text(f"Rendering frames {BLACK},{MAGENTA} of shot again")
+    assert [one.frames for one in farm.client.results(shot, 0).rerenders] == [f"{BLACK}-{MAGENTA}x3"]
+    finished(farm, shot)
+    expect(tile(page, BLACK).locator("img")).not_to_have_attribute("src", before)
+
+
+def test_a_range_of_frames_is_selected_with_shift(farm, pages, shot):
+    page = pages.open(farm.link(), f"/jobs/{shot}")
+    page.get_by_label("Select frame 1").click()
+    page.get_by_label("Select frame 4").click(modifiers=["Shift"])
+    expect(page.get_by_role("button", name="Render 4 selected frames again")).to_be_visible()
+    page.get_by_role("button", name="Clear selection").click()
+    expect(page.get_by_label("Select frame 2")).not_to_be_checked()
+
+
+def test_a_viewer_downloads_frames_but_has_no_actions(farm, pages, shot, pictures):
+    page = pages.open(farm.link("viewer"), f"/jobs/{shot}/frames/2")
+    assert downloaded(page, "Download").path().read_bytes() == (pictures / "2.png").read_bytes()
+    with zipfile.ZipFile(downloaded(page, "Download all").path()) as archive:
+        frames = [archive.read(name) for name in archive.namelist()]
+    assert frames == [(pictures / f"{frame}.png").read_bytes() for frame in range(1, 9)]
+    expect(page.get_by_role("button", name="again")).to_have_count(0)
+
+
+def test_the_viewer_steps_zooms_and_plays_by_keyboard(farm, pages, shot):
+    page = pages.open(farm.link(), f"/jobs/{shot}/frames/5")
+    page.keyboard.press("ArrowRight")
+    expect(page).to_have_url(re.compile(f"/frames/{MAGENTA}$"))
+    expect(page.get_by_text("the magenta of a missing texture")).to_be_visible()
+    expect(page.locator(".log").first).to_contain_text(f"{MARKUP} {MAGENTA}")
+    page.keyboard.press("f")
+    expect(page.locator(".canvas")).to_have_css("width", "64px")
+
+    page.evaluate("""() => {
+        const image = document.querySelector(".canvas img");
+        window.played = [];
+        new MutationObserver(() => played.push(image.alt)).observe(image, {attributeFilter: ["alt"]});
+    }""")
+    page.keyboard.press("Space")
+    page.wait_for_function("() => played.length >= 9")
+    assert page.evaluate("() => played.slice(0, 9)") == [f"Frame {n}" for n in (7, 8, 1, 2, 3, 4, 5, 6, 7)]
+    page.get_by_role("button", name="Pause playback").click()
+    expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
+
+
+def test_the_viewer_shows_passes_and_exposure_which_a_link_keeps(farm, pages, tmp_path):
+    (tmp_path / "room.glb").write_bytes(little_room().glb())
+    options = ("--resolution", "48x32", "--samples", "2", "--aov", "depth", "--on", "render2")
+    job = finished(farm, submit(farm, tmp_path / "room.glb", "room", *options))
+    page = pages.open(farm.link(), f"/jobs/{job}/frames/1")
+    image = page.locator(".canvas img")
+    expect(image).to_have_attribute("src", re.compile("size=full"))
+    plain = shown_colour(image)
+    page.get_by_label("Exposure").fill("-3")
+    expect(image).to_have_attribute("src", re.compile("exposure=-3"))
+    assert sum(shown_colour(image)) < 0.7 * sum(plain)
+
+    page.get_by_label("Exposure").fill("0")
+    page.get_by_label("Pass").select_option(index=1)
+    page.reload()
+    expect(image).to_have_attribute("src", re.compile("layer=depth", re.IGNORECASE))
+    red, green, blue = shown_colour(image)
+    assert red == pytest.approx(green, abs=1) == pytest.approx(blue, abs=1) != plain[2]
+
+
+def test_a_frame_in_progress_shows_its_buckets_with_their_machine(farm, pages):
+    job = farm.submit("buckets", frames=1, milliseconds=3_600_000, on=("render1",))
+    page = pages.open(farm.link(), f"/jobs/{job}/frames/1")
+    expect(page.locator(".buckets .rendering text").first).to_have_text("render1")
+    expect(page.get_by_role("list", name="Buckets by machine")).to_contain_text("render1")
+    check_accessibility(page)
+    go(page, "/")
+    expect(page.get_by_role("heading", level=1)).to_have_text(
+        "1 of 3 machines rendering, 1 frame left in 1 job"
+    )
+    farm.client.act(job, JobAction.CANCEL)
+
+
+def test_the_log_of_a_running_frame_grows(farm, pages, tmp_path):
+    script = 'n=0; while sleep 0.2; do n=$((n + 1)); echo "line $n"; done'
+    job = submit_script(farm, tmp_path, "talkative", script, "1", "--on", "render2")
+    log = pages.open(farm.link(), f"/jobs/{job}/frames/1").get_by_role("group", name="Log of render2")
+    expect(log).to_contain_text("line")
+    last = int(re.findall(r"line (\d+)", log.inner_text())[-1])
+    expect(log).to_contain_text(f"line {last + 1}")
+    farm.client.act(job, JobAction.CANCEL)
+
+
+def test_a_failed_frame_shows_why(farm, pages, tmp_path):
+    job = submit_script(farm, tmp_path, "broken", "echo no licence; exit 3", "1")
+    page = pages.open(farm.link(), f"/jobs/{job}?show=failed")
+    tile(page, 1).click()
+    expect(page.locator(".stage")).to_have_text("This frame failed.")
+    expect(page.locator(".log").first).to_contain_text("no licence")
+    check_accessibility(page)
+
+
+def test_a_waiting_job_says_why(farm, pages):
+    job = farm.submit("choosy", tags=("nowhere",))
+    page = pages.open(farm.link(), f"/jobs/{job}")
+    expect(page.locator(".callout", has_text="Waiting:")).to_contain_text("nowhere")
+    farm.client.act(job, JobAction.CANCEL)
+
+
+def test_the_review_movie_plays(farm, pages, shot, tmp_path):
+    page = pages.open(farm.link(), f"/jobs/{shot}")
+    farm.mesh("encode", shot, "--fps", "24", "-o", tmp_path / "shot.mp4")
+    page.get_by_role("link", name="Movie").click()
+    movie = page.locator("video")
+    expect(movie).to_have_js_property("videoWidth", 64)
+    movie.evaluate("movie => { movie.loop = false; movie.muted = true; return movie.play() }")
+    expect(movie).to_have_js_property("ended", True)
+    assert movie.evaluate("movie => movie.duration") == pytest.approx(8 / 24, abs=0.01)
+
+
+@pytest.mark.parametrize(("width", "theme"), [(PHONE, "light"), (1280, "dark")])
+def test_every_tab_is_accessible(farm, pages, shot, width, theme):
+    page = pages.open(farm.link(), f"/jobs/{shot}", width=width, theme=theme)
+    for tab, content in (
+        ("Frames", ".flags .badge"),
+        ("Viewer", ".log"),
+        ("Times", ".bars a"),
+        ("Details", ".facts"),
+    ):
+        page.get_by_role("link", name=tab, exact=True).click()
+        expect(page.locator(content).first).to_be_visible()
+        check_accessibility(page)
+
+
+def test_addresses_that_name_nothing_are_explained(farm, pages, shot):
+    page = pages.open(farm.link(), "/jobs/0123456789")
+    expect(page.get_by_role("heading", level=1)).to_have_text("This job is not on the farm")
+    go(page, f"/jobs/{shot}/frames/99")
+    expect(page.get_by_text("This job has the frames 1-8.")).to_be_visible()
+    go(page, "/nothing")
+    expect(page.get_by_role("heading", level=1)).to_have_text("There is no such page")
