@@ -95,7 +95,7 @@ def test_the_overview_leads_to_frames_that_look_wrong_and_one_click_renders_them
     before = tile(page, BLACK).locator("img").get_attribute("src")
     page.get_by_role("button", name="Render 2 flagged frames again").click()
     expect(notices(page)).to_contain_text(f"Rendering frames {BLACK},{MAGENTA} of shot again")
-    assert [one.frames for one in farm.client.results(shot, 0).rerenders] == [f"{BLACK}-{MAGENTA}x3"]
+    assert [one.frames for one in farm.client.results(shot, 0).rerenders] == [f"{BLACK},{MAGENTA}"]
     finished(farm, shot)
     expect(tile(page, BLACK).locator("img")).not_to_have_attribute("src", before)
 
@@ -152,9 +152,9 @@ def test_the_viewer_shows_passes_and_exposure_which_a_link_keeps(farm, pages, tm
     assert sum(shown_colour(image)) < 0.7 * sum(plain)
 
     page.get_by_label("Exposure").fill("0")
-    page.get_by_label("Pass").select_option(index=1)
+    page.get_by_label("Pass").select_option("Depth")
     page.reload()
-    expect(image).to_have_attribute("src", re.compile("layer=depth", re.IGNORECASE))
+    expect(image).to_have_attribute("src", re.compile("layer=Depth"))
     red, green, blue = shown_colour(image)
     assert red == pytest.approx(green, abs=1) == pytest.approx(blue, abs=1) != plain[2]
 

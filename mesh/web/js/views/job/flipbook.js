@@ -52,8 +52,7 @@ export class Flipbook {
     this.page = start;
     let due = performance.now();
     /** @param {number} now */
-    const tick = (now) => {
-      this.#animation = requestAnimationFrame(tick);
+    const advance = (now) => {
       const { tiles } = this;
       const next = Math.max(
         0,
@@ -66,6 +65,12 @@ export class Flipbook {
       due = Math.max(due, now - period) + period;
       this.page = { frame: tiles[next].frame, src };
       redraw();
+    };
+    /** @param {number} now */
+    const tick = (now) => {
+      advance(now);
+      // This is requested after the redraw, so that each page is drawn before the next is turned.
+      this.#animation = requestAnimationFrame(tick);
     };
     this.#animation = requestAnimationFrame(tick);
   }

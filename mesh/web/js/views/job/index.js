@@ -74,9 +74,9 @@ function drawHeader(job) {
     ),
     jobProgress(job),
     h(
-      "div.row",
+      "div.row.summary",
       {},
-      h("span.grow", {}, [framesText(job), timeText(job)].filter(Boolean).join(", ")),
+      h("span", {}, [framesText(job), timeText(job)].filter(Boolean).join(", ")),
       h("span.muted.text", {}, `${job.submitter} · ${moment(job.submitted_ms)}`),
     ),
   );
