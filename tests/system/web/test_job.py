@@ -152,9 +152,9 @@ def test_the_viewer_shows_passes_and_exposure_which_a_link_keeps(farm, pages, tm
     assert sum(shown_colour(image)) < 0.7 * sum(plain)
 
     page.get_by_label("Exposure").fill("0")
-    page.get_by_label("Pass").select_option("Depth")
+    page.get_by_label("Pass").select_option("depth")
     page.reload()
-    expect(image).to_have_attribute("src", re.compile("layer=Depth"))
+    expect(image).to_have_attribute("src", re.compile("layer=depth"))
     red, green, blue = shown_colour(image)
     assert red == pytest.approx(green, abs=1) == pytest.approx(blue, abs=1) != plain[2]
 
