@@ -73,6 +73,8 @@ class SharedWriting:
 
     def _place_of(self, record: DeliveryRecord) -> tuple[str, str, str] | None:
         place, manifest = record.place, self._views.manifest(record.job)
+        if place.within:  # other nodes would not keep to that folder
+            return None
         found = on_volume(place.real_folder, self._volumes) or on_volume(place.folder, self._volumes)
         if not (found and manifest and manifest.picture.files) or record.destination.frames:
             return None
