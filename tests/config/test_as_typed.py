@@ -161,8 +161,8 @@ def test_any_host_name_gives_a_name_that_certificates_and_gossip_accept(host: st
     [
         ("holidays = '12-24'", "holidays"),
         ("[jobs]\nquiet_minutes = 5", "jobs.quiet_minutes"),
-        ("[web]\nport = 8080", "web"),
-        ("[[watch]]\nfolder = '/in'", "watch"),
+        ("[portal]\nport = 8080", "portal"),
+        ("[[printer]]\nfolder = '/in'", "printer"),
         ("[[site.links]]\nurl = 'a'\nweight = 2", "site.links.weight"),
     ],
 )
@@ -183,10 +183,10 @@ def test_a_setting_of_a_newer_release_is_reported_and_ignored(
         ("[cache]\nexclusive = true", "It belongs at the top of the file"),
         ("host = '127.0.0.1'", "It belongs under [listen]."),
         ("no-render = true", "Write slots = 0"),
-        ("[web]\nport = 1\nexclusive = true", "The key exclusive in it belongs at the top"),
+        ("[portal]\nport = 1\nexclusive = true", "The key exclusive in it belongs at the top"),
         ("[listen]\ninterfaces = ['eth0']", "It may restrict access"),
         ("allowed_users = ['ada']", "It may restrict access"),
-        ("[web]\npassword = 'x'", "It may restrict access"),
+        ("[portal]\npassword = 'x'", "It may restrict access"),
     ],
 )
 def test_a_typing_error_or_a_possible_restriction_is_refused(load, text: str, remedy: str) -> None:
