@@ -38,7 +38,7 @@ def survey(store: BlockStore, root: Digest, selection: FileSelection | None = No
     if not table:
         store.flush()
         return Survey(())
-    split, part = store.split(scene), selection and selection.part
+    split, part = store.split(scene), selection.part if selection else None
     files = table[0] if selection is None else split.common if part is None else split.files_of(1 << part)
     if missing := missing_parts(store, scene, store.complete, lambda _scene: files):
         return Survey(missing, files)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ntpath
 import posixpath
 import re
+import unicodedata
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
@@ -21,6 +22,14 @@ _POSIX = r"/+[^/\\\x00-\x1f][^\x00-\x1f]*"
 _WINDOWS = r"[A-Za-z]:(?:[\\/][^\x00-\x1f]*)?|[\\/]{2}[^\\/?\x00-\x1f]+[\\/]+[^\\/\x00-\x1f][^\x00-\x1f]*"
 
 
+def _name(value: object) -> str:
+    """macOS may write accents as separate characters, and the name must be the same on all machines."""
+    name = unicodedata.normalize("NFC", value.strip()) if isinstance(value, str) else ""
+    if not (0 < len(name) <= 64 and name.isprintable()):
+        raise ValueError("a name of at most 64 printable characters, such as projects")
+    return name
+
+
 def _folders(form: str, allowed: str) -> Reader:
     """Read one path or a list of them. Commas do not separate paths, because a folder's name may have one."""
 
@@ -32,7 +41,7 @@ def _folders(form: str, allowed: str) -> Reader:
         if not all(isinstance(one, str) and (not one or re.fullmatch(form, one)) for one in paths):
             raise ValueError(f"{allowed}, or a list of such paths")
         normal = ntpath.normpath if form == _WINDOWS else posixpath.normpath
-        plain = tuple(normal(one).replace("\\", "/").rstrip("/") for one in paths if one)
+        plain = tuple(normal(str(one)).replace("\\", "/").rstrip("/") for one in paths if one)
         if "" in plain:
             raise ValueError(f"{allowed}, but not the root folder")
         return plain
@@ -44,7 +53,7 @@ def _folders(form: str, allowed: str) -> Reader:
 class Volume:
     """A shared volume. Paths in scenes that were saved on another system are translated, and files are read from it."""
 
-    name: str = field(metadata={"read": values.text(r"[\w.+-][\w .+-]{0,63}", "a name such as projects")})
+    name: str = field(metadata={"read": _name})
     """The volume's name, which must be the same on all machines."""
     linux: tuple[str, ...] = setting((), _folders(_POSIX, "an absolute path, such as /mnt/projects"))
     """Its path on Linux, such as `/mnt/projects`, or a list of paths. A machine uses the first one of its own system."""

@@ -56,6 +56,10 @@ def test_the_same_table_translates_for_windows_and_macos(tmp_path) -> None:
     assert local_path(r"P:\film", volumes, "macos") == "/Volumes/projects/film"
 
 
+def test_a_name_is_the_same_however_its_accents_are_encoded(tmp_path) -> None:
+    assert read(tmp_path, '[[paths]]\nname = "cafe\\u0301"\nlinux = "/a"')[0].name == "caf\u00e9"
+
+
 def test_a_file_belongs_to_the_innermost_volume() -> None:
     outer, inner = Volume("outer", ("/mnt/a",)), Volume("inner", ("/mnt/b", "/mnt/a/b"))
 

@@ -102,8 +102,8 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
         tempfile.TemporaryDirectory(dir=scratch) as local,
     ):
         payload = Path(local, "payload")
-        with payload.open("wb") as file:
-            file.writelines(store.read_blob(frame.pixels))
+        with payload.open("wb") as stream:
+            stream.writelines(store.read_blob(frame.pixels))
         staged = unpack([payload], staging / name, Existing.REFUSE, frame.promised)
         names = {file: file.relative_to(staging).as_posix() for file in staged}
         targets = {file: resolve_inside(folder, relative) for file, relative in names.items()}
