@@ -20,6 +20,8 @@ from mesh.errors import MeshError
 PACKAGE = "render_mesh"
 _DATE = (2024, 1, 1, 0, 0, 0)
 """The date of every file in the archive. It is fixed so that the archive is reproducible."""
+_ATTACH = resources.files("mesh.engines") / "blender" / "inside" / "attach.py"
+"""The add-on attaches baked caches with the same code as the farm's Blenders."""
 
 
 class CannotWriteAddon(MeshError):
@@ -50,6 +52,7 @@ def addon(output: Path) -> None:
         with zipfile.ZipFile(output, "w", zipfile.ZIP_DEFLATED) as archive:
             for name, content in sorted(_files(resources.files("mesh.addon") / PACKAGE, PACKAGE)):
                 archive.writestr(zipfile.ZipInfo(name, _DATE), content)
+            archive.writestr(zipfile.ZipInfo(f"{PACKAGE}/attach.py", _DATE), _ATTACH.read_bytes())
             archive.writestr(zipfile.ZipInfo(f"{PACKAGE}/installed.json", _DATE), json.dumps(_installed()))
     except OSError as error:
         raise CannotWriteAddon(path=output, reason=error.strerror) from error

@@ -63,6 +63,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "jobs": ("mesh.cli.listing", "jobs", "List jobs, optionally filtered."),
     "show": ("mesh.cli.jobs", "show", "Show a job's progress, nodes and failures."),
     "collect": ("mesh.cli.collect", "collect", "Download a job's frames to this machine."),
+    "bake": ("mesh.cli.bake", "bake", "Bake the simulations of a .blend file on the farm."),
     "encode": (
         "mesh.cli.encode",
         "encode",
@@ -116,7 +117,18 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
 _SECTIONS = {
     "Nodes": ("join", "leave", "service", "nodes", "machine", "busy", "free", "sites", "engines"),
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
-    "Rendering": ("submit", "collect", "encode", "package", "verify", "status", "web", "addon", "demo"),
+    "Rendering": (
+        "submit",
+        "bake",
+        "collect",
+        "encode",
+        "package",
+        "verify",
+        "status",
+        "web",
+        "addon",
+        "demo",
+    ),
     "Jobs": (
         "jobs",
         "show",

@@ -287,7 +287,7 @@ class NodeService:
                 event = sched.ActOnJob(job, EditName.PAUSED, number=0)
             case JobAction.RETRY:
                 event = sched.RetryJob(job)
-        self._node.feed(event)
+        self._opening.bakes.feed(event)
 
     async def change(self, job: JobId, change: JobChange) -> None:
         """Raises NotYourJob, JobHasEnded where it is too late, and what `Steering.edits` raises."""
@@ -296,7 +296,7 @@ class NodeService:
         if view.state in (JobState.DONE, JobState.CANCELLED):
             raise JobHasEnded(name=view.manifest.name, state=view.state, action="change")
         for event in self._steering.edits(job, change, view.manifest.frames):
-            self._node.feed(event)
+            self._opening.bakes.feed(event)
 
     async def leave(self) -> None:
         """Hand back claimed work, tell the others, and stop the node."""

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import astuple, replace
+from functools import partial
 
 from mesh.blocks.tree import FILES_MAX_RELEASED, TreeEntry, check_limits
+from mesh.control.bakes.opening import BakeLinker
 from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.delivery.service import Deliveries
 from mesh.control.missing.bodies import Source
@@ -43,6 +45,7 @@ class Opening:
         self._steering = steering
         self._deliveries = deliveries
         self._remember = remember
+        self.bakes = BakeLinker(node)
 
     def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
         """Its terms. Raises what `Steering.policy` raises."""
@@ -56,6 +59,9 @@ class Opening:
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
         """Returns once the job is on the disk, so that it outlives this node's process. The same request of the same
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
+        return await self.bakes.open(request, partial(self._open, submitted_ms))
+
+    async def _open(self, submitted_ms: int, request: SubmitRequest) -> JobId:
         node = self._node
         policy = self.check(request)
         if request.inputs is not None:
@@ -94,6 +100,8 @@ class Opening:
         )
         many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
         manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
+        if (baked := self.bakes.existing(manifest, policy)) is not None:
+            return baked
         try:
             job = job_id(manifest)
         except Unencodable as error:
@@ -122,11 +130,7 @@ class Opening:
             one not in source.manifest.frames for one in inputs.frames
         ):
             raise BadTerms(reason=f"its inputs must have the picture of {name}, and only frames of that job")
-        if (
-            request.frames != tuple(inputs.units)
-            or picture.positions > 1
-            or request.traits.tolerance is not None
-        ):
+        if not inputs.fits(request.frames) or picture.positions > 1 or request.traits.tolerance is not None:
             raise BadTerms(
                 reason="it must have one uncut frame for each group of its inputs, and no tolerance"
             )

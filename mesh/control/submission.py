@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.blocks.tree import check_limits
+from mesh.control.bakes.support import why_not_behind_bake
 from mesh.control.bodies import CheckRequest, PendingRequest, SubmitReceipt, SubmitRequest
 from mesh.control.choosing import this_user
 from mesh.control.client import Client
@@ -337,6 +338,13 @@ def submit(
     build, mesh = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
     for warning in prepared.warnings_of(build, mesh):
         warn(warning)
+    engine, plan = prepared.engine, prepared.plan
+    played = engine.without_bake(plan.options)
+    if played != plan.options and (
+        why := why_not_behind_bake(mesh, engine.name, build, plan.needs, prepared.terms)
+    ):
+        warn(why)
+        prepared = replace(prepared, plan=replace(plan, options=played))
     request = prepared.request(store_scene(client, prepared.files, sent, progress), build, submitter())
     submits()
     return client.submit(request)

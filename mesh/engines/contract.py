@@ -31,6 +31,7 @@ from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
 if TYPE_CHECKING:  # brings numpy
+    from mesh.engines.bakes import BakeJob, Baking
     from mesh.engines.device_check import DeviceResult
     from mesh.engines.file_map import FileMap
     from mesh.engines.protocol import Story
@@ -89,6 +90,8 @@ class Wish(Generic[Options]):
     """The absolute paths of the files that `--with` names. Those that the plan omits are added beside the scene."""
     name_after_scene: bool = False
     """If the options choose one of a file's scenes, include that scene in `Plan.name`."""
+    to_bake: bool = field(default=False, kw_only=True)
+    """Plan `Plan.baking` instead of a render. Only set if the engine `bakes`."""
     snapshot: Path | None = field(default=None, kw_only=True)
     """A file with the content to render in place of the scene file's own. Only set if the engine `takes_snapshots`."""
     builds: tuple[Build, ...] | None = None
@@ -146,6 +149,8 @@ class Plan(Generic[Options]):
     """The scene's own movie output, if it has one."""
     generated: Mapping[str, bytes] = field(default_factory=dict)
     """Small files that the engine has made, by name. They are uploaded beside the scene, where `playback` can read them."""
+    baking: Baking | None = field(default=None, compare=False, kw_only=True)
+    """How to bake the scene's simulations, if the wish is `to_bake`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -207,6 +212,8 @@ class Files:
     """What the renderer printed for this frame. The end of it is kept with the result, for `mesh logs`."""
     phases: UnitPhases = NO_PHASES
     """How long it took before the first sample and after the last one, if the renderer can tell."""
+    lineage: bytes = b""
+    """Required if the job is `Traits.chained`: see `mesh/model/lineage.py`."""
 
 
 class InputFrame(Protocol):
@@ -350,6 +357,8 @@ class Engine(ABC, Generic[Options]):
     """Its `plan` inspects `Wish.snapshot` in place of the scene file."""
     retraces: ClassVar[bool] = False
     """It can report the path of one sample: see `retrace`."""
+    bakes: ClassVar[bool] = False
+    """`mesh bake` takes its scenes. Its options then have the fields `scene`, `blender` and `allow_scripts`."""
 
     @abstractmethod
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
@@ -448,6 +457,14 @@ class Engine(ABC, Generic[Options]):
     def for_rehearsal(self, options: Options) -> Options | None:  # noqa: ARG002 - most have no file map
         """Options with which the submitter's machine can cheaply see which files a frame needs, or None if there are none."""
         return None
+
+    def bake_for(self, options: Options, frames: Sequence[int], needs: Sequence[str]) -> BakeJob | None:  # noqa: ARG002 - most simulate nothing
+        """The job whose results these frames read, if any. The node submits it, and `Session.process` gets its frames."""
+        return None
+
+    def without_bake(self, options: Options) -> Options:
+        """Options that render the same frames without `bake_for`, for a farm whose nodes are too old for that."""
+        return options
 
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
         """The remedy to suggest if no node has everything that a job `needs`."""

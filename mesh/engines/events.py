@@ -36,6 +36,7 @@ class EngineDone:
     """For the first unit after the scene was opened: the time spent starting the renderer and opening it."""
     log: bytes = b""
     phases: UnitPhases = NO_PHASES
+    lineage: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)

@@ -341,7 +341,16 @@ class EngineHost:
         self._close(task)
         if not task.stopping:
             self._news.append(
-                EngineDone(task.attempt, unit, result, done.seconds, job.load_seconds, done.log, done.phases)
+                EngineDone(
+                    task.attempt,
+                    unit,
+                    result,
+                    done.seconds,
+                    job.load_seconds,
+                    done.log,
+                    done.phases,
+                    done.lineage,
+                )
             )
             job.load_seconds = 0.0
         elif isinstance(result, Path):

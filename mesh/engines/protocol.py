@@ -21,6 +21,7 @@ from typing import IO, Annotated, Any, BinaryIO
 
 from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages
 from mesh.model.bounds import AtMost, Range
+from mesh.model.lineage import Lineage
 from mesh.model.look import Look, Remark
 from mesh.model.manifest import Manifest
 from mesh.model.previews import NO_PHASES, UnitPhases
@@ -131,6 +132,7 @@ class Done(Message):
     payload: Annotated[bytes, AtMost(PAYLOAD_MAX)] | None = None
     log: Annotated[bytes, AtMost(MAX_FRAME_LOG)] = b""
     phases: UnitPhases = NO_PHASES
+    lineage: Lineage = b""
 
 
 @dataclass(frozen=True, slots=True)

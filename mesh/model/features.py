@@ -47,6 +47,8 @@ class Feature(IntEnum):
     """The node reads scenes of more than 100,000 files."""
     INPUTS = 1 << 11
     """The node schedules and runs jobs whose inputs are the results of another job (docs/design/inputs.md)."""
+    BAKES = 1 << 14
+    """The node runs chained jobs, and jobs that read a window of their frames (docs/design/bakes.md)."""
     PREVIEWS = 1 << 12
     """The node answers requests for previews and live logs (docs/design/previews.md). No job needs this."""
     PROVENANCE = 1 << 18

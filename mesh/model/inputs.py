@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from mesh.model.bounds import Range
-from mesh.model.extensible import Extensible
+from mesh.model.extensible import Extensible, added
+from mesh.model.features import Feature
 from mesh.model.frames import FrameSet, are_few, few_ranges, format_frames
 from mesh.model.ids import JobId
 from mesh.model.rerenders import Rerender
@@ -17,7 +18,7 @@ from mesh.model.traits import MAX_PIECES, Picture
 @dataclass(frozen=True, slots=True)
 class Inputs(Extensible):
     """Divides frames of a source job into groups. The job that reads them has one frame for each group, numbered from 1.
-    These frames are called units here, because they are never split."""
+    These frames are called units here, because they are never split. With a `window`, the job keeps its own frame numbers."""
 
     job: JobId
     """The source job."""
@@ -27,6 +28,10 @@ class Inputs(Extensible):
     """The format of the source's results, which a renderer needs to decode them."""
     group: Annotated[int, Range(1, MAX_PIECES)] = 1
     """How many consecutive source frames one unit reads. The last unit may read fewer."""
+    window: Annotated[int, Range(0, MAX_PIECES // 2 - 1)] | None = added(None, Feature.BAKES)
+    """If set, there are no groups. Unit n reads the source frames from n - window to n + window."""
+    dedicated: bool = added(False, Feature.BAKES)
+    """The source was submitted for its readers. They fail if it fails, and if it is unlisted it is cancelled with the last."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "frames", FrameSet.of(self.frames))
@@ -37,7 +42,16 @@ class Inputs(Extensible):
 
     def frames_of(self, unit: int) -> Sequence[int]:
         """Return the source frames of a unit, or none if there is no such unit."""
+        if self.window is not None:
+            frames = FrameSet.of(self.frames)
+            return frames[frames.before(unit - self.window) : frames.before(unit + self.window + 1)]
         return self.frames[(unit - 1) * self.group : unit * self.group] if unit > 0 else ()
+
+    def fits(self, units: Sequence[int]) -> bool:
+        """Return whether a job with these frames can read these inputs."""
+        if self.window is None:
+            return tuple(units) == tuple(self.units)
+        return all(unit in self.frames for unit in units)
 
     def inherited(self, requests: Iterable[Rerender]) -> tuple[Rerender, ...]:
         """Translate the source's rerender requests into requests for the units that read those frames."""
@@ -48,8 +62,11 @@ class Inputs(Extensible):
         frames, units = FrameSet.of(self.frames), set[int]()
         for each in ranges:
             for row in [each] if each.step == 1 else (range(frame, frame + 1) for frame in each):
-                start, stop = frames.before(row.start), frames.before(row.stop)
-                if start < stop:
+                margin = self.window or 0
+                start, stop = frames.before(row.start - margin), frames.before(row.stop + margin)
+                if self.window is not None:
+                    units.update(frames[start:stop])
+                elif start < stop:
                     units.update(range(start // self.group + 1, (stop - 1) // self.group + 2))
         named = FrameSet.of(units)
         # A set that is too scattered would be read as empty. Redoing the units in between is harmless.

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from mesh.model.bounds import Range
-from mesh.model.extensible import Extensible
+from mesh.model.extensible import Extensible, added
+from mesh.model.features import Feature
 from mesh.model.tolerance import Tolerance
 from mesh.model.units import Grid
 
@@ -77,3 +78,6 @@ class Traits(Extensible):
     series: str = ""
     """Jobs of one submitter that say the same here are versions of one scene: a renderer process may read the files of all of them,
     and go on from one to the next (`Session.turn_to`). Empty where a job has a process to itself."""
+    chained: bool = added(False, Feature.BAKES)
+    """The job is `in_order`, and two runs of it may differ. Each result states its lineage (`mesh/model/lineage.py`), so that
+    frames of different runs are never mixed."""

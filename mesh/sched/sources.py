@@ -1,7 +1,8 @@
 """Keeps a job that has inputs consistent with its source job (docs/design/inputs.md).
 
-Every node derives the job's rerender epochs from those of the source. The job's submitter does the two things that need its
-signature: it cancels the job with its source, and has units done again that were made from invalid results.
+Every node derives the job's rerender epochs from those of the source. The job's submitter does what needs its signature.
+It cancels the job with its source, and a dedicated source with its last reader. It has units done again that were made from
+invalid results, and restarts a chained job whose results come from runs that disagree.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from mesh.model.frames import few_ranges, format_frames
 from mesh.model.ids import JobId
 from mesh.model.inputs import Inputs
 from mesh.model.rerenders import Rerenders
+from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.edits import rerender_subject
 from mesh.sched.ledger.inputs import invalid_results
 from mesh.sched.state.core import Core
@@ -43,13 +45,15 @@ class SourceTracker:
         """The jobs that read each source."""
         self._inherited_from: dict[JobId, Rerenders] = {}
         self._checked: dict[JobId, tuple[int, ...]] = {}
-        """The state of both ledgers when a job was last checked for invalid inputs."""
+        """The state of the ledgers when a job was last checked for invalid inputs or a broken lineage."""
 
     def update(self, job: Job) -> None:
         """Handle any change of a job, which may be a source, have one, or both."""
         core = self._core
         for reader in self._readers.get(job.id, ()):
             core.touched[reader] = None
+        if job.manifest.traits.chained and job.submitter == core.me and not job.cancelled:
+            self._restart_if_broken(job)
         inputs = job.manifest.inputs
         if inputs is None:
             return
@@ -58,6 +62,8 @@ class SourceTracker:
         source, is_mine = core.jobs.get(inputs.job), job.submitter == core.me
         if is_mine and not job.ended and self._is_abandoned(job, inputs):
             self._write(job, EditName.CANCELLED, number=1)
+        if source is not None and inputs.dedicated and job.cancelled:
+            self._cancel_if_unread(source)
         if source is None or job.cancelled:
             return
         if not job.ended and (is_mine or core.leads(job)):
@@ -95,6 +101,22 @@ class SourceTracker:
             if self._inherited_from.get(reader.id) is not source.facts.rerenders:
                 self._inherited_from[reader.id] = source.facts.rerenders
                 self._recorder.inherit(reader, inputs.inherited(source.facts.rerenders.requests))
+
+    def _cancel_if_unread(self, source: Job) -> None:
+        is_ours = source.submitter == self._core.me and source.edits.number(EditName.UNLISTED) == 1
+        if is_ours and not source.ended and not self.is_needed(source):
+            self._write(source, EditName.CANCELLED, number=1)
+
+    def _restart_if_broken(self, job: Job) -> None:
+        """Wait until the job is complete. No node owns a frame then, so a single node adopts them all."""
+        if not job.ended:
+            self._replication.watch(job)
+        state = (len(job.facts.results),)
+        if job.facts.complete and self._checked.get(job.id) != state:
+            self._checked[job.id] = state
+            if is_broken(job.facts, job.layout):
+                text = f"{job.manifest.frames[0]}-{job.manifest.frames[-1]}"
+                self._write(job, EditName.RERENDER, rerender_subject(text), words=(text,))
 
     def _is_abandoned(self, job: Job, inputs: Inputs) -> bool:
         """A source that was cancelled before the job was submitted still has the frames that it had then."""

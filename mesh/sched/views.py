@@ -12,6 +12,7 @@ from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
+from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
 from mesh.sched.state.constraints import (
@@ -411,9 +412,14 @@ class Views:
             held=tuple(one.node for one in nodes if obstacle(job, one) is Obstacle.HELD)
             if Obstacle.HELD in kept_out
             else (),
-            source=inputs.job if inputs and not is_done(core, inputs.job) else None,
+            source=inputs.job if inputs and not self._is_readable(inputs.job) else None,
             behind=self._before(job) if free else QueueView(),
         )
+
+    def _is_readable(self, job_id: JobId) -> bool:
+        job = self._core.jobs.get(job_id)
+        is_mixed = job is not None and job.manifest.traits.chained and is_broken(job.facts, job.layout)
+        return is_done(self._core, job_id) and not is_mixed
 
     def _too_far(self, job: Job) -> tuple[tuple[str, float], ...]:
         core = self._core

@@ -111,6 +111,7 @@ class RenderDone:
     log: Digest | None = None
     """The blob with the renderer's output, which is on this disk too."""
     phases: UnitPhases = NO_PHASES
+    lineage: bytes = b""
 
 
 @dataclass(frozen=True, slots=True)

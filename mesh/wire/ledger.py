@@ -62,7 +62,7 @@ class ResultFact:
     seconds: Seconds
     holders: Annotated[tuple[NodeId, ...], AtMost(8)] = ()
     pieces: PieceNames = b""
-    """Of a last step that was done by itself: what it was made of."""
+    """What a post-processing step or a unit with inputs was made of. For a chained job, the result's lineage."""
     epoch: Counter = added(0, Feature.RERENDER)
     """The frame's epoch as the author knew it while rendering (`mesh/model/rerenders.py`)."""
     log: Digest | None = added(None)

@@ -84,7 +84,7 @@ def test_all_that_a_file_uses_goes_along(node: Path, scenes: Path, tmp_path: Pat
 
     notes = submit(node, home / "shot" / "shot.blend", tmp_path)
 
-    assert ("is not baked, so one machine renders all frames" in notes) == kind.endswith("_unbaked")
+    assert ("is not baked, so one machine" in notes) == kind.endswith("_unbaked")
     for frame in FRAMES:
         assert same(tmp_path / f"shot.000{frame}.png", home / f"alone.000{frame}.png"), frame
     without = home / "without.0002.png"

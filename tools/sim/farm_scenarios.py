@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from tools.sim import (
+    bake_scenarios,
     farm_absences,
     farm_deaths,
     farm_failures,
@@ -29,6 +30,7 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     **farm_shares.STORIES,
     **revision_scenarios.STORIES,
     **input_scenarios.STORIES,
+    **bake_scenarios.STORIES,
     "farm-storm": (6, storm),
     "farm-long-buckets": (5, long_buckets),
     "farm-last-steps": (5, last_steps),

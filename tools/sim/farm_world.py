@@ -72,6 +72,8 @@ class FarmWorld:
     bucket_seconds: Callable[[int, JobId, int], float]
     """(host, job, frame) -> seconds."""
     fails: Callable[[int, Unit], str | None] = lambda _host, _unit: None
+    lineage: Callable[[int, Render], bytes] = lambda _host, _effect: b""
+    """What a host states for a unit of a chained job."""
     scene_too_large: Callable[[int], int] = lambda _host: 0
     """Bytes that a scene takes at least, where a host finds out that it has fewer; 0 where it has enough."""
     opening_seconds: Callable[[int], float] = lambda _host: 0.0
@@ -324,7 +326,8 @@ class FarmWorld:
         simulation.deliver(host, RenderEnded(effect.job, unit, effect.attempt, size))
         self.disk(host).blobs[pixels] = None
         seconds = simulation.now - rendering.began
-        done = RenderDone(effect.job, unit, effect.attempt, pixels, size, seconds, block)
+        lineage = self.lineage(host.place.index, effect)
+        done = RenderDone(effect.job, unit, effect.attempt, pixels, size, seconds, block, lineage=lineage)
         self._leave(simulation, host, effect.attempt)
         simulation.deliver(host, done, STORE_SECONDS)
 

@@ -21,6 +21,7 @@ def _parts():
     """In the order in which they need each other."""
     from . import (
         autostart_switch,
+        baking,
         busy_switch,
         caption,
         edits,
@@ -40,6 +41,7 @@ def _parts():
         caption,
         session,
         operators,
+        baking,
         autostart_switch,
         busy_switch,
         missing_files,

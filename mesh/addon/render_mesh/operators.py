@@ -24,18 +24,18 @@ def file_name():
     return os.path.splitext(os.path.basename(bpy.data.filepath))[0] or "untitled"
 
 
-def scene_words(scene):
+def scene_words(scene, save):
     """Put the scene on the disk as it is in memory, and return the arguments that submit it. Raises RuntimeError."""
     if images := edits.unsaved_images():  # saving them would overwrite files that F12 leaves alone
         raise RuntimeError(unsaved_words(images))
     file = bpy.data.filepath
-    if not file or not (scene.render_mesh.save_first or os.path.exists(file)):
+    if not file or not (save or os.path.exists(file)):
         # The path is always the same, so that nodes can reuse the scene that they have open.
         copy = os.path.join(bpy.app.tempdir, "render_mesh", f"{file_name()}.blend")
         os.makedirs(os.path.dirname(copy), exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
         return [copy]
-    if not scene.render_mesh.save_first:
+    if not save:
         # It is not in Blender's temporary folder, because the submit continues if Blender is closed.
         snapshot = os.path.join(tempfile.mkdtemp(prefix="render-mesh-"), "snapshot.blend")
         edits.save_copy(snapshot)
@@ -50,6 +50,7 @@ def scene_words(scene):
 class Sender:
     """Sends the scene to the farm. If no node is running on this machine, it offers to start one."""
 
+    always_saves = False
     start: bpy.props.BoolProperty(options={"SKIP_SAVE", "HIDDEN"})
     code: bpy.props.StringProperty(
         name="Invite Code",
@@ -87,7 +88,8 @@ class Sender:
             return {"CANCELLED"}
         scene = context.scene
         try:
-            words = [*scene_words(scene), "--scene", scene.name, *scene.render_mesh.words()]
+            save = self.always_saves or scene.render_mesh.save_first
+            words = [*scene_words(scene, save), "--scene", scene.name, *scene.render_mesh.words()]
             self.send(scene, words, {"start": self.start, "code": self.code.strip()})
         except (RuntimeError, OSError) as error:
             self.report({"ERROR"}, str(error))

@@ -9,7 +9,7 @@ from itertools import zip_longest
 
 import bpy
 
-from . import autostart_switch, busy_switch, edits, session
+from . import autostart_switch, baking, busy_switch, edits, session
 from .missing_files import draw_missing
 from .settings import checkbox
 from .words import (
@@ -61,6 +61,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         column.prop(context.scene.render_mesh, "wait")
         column.operator("render_mesh.show", icon="IMAGE_DATA")
         column.operator("render_mesh.web", icon="URL")
+        baking.draw(column, partial(_tell, context, layout))
         busy_switch.draw(layout)
         if mesh.word:
             _write(context, layout, mesh.word, icon="INFO")
@@ -218,6 +219,7 @@ def _draw_menu(self, _context):
     self.layout.operator("render_mesh.frame", icon="RENDER_STILL")
     self.layout.operator("render_mesh.animation", icon="RENDER_ANIMATION")
     self.layout.operator("render_mesh.show", icon="IMAGE_DATA")
+    self.layout.operator("render_mesh.bake", icon="PHYSICS")
 
 
 CLASSES = (RENDER_PT_mesh, RENDER_PT_mesh_jobs, RENDER_PT_mesh_options)

@@ -33,6 +33,8 @@ class Session:
         """What the scene was at each sending: see `edits.state`."""
         self._awaited = []
         """Errands whose end is waited for, each with what is to be done then."""
+        self._followed_up = []
+        """The same for errands that report their own errors."""
         self._followed = None
         """The sending whose images are shown as they come, and the one that is shown."""
         self.in_window = None
@@ -167,6 +169,10 @@ class Session:
         """Begin an errand, and show its error in the panel if it fails."""
         self._then(errand.begin(), lambda: None)
 
+    def when_over(self, errand, do):
+        """Begin an errand that shows its own error, and call `do` when it has ended in any way."""
+        self._followed_up.append((errand.begin(), do))
+
     def start_node(self):
         self.word = "Starting the farm on this machine."
         self.wait_for(Starting(self.farm, "start"))
@@ -202,10 +208,14 @@ class Session:
             if not errand.trouble:
                 with self.telling():
                     do()
+        for errand, do in [one for one in self._followed_up if one[0].is_over]:
+            self._followed_up.remove((errand, do))
+            with self.telling():
+                do()
         with self.telling():
             self._follow()
         caption.write(*self._caption())
-        busy = sum(not sending.is_over for sending in self.sent)
+        busy = sum(not sending.is_over for sending in self.sent) + len(self._followed_up)
         before, self._seen = self._seen, (busy, self.farm.news, self.word)
         return bool(over) or busy > 0 or self._seen != before
 

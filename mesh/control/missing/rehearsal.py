@@ -80,5 +80,7 @@ def _cheap_version(node: Node, manifest: Manifest) -> tuple[Manifest, Build] | N
         return None
     picture = Picture(manifest.picture.width, manifest.picture.height, files=manifest.picture.files)
     traits = renderer.traits(options)
-    cheap = replace(manifest, build=name, options=pack(options), picture=picture, traits=traits, needs=())
+    cheap = replace(
+        manifest, build=name, options=pack(options), picture=picture, traits=traits, needs=(), inputs=None
+    )
     return cheap, builds[name]

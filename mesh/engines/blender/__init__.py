@@ -12,6 +12,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Traits
 
 if TYPE_CHECKING:
+    from mesh.engines.bakes import BakeJob
     from mesh.engines.device_check import DeviceResult
 
 
@@ -38,6 +39,7 @@ class Blender(Engine[Options]):
     frame_range = range(-1_048_574, 1_048_575)  # Blender clamps other numbers without a warning
     writes_files = True
     renders_in_child = True
+    bakes = True
     takes_snapshots = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
@@ -131,7 +133,21 @@ class Blender(Engine[Options]):
         return replace(options, origin="")  # or it could share a renderer process with the user's own scenes
 
     def for_rehearsal(self, options: Options) -> Options:
-        return replace(options, device=Device.CPU, samples=1)
+        return (
+            options
+            if options.bakes_only
+            else replace(self.without_bake(options), device=Device.CPU, samples=1)
+        )
+
+    def bake_for(self, options: Options, frames: Sequence[int], needs: Sequence[str]) -> BakeJob | None:
+        if options.bake is None or options.bakes_only:
+            return None
+        from mesh.engines.blender.baking.planning import bake_for
+
+        return bake_for(options, options.bake, frames, needs)
+
+    def without_bake(self, options: Options) -> Options:
+        return replace(options, simulates=True, bake=None, cache_window=0) if options.bake else options
 
     def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:
         from mesh.engines.blender.playback import job_playback
@@ -139,11 +155,17 @@ class Blender(Engine[Options]):
         return job_playback(options, read)
 
     def traits(self, options: Options) -> Traits:
+        if options.bake is not None:
+            return Traits(in_order=options.bakes_only, chained=options.bakes_only)
         # What a script has done to its Blender, nobody can know or undo.
         series = "" if options.allow_scripts else options.origin
         return Traits(in_order=options.simulates, series=series)
 
     def open(self, scene: Scene[Options]) -> Session:
+        from mesh.engines.blender.baking.baker import BakeSession
+        from mesh.engines.blender.baking.follower import FollowerSession
         from mesh.engines.blender.session import BlenderSession
 
+        if (bake := scene.options.bake) is not None:
+            return BakeSession(scene, bake) if scene.options.bakes_only else FollowerSession(scene, bake)
         return BlenderSession(scene)

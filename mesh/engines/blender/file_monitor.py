@@ -64,6 +64,7 @@ class FileMonitor:
         """Whether the submitter's release answers reports of missing files."""
         self._runs_scripts = False
         self._installed: tuple[str, ...] = ()
+        self._own_folders: tuple[str, ...] = ()
         self._color_folder: str | None = None
         """The folder of the scene's own OpenColorIO configuration, as the submitter names it."""
         self._unjudged: list[tuple[str, bool]] = []
@@ -93,6 +94,12 @@ class FileMonitor:
         colors = scene.options.colors
         self._color_folder = self._view.original(str((scene.folder / colors).parent)) if colors else None
         return self._view
+
+    def scratch_folder(self, folder: Path) -> Path:
+        """Return a writable place for a folder of the open scene. Files that Blender misses there are the caller's concern."""
+        assert self._view is not None
+        self._own_folders = (str(folder),)
+        return self._view.writable(str(folder))
 
     def new_watch(self) -> FileWatch:
         """Return the watch for a Blender that is about to start."""
@@ -214,7 +221,7 @@ class FileMonitor:
     def _judge(self, path: str, is_relative: bool) -> None:
         assert self._view is not None
         file_map = self._view.map
-        if _PROBES.search(path) or _is_probed(path, file_map.probed):
+        if path.startswith(self._own_folders) or _PROBES.search(path) or _is_probed(path, file_map.probed):
             return
         if path.endswith(".mtl") and not self._runs_scripts:  # Import nodes look for it, and use no materials
             return

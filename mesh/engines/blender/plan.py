@@ -17,6 +17,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
+from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
@@ -92,8 +93,10 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not is_small:
         notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
+    if wish.to_bake:  # which needs neither a camera nor a renderer
+        facts |= {"problems": [], "foreign": {}}
     problems = [*_problems(facts, options), *sent.problems]
-    return Plan(
+    planned = Plan(
         files=sent.files,
         frames=frames,
         picture=picture,
@@ -112,6 +115,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
             next((note for note in notes if note.startswith(_IS_MOVIE)), ""),
         ),
     )
+    return plan_baking(planned, facts, program, scene) if wish.to_bake else plan_rendering(planned, facts)
 
 
 def _build_for(scene: Path, wish: Wish[Options]) -> Build:
@@ -216,11 +220,6 @@ def _notes(facts: Any) -> Iterator[str]:
         yield (
             f"the geometry nodes bake is missing for {listed(facts['missing_bakes'])}, so the nodes are "
             "evaluated again and the result may look different. Restore the bake, or bake again"
-        )
-    if facts["simulated"]:
-        yield (
-            f"the simulation of {listed(facts['simulated'])} is not baked, so one machine renders all "
-            "frames in order. Bake it in Blender to render on all machines"
         )
     if facts["undefined"]:
         yield (

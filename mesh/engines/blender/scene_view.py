@@ -65,6 +65,11 @@ class SceneView:
                 return normalized(there + path[len(here) :])
         return None
 
+    def writable(self, folder: str) -> Path:
+        """Return the place of a folder, made so that files can be added to it. Its uploaded files stay read-only."""
+        self._expand(folder)
+        return Path(self.place(folder))
+
     def _link(self, path: str, target: str) -> None:
         if path != "/":
             self._expand(os.path.dirname(path))

@@ -16,6 +16,7 @@ from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.frame_log import FrameLog
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
+from mesh.engines.blender.scene_view import SceneView
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
@@ -102,7 +103,7 @@ class BlenderSession(Session):
             raise MoreHasChanged("the options have changed")
         changed = changes(self._loaded, scene.folder, scene.entry)
         wishes = options.wishes((scene.picture.width, scene.picture.height))
-        self._note(blender.ask("adjust", look=_Watch(blender).look, changes=changed, wishes=wishes))
+        self._note(blender.ask("adjust", look=HangWatch(blender).look, changes=changed, wishes=wishes))
 
     def _start(self) -> Program:
         scene, options = self._scene, self._scene.options
@@ -125,15 +126,17 @@ class BlenderSession(Session):
             return self._load()
 
     def _load(self) -> Program:
+        return self._load_from(self._monitor.open(self._scene))
+
+    def _load_from(self, view: SceneView, *, behind_bake: bool = False) -> Program:
         scene, options = self._scene, self._scene.options
-        view = self._monitor.open(scene)
         blender, self._blender = self._blender or self._start(), None
         picture = scene.picture
         try:
             opened = blender.ask(
                 "load",
                 hear=self._monitor.hear,
-                look=_Watch(blender).look,
+                look=HangWatch(blender).look,
                 file=view.place(view.map.scene),
                 folder=str(scene.work / _FRAME),
                 root=view.root,
@@ -143,6 +146,7 @@ class BlenderSession(Session):
                 allowed=self._place.devices,
                 threads=scene.threads,
                 scripts=options.allow_scripts,
+                behind_bake=behind_bake,
             )
         except BlenderDied as error:
             raise FrameFailed(reason=error) from error
@@ -222,7 +226,7 @@ class BlenderSession(Session):
         """What a function in Blender returns, which is ended where that is not `wanted` any more. Raises GivenUp, Hanging and
         FrameFailed."""
         blender = self._blender or self._open()
-        watch = _Watch(blender)
+        watch = HangWatch(blender)
         self._headway.begin(time.monotonic())
 
         def look() -> None:
@@ -280,8 +284,8 @@ def outgrown(first: int, held: int, total: int) -> bool:
     return grown > max(first / 2, 1e9) or (grown > total / 20 and held > total * 0.7)
 
 
-class _Watch:
-    """Finds out that a Blender hangs."""
+class HangWatch:
+    """Detects that a Blender hangs."""
 
     def __init__(self, blender: Program) -> None:
         self._blender = blender

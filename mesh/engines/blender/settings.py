@@ -7,7 +7,7 @@ from enum import Enum
 from typing import Annotated
 
 from mesh.engines.options import option
-from mesh.model.bounds import Range
+from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
 from mesh.model.look import MOST_STOPS
@@ -42,6 +42,21 @@ class FileFormat(Enum):
     EXR = "exr"
     LAYERS = "exr-layers"
     """One EXR with every view layer and pass, in full precision."""
+
+
+MAX_SIMULATIONS = 1000
+"""In one bake. Their keys must fit into a job's options."""
+
+
+@dataclass(frozen=True, slots=True)
+class BakeOptions:
+    """The simulations that the farm bakes for a job."""
+
+    simulations: Annotated[tuple[str, ...], AtMost(MAX_SIMULATIONS)]
+    """Their keys: see `inside/simulations.py`."""
+    first: int
+    last: int
+    """The frames at which the earliest of them starts and the latest ends."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,6 +115,16 @@ class Options:
     """Release 0.1.0 would fail this job or render it wrongly, so its nodes must not take part."""
     needs_file_map: bool = added(False, Feature.ADDED_FILES)
     """Some paths resolve only through the job's file map, so a node of release 0.1.0 would render without those files."""
+    play_simulations: bool = option(
+        False,
+        "Have one node play unbaked simulations and render all frames. Default: one node bakes them while the others render.",
+        feature=Feature.BAKES,
+    )
+    bake: BakeOptions | None = added(None, Feature.BAKES)
+    bakes_only: bool = added(False, Feature.BAKES)
+    """The job bakes `bake`. Otherwise it renders from the results of such a job."""
+    cache_window: Annotated[int, Range(0, 1000)] = added(0, Feature.BAKES)
+    """How many cache frames before and after its own a frame reads."""
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

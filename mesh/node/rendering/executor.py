@@ -315,6 +315,7 @@ class RenderExecutor:
             outcome.block,
             running.log,
             _phases(news, running),
+            news.lineage,
         )
 
     def _count(self, news: EngineDone, running: _Running) -> None:
@@ -340,6 +341,7 @@ class RenderExecutor:
                 news.seconds,
                 log=log,
                 phases=_phases(news, running),
+                lineage=news.lineage,
             )
             self._count(news, running)
         finally:

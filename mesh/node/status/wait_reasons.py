@@ -124,6 +124,9 @@ class WaitReasons:
         needs = f"it needs the frames of {source.manifest.name} ({short(job)})"
         if source.state is JobState.FAILED:
             return f"{needs}, some of which failed; try those again with: {self.command(source, 'retry')}"
+        if source.state is JobState.DONE:
+            restart = self.command(source, "rerender", "--frames all")
+            return f"{needs}, which come from two runs that differ; start it again with: {restart}"
         return needs
 
     def _held(self, nodes: tuple[NodeId, ...]) -> str:

@@ -39,6 +39,12 @@ def is_done(core: Core, job_id: JobId) -> bool:
     return job is not None and (job.end.forgotten or job.state(core.follows(job)) is JobState.DONE)
 
 
+def _is_begun_chain(job: Job) -> bool:
+    """Return whether this node has begun a chained job. Any other node would have to start it from the first frame."""
+    work = job.work
+    return job.manifest.traits.chained and bool(work.owned) and bool(work.runs or work.rendered.buckets)
+
+
 class Ranking:
     def __init__(self, core: Core) -> None:
         self._core = core
@@ -84,7 +90,7 @@ class Ranking:
         if len(jobs) < 2:
             return jobs
         mine = self._assigned(jobs)
-        urgent = {job.id for job in jobs if self._starved(job)}
+        urgent = {job.id for job in jobs if self._starved(job) or _is_begun_chain(job)}
         ratings = self._ratings(jobs)
         return sorted(
             jobs,

@@ -14,9 +14,13 @@ from dataclasses import dataclass, field
 from functools import cache, partial
 from itertools import islice
 
+from mesh.model.frames import FrameSet
 from mesh.model.ids import NodeId
+from mesh.model.inputs import Inputs
 from mesh.model.traits import MAX_PIECES
+from mesh.model.units import Unit
 from mesh.sched.fairness.ranking import Ranking, waits_for
+from mesh.sched.ledger.chains import unbroken_frames
 from mesh.sched.ledger.inputs import frame_results
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.notifications import JobResult
@@ -79,15 +83,18 @@ class InputDispatch:
         if core.now < job.trade.next_round:
             core.wake((Alarm.INPUTS, job.id), job.trade.next_round)
             return
+        usable = unbroken_frames(source.facts, source.layout) if source.manifest.traits.chained else None
+        if inputs.dedicated and source.facts.complete and source.facts.frames_failed:
+            self._fail_with_source(job, inputs, source, usable)
         state = _Round(job, self._able(job), cache(partial(busy_for, core)))
         waiting = job.open_work().without(self._in_hand(state))
-        checks, share = len(state.able), self._share(state)
+        checks, share = len(state.able) + (usable or 0), self._share(state)
         free, is_finished = self._free(state, share), source.complete
         for position in _positions(waiting):
             if not free:
                 break
             frames = inputs.frames_of(job.layout.frame(position))
-            results = self._results(source, frames)
+            results = self._results(source, frames, usable)
             checks += len(frames) if results or is_finished else 1
             if results:
                 self._send(state, position, results, free)
@@ -97,8 +104,26 @@ class InputDispatch:
                     self._want(source, frame)
         job.trade.next_round = core.now + _PAUSE_SECONDS + _PAUSE_PER_CHECK * checks
 
-    def _results(self, source: Job, frames: Sequence[int]) -> list[JobResult]:
-        """Return the results that make up these frames, or none unless all are available."""
+    def _fail_with_source(self, job: Job, inputs: Inputs, source: Job, usable: int | None) -> None:
+        """Fail the units whose inputs have failed. This waits for all others, because failures can block this node."""
+        units = [job.layout.unit(position, position + 1) for position in _positions(job.open_work())]
+        if not any(self._results(source, inputs.frames_of(unit.frame), usable) for unit in units):
+            _, cause = source.facts.failures.all[-1]
+            for unit in units:
+                self._fail(job, unit, f"{source.manifest.name} has failed: {cause.reason}")
+
+    def _fail(self, job: Job, unit: Unit, reason: str) -> None:
+        reason, epoch = (
+            reason.encode()[:1000].decode(errors="ignore"),
+            job.facts.failures.epoch_of(unit.frame),
+        )
+        self._recorder.append(job, Entry(failure=FailureFact(unit, reason, None, False, epoch)))
+
+    def _results(self, source: Job, frames: Sequence[int], usable: int | None) -> list[JobResult]:
+        """Return the results that make up these frames, or none unless all are available. Of a chained source, only the
+        first `usable` frames are."""
+        if usable is not None and frames and FrameSet.of(source.manifest.frames).before(frames[-1]) >= usable:
+            return []
         results: list[JobResult] = []
         for frame in reversed(frames):  # the last frame is the most likely to be missing
             found = frame_results(source.facts, source.layout, frame, self._core.here)
@@ -155,12 +180,24 @@ class InputDispatch:
     def _able(self, job: Job) -> list[NodeId]:
         core = self._core
         nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
-        return [node for node in nodes if node in job.facts.scene_holders and self._ranking.allows(job, node)]
+        nodes = [
+            node for node in nodes if node in job.facts.scene_holders and self._ranking.allows(job, node)
+        ]
+        # These units would go first there, and hold up a chained job that no other node can continue.
+        chains = [one for one in self._ranking.ranked() if one.manifest.traits.chained]
+        return [node for node in nodes if not any(self._has_work(chain, node) for chain in chains)]
+
+    def _has_work(self, job: Job, node: NodeId) -> bool:
+        claim = job.replica.claims.get(node)
+        spans = job.work.claimed() if node == self._core.me else claim.spans if claim else IntervalSet()
+        return bool(job.open_work().common(spans))
 
     def _share(self, state: _Round) -> int:
         """Return how many nodes the job may occupy. Its units go before all others there, so its priority applies here."""
         core = self._core
-        ranked = (one for one in self._ranking.ranked() if one.open_work())
+        ranked = (
+            one for one in self._ranking.ranked() if one.open_work() and not one.manifest.traits.chained
+        )
         others = sum(core.priority(one) for one in ranked if core.i_can_render(one) or core.other_able(one))
         own = core.priority(state.job)
         return math.ceil(len(state.able) * own / (own + others))
@@ -182,8 +219,7 @@ class InputDispatch:
         unit = job.layout.unit(position, position + 1)
         if len(results) > MAX_PIECES:
             reason = f"its inputs were rendered in {len(results)} pieces, and the limit is {MAX_PIECES}"
-            epoch = job.facts.failures.epoch_of(unit.frame)
-            self._recorder.append(job, Entry(failure=FailureFact(unit, reason, None, False, epoch)))
+            self._fail(job, unit, reason)
             return
         tried = job.facts.failures.tried_by(position, position + 1)
         if any(node not in tried for node in state.able):

@@ -70,8 +70,9 @@ class Copies:
         """A unit's pixels are on this disk: have them copied, then publish. A last step was made of `pieces`."""
         core = self._core
         epoch = job.facts.rerenders.epoch(done.unit.frame)  # a new epoch would have stopped the unit
+        origin = done.lineage or names_of(pieces)
         record = StoredRecord(
-            done.unit, done.pixels, done.size, done.seconds, names_of(pieces), epoch, done.log, done.phases
+            done.unit, done.pixels, done.size, done.seconds, origin, epoch, done.log, done.phases
         )
         core.persist(job.id, ("stored", _unit_key(record)), record)
         core.out.extend(Pin(job.id, root) for root in (done.pixels, done.log) if root is not None)

@@ -39,10 +39,24 @@ def _empty() -> Iterator[tuple[Any, Any, str]]:
             node = getattr(bake, "node", None)
             if node is None or node.mute or _is_packed(bake):
                 continue
-            folder = _folder_of(thing, modifier, bake)
-            tables = os.path.join(folder, "meta")
-            if not (folder and os.path.isdir(tables) and os.listdir(tables)):
+            if not _has_files(folder := _folder_of(thing, modifier, bake)):
                 yield thing, node, folder
+
+
+def is_zone(bake: Any) -> bool:
+    """Return whether a bake belongs to a simulation zone, and not to a Bake node."""
+    return bool(getattr(bake, "node", None) and bake.node.bl_idname == "GeometryNodeSimulationOutput")
+
+
+def is_unbaked_zone(thing: Any, modifier: Any, bake: Any) -> bool:
+    if not is_zone(bake) or bake.node.mute or _is_packed(bake):
+        return False
+    return not _has_files(_folder_of(thing, modifier, bake))
+
+
+def _has_files(folder: str) -> bool:
+    tables = os.path.join(folder, "meta")
+    return bool(folder and os.path.isdir(tables) and os.listdir(tables))
 
 
 def _folder_of(thing: Any, modifier: Any, bake: Any) -> str:

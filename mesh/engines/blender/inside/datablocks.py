@@ -37,11 +37,12 @@ def editor_strips(scene: Any) -> list[Any]:
 
 def may_show(scene: Any, among: list[Any]) -> list[Any]:
     """Return the strips that are not muted, or whose muting is animated."""
-    animated = {curve.data_path for curve in _curves(scene)} if among else set()
+    animated = {curve.data_path for curve in curves(scene)} if among else set()
     return [strip for strip in among if not strip.mute or strip.path_from_id("mute") in animated]
 
 
-def _curves(owner: Any) -> Iterator[Any]:
+def curves(owner: Any) -> Iterator[Any]:
+    """Yield the animation curves and drivers of a data-block."""
     animation = owner.animation_data
     if not animation:
         return

@@ -27,6 +27,7 @@ from .settle import (
     size_of,
     write_images,
 )
+from .sim_limits import bake_facts
 from .simulate import first_frame, fluids, frames_ahead, unbaked
 from .styles import style_modules
 from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
@@ -88,6 +89,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "gpu": "gpu" in map(device_of, of_cycles(scene)),
         "scripts": sorted(set(_blocked(scene))),
         "simulated": sorted(set(unbaked())),
+        "bakes": bake_facts(scene),
         "missing_bakes": sorted(set(missing_bakes())),
         **scan.facts(),
     }

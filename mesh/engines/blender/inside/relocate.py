@@ -4,12 +4,28 @@ from __future__ import annotations
 
 import os
 import shutil
+import tempfile
 from itertools import takewhile
 
 import bpy
 
 from .datablocks import node_trees
 from .names import Name, names
+from .settle import open_file
+from .watching import begin_watching
+
+
+def open_relocated(file: str, root: str, *, absolute: bool, scripts: bool) -> None:
+    """Open a job's file, with `root` in place of the root of the submitter's disk."""
+    begin_watching(scripts=scripts)
+    os.chdir(os.path.dirname(file))  # for paths that are relative without //
+    open_file(file, scripts=scripts)
+    moved = move(root, absolute=absolute)
+    copies = tempfile.mkdtemp(dir=bpy.app.tempdir)
+    if copy_written(copies) or moved:
+        save_again(copies)
+        open_file(file, scripts=scripts)
+        move(root, absolute=absolute)  # within libraries, which were not saved
 
 
 def move(root: str, *, absolute: bool) -> bool:

@@ -22,10 +22,10 @@ _FORMATS = {
 _MOST_PERCENT = 32767
 
 
-def open_file(path: str, *, scripts: bool) -> None:
+def open_file(path: str, *, scripts: bool, with_ui: bool = False) -> None:
     """Open a .blend. Raises RuntimeError where that is not possible."""
     try:
-        bpy.ops.wm.open_mainfile(filepath=path, load_ui=False, use_scripts=scripts)
+        bpy.ops.wm.open_mainfile(filepath=path, load_ui=with_ui, use_scripts=scripts)
     except RuntimeError:
         # It raises for mere warnings too, such as a library that is missing.
         if bpy.data.filepath != path:

@@ -1,0 +1,203 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Bake on the Farm: `mesh bake` fetches the caches, and they are attached to the open file.
+
+Blender reads new cache files only when it opens a file, so attaching saves the file and opens it again.
+"""
+
+import json
+import os
+import shutil
+
+import bpy
+
+from . import attach, edits, session
+from .errands import Errand
+from .operators import Sender, file_name
+from .words import for_blender, unsaved_words
+
+_CHANGED = "The bake is ready, but the scene has changed since it was sent, so the caches may not fit it."
+
+
+class Bake(Errand):
+    """One run of `mesh bake`. Its thread does not use Blender."""
+
+    def __init__(self, farm, words, scene, start):
+        super().__init__(farm, file_name())
+        self.scene = scene.name
+        self.state = edits.state(scene)
+        self.folder = f"{attach.cache_folder()}.incoming"
+        self.notes = []
+        self.question = ""
+        """Why the finished bake was not attached without asking."""
+        self._words = words
+        self._start = start
+        self._progress = {}
+        self._failure = ""
+
+    def do(self):
+        if self._start["start"]:
+            self.stage = "starting the farm on this machine"
+            self._farm.start_node(self._start["code"])
+        self.stage = "inspecting the scene"
+        self.discard()  # left over if Blender was closed during an earlier bake
+        words = ["bake", *self._words, "--caches-only", self.folder, "--json"]
+        trouble = self._farm.installation.run(words, self._hear, self._note, lambda: True)
+        return self._failure or trouble
+
+    def discard(self):
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def _hear(self, event):
+        if event["event"] == "progress":
+            self._progress[event["job"]] = event["done"], event["total"]
+            done, total = map(sum, zip(*self._progress.values(), strict=True))
+            self.stage = f"{done} of {total} frames baked" if done < total else "fetching the caches"
+        elif event["event"] == "failed":
+            self._failure = event["text"]
+
+    def _note(self, line):
+        if line.startswith("Note: "):
+            self.notes.append(for_blender(line.removeprefix("Note: ")))
+
+
+_bakes = {}
+"""The latest bake of each file, by its path."""
+
+
+def current():
+    return _bakes.get(bpy.data.filepath)
+
+
+def _arrived(bake):
+    """Attach the caches if that cannot surprise the artist. Otherwise the panel asks."""
+    if bake.trouble:
+        bake.discard()
+        return
+    scene = bpy.context.scene
+    is_as_sent = current() is bake and scene.name == bake.scene and edits.state(scene) == bake.state
+    bake.question = _CHANGED
+    if is_as_sent:
+        bake.question = "The bake is ready."  # stays if attaching is refused
+        _attach(bake)
+
+
+def _attach(bake):
+    """Raises RuntimeError, before anything is changed, if work could be lost or a simulation is gone."""
+    if painted := [one.name for one in bpy.data.images if one.is_dirty and one.source != "VIEWER"]:
+        raise RuntimeError(unsaved_words(painted))
+    if edits.is_replaced():
+        raise RuntimeError("The file on disk has changed. Save or revert it before you attach the bake")
+    if bpy.app.is_job_running("RENDER"):
+        raise RuntimeError("Attach the bake when the render has finished")
+    with open(os.path.join(bake.folder, "simulations.json"), encoding="utf-8") as record:
+        simulations, prefix = attach.unbaked_among(json.load(record)), attach.new_prefix()
+    attach.configure(simulations, prefix, baked=True)
+    unused = _unused_data()
+    _keep(unused, kept=True)
+    try:
+        bpy.ops.wm.save_mainfile()
+        attach.move_in(bake.folder, simulations, prefix)
+        bpy.ops.wm.revert_mainfile()
+    finally:
+        _keep(unused, kept=False)
+    bake.discard()
+    bake.question = ""
+    session.session.word = "The bake is attached, and the file is saved."
+
+
+def _unused_data():
+    """Return the data-blocks that Blender would not save, as names of their collections and their own."""
+    kinds = [one.identifier for one in bpy.data.bl_rna.properties if one.type == "COLLECTION"]
+    blocks = ((kind, block) for kind in kinds for block in getattr(bpy.data, kind))
+    return [(kind, block.name) for kind, block in blocks if not (block.users or block.library)]
+
+
+def _keep(blocks, *, kept):
+    for kind, name in blocks:
+        if block := getattr(bpy.data, kind).get(name):
+            block.use_fake_user = kept
+
+
+class RENDER_MESH_OT_bake(Sender, bpy.types.Operator):
+    """Save the file and bake its simulations on the farm. When the caches arrive, the file is saved and opened again"""
+
+    bl_idname = "render_mesh.bake"
+    bl_label = "Bake on the Farm"
+    always_saves = True  # the caches belong to a file on the disk
+
+    @classmethod
+    def poll(cls, _context):
+        if not bpy.data.filepath:
+            cls.poll_message_set("Save the file first. Blender keeps caches beside it")
+        return bool(bpy.data.filepath) and (current() is None or current().is_over)
+
+    def send(self, scene, words, start):
+        if "--device" in words:  # simulations run on processors
+            del words[words.index("--device") : words.index("--device") + 2]
+        bake = _bakes[bpy.data.filepath] = Bake(session.session.farm, words, scene, start)
+        session.session.when_over(bake, lambda: _arrived(bake))
+
+
+class RENDER_MESH_OT_attach_bake(bpy.types.Operator):
+    """Save the file and open it again with the farm's caches. This clears the undo history"""
+
+    bl_idname = "render_mesh.attach_bake"
+    bl_label = "Attach the Bake"
+
+    @classmethod
+    def poll(cls, _context):
+        return bool(current() and current().question)
+
+    def execute(self, _context):
+        try:
+            _attach(current())
+        except (RuntimeError, OSError) as error:
+            session.session.word = str(error).strip()
+            return {"CANCELLED"}
+        return {"FINISHED"}
+
+
+class RENDER_MESH_OT_discard_bake(bpy.types.Operator):
+    """Delete the caches that the farm has sent. The scene stays as it is"""
+
+    bl_idname = "render_mesh.discard_bake"
+    bl_label = "Discard"
+
+    @classmethod
+    def poll(cls, _context):
+        return bool(current() and current().question)
+
+    def execute(self, _context):
+        _bakes.pop(bpy.data.filepath).discard()
+        return {"FINISHED"}
+
+
+def draw(layout, tell):
+    """`tell(text, icon)` draws a message on as many lines as it needs."""
+    layout.operator(RENDER_MESH_OT_bake.bl_idname, icon="PHYSICS")
+    if (bake := current()) is None:
+        return
+    if not bake.is_over:
+        tell(f"{bake.name}: {bake.stage}", "SORTTIME")
+    for note in bake.notes:
+        tell(note, "INFO")
+    if bake.question:
+        tell(bake.question, "QUESTION")
+        row = layout.row(align=True)
+        row.operator(RENDER_MESH_OT_attach_bake.bl_idname)
+        row.operator(RENDER_MESH_OT_discard_bake.bl_idname)
+    if bake.trouble:
+        tell(bake.trouble, "ERROR")
+
+
+CLASSES = (RENDER_MESH_OT_bake, RENDER_MESH_OT_attach_bake, RENDER_MESH_OT_discard_bake)
+
+
+def register():
+    for each in CLASSES:
+        bpy.utils.register_class(each)
+
+
+def unregister():
+    for each in reversed(CLASSES):
+        bpy.utils.unregister_class(each)

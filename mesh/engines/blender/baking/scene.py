@@ -1,0 +1,49 @@
+"""Brings a finished bake to the artist's machine. Implements `mesh.engines.bakes.Baking`."""
+
+from __future__ import annotations
+
+import json
+import tempfile
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from mesh.engines.bakes import BakeJob
+from mesh.engines.blender.baking.archive import BadCache, cache_folder, extract
+from mesh.engines.blender.program import Program
+from mesh.model.lineage import continues
+
+RECORD = "simulations.json"
+"""Describes the simulations in a folder of unpacked caches, for the add-on."""
+
+
+@dataclass(frozen=True, slots=True)
+class SceneBaking:
+    jobs: Sequence[BakeJob]
+    simulations: Sequence[dict[str, Any]]
+    program: str
+    original: Path
+
+    def unpack(self, job: BakeJob, files: Iterable[Path], folder: Path) -> None:
+        previous = None
+        for frame, file in zip(job.frames, files, strict=True):
+            lineage, _ = extract(file, frame, job.options.bake.simulations, folder)
+            if not continues(previous, lineage):
+                raise BadCache(frame=frame, reason="it comes from another run than the frame before it")
+            previous = lineage
+        (folder / RECORD).write_text(json.dumps(self.simulations), "utf-8")
+
+    def attach(self, caches: Path, scene: Path, output: Path) -> None:
+        with (
+            tempfile.TemporaryDirectory(prefix="mesh-blender-") as work,
+            Program(self.program, "baked_copy", Path(work)) as blender,
+        ):
+            blender.ask(
+                "save",
+                file=str(scene.absolute()),
+                own_caches=str(cache_folder(self.original)),
+                output=str(output.absolute()),
+                caches=str(caches.absolute()),
+                simulations=self.simulations,
+            )

@@ -1,0 +1,95 @@
+"""Finds which simulations depend on which. In doubt they do: that only costs parallelism."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from graphlib import TopologicalSorter
+from typing import Any
+
+import bpy
+
+from .simulations import Simulation
+
+Links = Mapping[Simulation, Sequence[Simulation]]
+"""Each simulation, with those whose results it reads."""
+
+
+def dependencies(scene: Any, found: Sequence[Simulation]) -> Links:
+    uses: dict[Any, list[Any]] = {}
+    for block, users in bpy.data.user_map().items():
+        if not isinstance(block, bpy.types.Scene):  # drivers refer to it, and it refers to everything
+            for user in users:
+                uses.setdefault(user, []).append(block)
+    influences = {kind: list(_influences(scene, kind)) for kind in {one.kind for one in found}}
+    links = {}
+    for one in found:
+        reached = reachable([*one.objects, *influences[one.kind]], uses)
+        links[one] = [other for other in found if other is not one and _reads(one, other, reached)]
+    return links
+
+
+def _reads(one: Simulation, other: Simulation, reached: set[Any]) -> bool:
+    if one.modifier and one.owner == other.owner:
+        stack = one.owner.modifiers
+        return bool(stack.find(other.modifier.name) <= stack.find(one.modifier.name))
+    return not reached.isdisjoint(other.objects)
+
+
+def _influences(scene: Any, kind: str) -> Iterator[Any]:
+    """Yield the objects that act on a kind of simulation although nothing in it refers to them."""
+    for thing in scene.objects if kind != "NODES" else ():
+        fields = [thing.field]
+        for system in thing.particle_systems:
+            fields += (system.settings.force_field_1, system.settings.force_field_2)
+        is_field = any(field and field.type != "NONE" for field in fields)
+        if is_field or any(_acts_on(modifier, kind) for modifier in thing.modifiers):
+            yield thing
+
+
+def _acts_on(modifier: Any, kind: str) -> bool:
+    if kind == "FLUID":
+        return bool(modifier.type == kind and modifier.fluid_type in ("FLOW", "EFFECTOR"))
+    if kind == "DYNAMIC_PAINT":
+        return bool(modifier.type == kind and modifier.brush_settings)
+    return bool(modifier.type == "COLLISION" and kind != "RIGID_BODY")
+
+
+def reachable(starts: Iterable[Any], edges: Mapping[Any, Sequence[Any]]) -> set[Any]:
+    """Return `starts` and everything that the edges lead to from there."""
+    seen, pending = set(), list(starts)
+    while pending:
+        if (one := pending.pop()) not in seen:
+            seen.add(one)
+            pending += edges.get(one, ())
+    return seen
+
+
+def groups(links: Links) -> list[list[Simulation]]:
+    """Divide the simulations into groups that do not affect each other."""
+    both_ways = {one: list(others) for one, others in links.items()}
+    for one, others in links.items():
+        for other in others:
+            both_ways[other].append(one)
+    found: list[list[Simulation]] = []
+    grouped: set[Simulation] = set()
+    for one in links:
+        if one not in grouped:
+            members = reachable([one], both_ways)
+            found.append([other for other in links if other in members])
+            grouped |= members
+    return found
+
+
+def stages(links: Links) -> list[list[Simulation]]:
+    """Return the simulations that each call of a bake operator handles, in the order of the calls. Raises CycleError.
+
+    All point caches share a stage, and so do all zones. Within a stage, Blender evaluates each frame in dependency order.
+    """
+    names = {
+        one: "points" if one.has_point_cache else one.kind + one.key * (one.kind == "FLUID") for one in links
+    }
+    order: TopologicalSorter[str] = TopologicalSorter()
+    # Fluids are the slowest. If they come last, frames are rendered during their stage.
+    for one in sorted(links, key=lambda one: one.kind == "FLUID"):
+        order.add(names[one], *(names[other] for other in links[one] if names[other] != names[one]))
+    return [[one for one in links if names[one] == name] for name in order.static_order()]

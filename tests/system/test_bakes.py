@@ -1,0 +1,156 @@
+"""Simulations that the farm bakes give the same pictures as a bake in the artist's Blender."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from mesh.control.bodies import JobAction
+from mesh.control.terms import JobChange
+from mesh.model.status import JobState
+from tests.integration.test_commands import mesh_command
+from tests.support.real_nodes import is_done, job_in, wait_for
+from tests.support.soak import only_in_soak
+from tests.system.test_blender import same
+from tools.harness.processes import running_mesh
+
+HERE = Path(__file__).parent
+FRAMES = range(1, 9)
+NAMES = ("ada", "grace", "linus")
+
+
+class Studio:
+    """Three nodes, a scene with unbaked simulations, and its frames after a local bake."""
+
+    def __init__(self, folder, blender, nodes, kind):
+        self.folder, self.blender, self.nodes = folder, blender, nodes
+        self.scene = folder / "shot" / "shot.blend"
+        self.run("blender_simulations.py", "make", folder, kind)
+
+    def run(self, script, *arguments, **environment):
+        start = (
+            ("-I",)
+            if self.blender.name == "python"
+            else ("-b", "--factory-startup", "--python-exit-code", "1", "-P")
+        )
+        command = [self.blender, *start, HERE / script, "--", *arguments]
+        done = subprocess.run(
+            command, env=os.environ | environment, capture_output=True, text=True, check=False
+        )
+        assert done.returncode == 0, done.stdout[-2000:] + done.stderr
+
+    def mesh(self, *words, on="ada"):
+        done = mesh_command(self.folder / on, *map(str, words))
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done
+
+    def submit(self, *flags, on="ada"):
+        """Return the job, and the bake that it reads."""
+        job = json.loads(self.mesh("submit", self.scene, "--detach", "--json", *flags, on=on).stdout)["job"]
+        with self.nodes[on].connect() as client:
+            return job, client.plan(job).manifest.inputs.job.hex()
+
+    def wrong_frames(self, folder):
+        names = {frame: f"shot.{frame:04d}.png" for frame in FRAMES}
+        return [
+            frame for frame, name in names.items() if not same(folder / name, self.folder / "local" / name)
+        ]
+
+    def wrong_frames_of(self, file):
+        self.run("blender_simulations.py", "render", file, file.with_suffix(".frames"))
+        return self.wrong_frames(file.with_suffix(".frames"))
+
+
+@pytest.fixture(scope="module", params=["solids", pytest.param("fluids", marks=only_in_soak)])
+def studio(request, blender, tmp_path_factory):
+    """The module bpy cannot bake fluids, so they need Debian's Blender."""
+    program = (
+        blender if request.param == "solids" else shutil.which("blender") or pytest.skip("blender is missing")
+    )
+    folder = tmp_path_factory.mktemp(request.param)
+    for name in NAMES:
+        (folder / name).mkdir()
+        (folder / name / "mesh.toml").write_text(
+            f'threads = 1\n[engines.blender]\nprograms = ["{program}"]\n'
+        )
+    with running_mesh(folder, NAMES) as nodes:
+        made = Studio(folder, Path(program), nodes, request.param)
+        assert not same(folder / "local" / "shot.0003.png", folder / "local" / "shot.0007.png")
+        with nodes["ada"].connect() as client:
+            wait_for(client, lambda status: not any(node.exploring for node in status.nodes))
+        yield made
+
+
+def contents(folder):
+    return {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
+
+
+def test_mesh_bake_writes_a_copy_that_renders_like_a_local_bake(studio):
+    before = contents(studio.scene.parent)
+
+    events = [json.loads(line) for line in studio.mesh("bake", studio.scene, "--json").stdout.splitlines()]
+
+    assert before.items() <= contents(studio.scene.parent).items()
+    assert events[-1]["output"] == str(studio.scene.with_name("shot.baked.blend"))
+    assert studio.wrong_frames_of(studio.scene.with_name("shot.baked.blend")) == []
+    jobs = [event["job"] for event in events if event["event"] == "submitted"]
+    with studio.nodes["ada"].connect() as client:
+        bakers = [{share.name for share in client.job(job).status.shares if share.frames} for job in jobs]
+    if "solids" in studio.folder.name:
+        assert len(jobs) == 6, "the cloth and its particles share a job"
+        assert len(set.union(*bakers)) > 1
+    again = mesh_command(
+        studio.folder / "ada", "bake", str(studio.scene), "-o", str(studio.scene), "--overwrite"
+    )
+    assert "the original is never overwritten" in again.stderr
+
+
+def test_the_addon_asks_if_the_scene_has_changed_and_keeps_the_changes(studio, tmp_path):
+    if "fluids" in studio.folder.name:
+        pytest.skip("the script uses the cloth of the other scene")
+    file = shutil.copytree(studio.scene.parent, tmp_path / "shot") / "shot.blend"
+    caches = contents(file.with_name("blendcache_shot"))
+    studio.mesh("addon", "-o", tmp_path / "addon.zip")
+
+    home = {"MESH_HOME": str(studio.folder / "ada"), "BLENDER_USER_RESOURCES": str(tmp_path)}
+    studio.run("addon_bake.py", tmp_path / "addon.zip", file, **home)
+
+    assert caches
+    assert caches.items() <= contents(file.with_name("blendcache_shot")).items()
+    assert studio.wrong_frames_of(file) == []
+
+
+def test_a_bake_is_cancelled_with_the_job_that_reads_it(studio):
+    job, bake = studio.submit("--tags", "nobody")
+
+    studio.mesh("cancel", job)
+
+    with studio.nodes["ada"].connect() as client:
+        wait_for(client, lambda status: job_in(status, bake).state is JobState.CANCELLED)
+
+
+def test_frames_are_rendered_behind_a_bake_whose_node_dies(studio):
+    # Given a bake that grace has done up to frame 5,
+    job, bake = studio.submit("--paused")
+    with studio.nodes["ada"].connect() as client:
+        client.change(bake, JobChange(on=("grace",), frames="-9-5"))
+        client.act(job, JobAction.RESUME)
+        # and the frames that need no more than that,
+        status = wait_for(client, lambda status: job_in(status, job).frames_done == 4)
+        assert [share.name for share in job_in(status, bake).shares if share.frames] == ["grace"]
+        # when grace is killed,
+        studio.nodes["grace"].kill()
+        client.change(bake, JobChange(on=(), frames=""))
+        # then another node continues, and its caches are the same.
+        wait_for(client, is_done(job))
+        assert not client.results(bake, 0).rerenders
+    studio.mesh("collect", job, "-o", f"{studio.folder}/farm/")
+    assert studio.wrong_frames(studio.folder / "farm") == []
+
+    # The same scene is not baked again, whatever is rendered of it.
+    assert studio.submit("--frames", "4-6", "--samples", "1", "--paused")[1] == bake
