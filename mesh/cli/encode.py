@@ -49,7 +49,7 @@ _NO_VIEW = (
     "--original",
     "originals",
     multiple=True,
-    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    type=click.Path(path_type=Path),
     metavar="DIR",
     help="The original of a supplemental package. Repeat it for a chain of supplements.",
 )

@@ -18,23 +18,21 @@ from mesh.model.words import percent, plural, size
 from mesh.packages import verifying
 from mesh.packages.verifying.findings import Verification
 
-_FOLDER = click.Path(exists=True, file_okay=False, path_type=Path)
-
 
 @click.command(cls=MeshCommand)
-@click.argument("folder", metavar="DIR|FILE", type=click.Path(exists=True, path_type=Path))
+@click.argument("folder", metavar="DIR|FILE", type=click.Path(path_type=Path))
 @click.option(
     "--original",
     "originals",
     multiple=True,
-    type=_FOLDER,
+    type=click.Path(path_type=Path),
     metavar="DIR",
     help="A package that this one supplements. Repeat it for a chain of supplements.",
 )
 @click.option(
     "--schemas",
     multiple=True,
-    type=_FOLDER,
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
     metavar="DIR",
     help="A folder with XSD files, such as SMPTE's schemas for IMF.",
 )
@@ -52,7 +50,7 @@ def verify(folder: Path, originals: tuple[Path, ...], schemas: tuple[Path, ...],
       mesh verify film-fix --original film-imf --json
       mesh verify still-life.zip
     """
-    if not folder.is_dir():
+    if folder.is_file():
         sys.exit(verify_archive(folder, as_json=as_json))
     with _progress() as progress:
         result = verifying.verify(folder, originals, progress, schemas)

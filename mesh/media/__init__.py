@@ -16,6 +16,7 @@ is encoded in one piece during the join.
     sound             checks and encodes a sound file
     pcm               reads a sound file as the PCM of a package
     movie_frames      reads a movie's frames by their index
+    bare_streams      decodes a package's JPEG 2000 frames, and encodes its sound
     probing           opens a media file, and describes a movie
 
 Any process may import the first three. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.

@@ -11,7 +11,7 @@ packing list has the hash of each file, and an asset map gives their paths. docs
     errors        what can go wrong while a package is made
     encoding/     converts and compresses one frame
     writing/      writes track files and XML files, for a whole or a supplemental package
-    decoding      converts frames and sound back, so that a package can be watched as a movie
+    decoding      converts frames back to display colours, so that a package can be watched as a movie
     reading/      parses the same files, whichever program wrote them
     verifying/    checks a package
 

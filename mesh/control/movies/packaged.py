@@ -8,9 +8,10 @@ from pathlib import Path
 from mesh.control.collection import select_frames
 from mesh.control.movies.sources import FrameSource, NoMovieFrames
 from mesh.engines.movie_options import PackagedFrames, package_folder
+from mesh.media.bare_streams import write_flac
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.traits import Picture
-from mesh.packages.decoding import viewable_picture, write_sound
+from mesh.packages.decoding import viewable_picture
 from mesh.packages.reading.package import read_package
 from mesh.scenes.pack import SceneFile as LocalFile
 
@@ -62,5 +63,6 @@ class PackageSource:
         frames, per_frame = self.frames.frames, sound.sample_rate / self._playlist.rate
         start, stop = round((frames[0] - 1) * per_frame), round(frames[-1] * per_frame)
         target = folder / "sound.flac"
-        write_sound(self._package.samples(self._playlist, 0, start, stop), sound, target)
+        samples, width = self._package.samples(self._playlist, 0, start, stop), sound.block // sound.channels
+        write_flac(samples, target, stored_channels=sound.channels, width=width, rate=sound.sample_rate)
         return target

@@ -62,7 +62,7 @@ def find_asset_map(folder: Path) -> Path:
     for name in _ASSET_MAPS:
         if os.path.isfile(folder / name):
             return folder / name
-    reason = f"it has no {_ASSET_MAPS[0]}" if os.path.isdir(folder) else "it is not a folder"
+    reason = f"it has no {_ASSET_MAPS[0]}" if os.path.exists(folder) else "it does not exist"
     raise UnreadablePackage(folder, reason, "Specify the folder of a DCP or an IMF package.")
 
 

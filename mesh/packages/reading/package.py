@@ -133,9 +133,9 @@ class Package:
 
     def frames(self, playlist: Playlist, start: int = 0, stop: int | None = None) -> Iterator[FrameSpan]:
         """Yield the frames from `start` to before `stop`, counted from 0. Of two eyes, the left one is read."""
-        for resource, first, last in _stretches(playlist.pictures, start, stop, lambda _one: Fraction(1)):
-            track = self.track_file(resource.file)
-            offsets, sizes = self._walk(resource.file)
+        for clip, first, last in _stretches(playlist.pictures, start, stop, lambda _one: Fraction(1)):
+            track = self.track_file(clip.file)
+            offsets, sizes = self._walk(clip.file)
             eyes = track.picture.eyes if track.picture else 0
             if not eyes or last * eyes > len(offsets):
                 raise UnreadablePackage(track.path, "it lacks frames that the playlist uses")
@@ -158,18 +158,16 @@ class Package:
         if sound is None:
             return
         resources = [
-            resource
+            clip
             for segment, sequence in zip(playlist.segments, playlist.sound_tracks()[track], strict=True)
             for one in ([sequence] if sequence else segment.pictures[:1])
-            for resource in one.resources
+            for clip in one.resources
         ]
-        for resource, first, last in _stretches(
-            resources, start, stop, lambda one: sound.sample_rate / one.rate
-        ):
-            is_silent = self.track_file(resource.file).sound is None
+        for clip, first, last in _stretches(resources, start, stop, lambda one: sound.sample_rate / one.rate):
+            is_silent = self.track_file(clip.file).sound is None
             for at in range(first, last, _SAMPLES_A_READ):
                 size = min(last - at, _SAMPLES_A_READ) * sound.block
-                yield bytes(size) if is_silent else self._sound_bytes(resource.file, at * sound.block, size)
+                yield bytes(size) if is_silent else self._sound_bytes(clip.file, at * sound.block, size)
 
     def _sound_bytes(self, key: UUID, start: int, size: int) -> bytes:
         path, (offsets, ends) = self.track_file(key).path, self._walk(key)
@@ -205,13 +203,13 @@ def _stretches(
 ) -> Iterator[tuple[Resource, int, int]]:
     """Yield the parts of track files that play from `start` to `stop`. `scale` converts edit units to those positions."""
     position = 0
-    for resource in resources:
-        entry, length = round(resource.entry * scale(resource)), round(resource.duration * scale(resource))
-        end = position + length * resource.repeat
+    for clip in resources:
+        entry, length = round(clip.entry * scale(clip)), round(clip.duration * scale(clip))
+        end = position + length * clip.repeat
         at, until = max(start, position), end if stop is None else min(stop, end)
         while at < until:
             first = (at - position) % length
             count = min(length - first, until - at)
-            yield resource, entry + first, entry + first + count
+            yield clip, entry + first, entry + first + count
             at += count
         position = end

@@ -59,7 +59,7 @@ class TrackSequence:
 
 
 @dataclass(frozen=True, slots=True)
-class Segment:
+class PlaylistSegment:
     id: UUID
     sequences: tuple[TrackSequence, ...]
 
@@ -79,7 +79,7 @@ class Playlist:
     is_imf: bool
     title: str
     rate: Fraction
-    segments: tuple[Segment, ...]
+    segments: tuple[PlaylistSegment, ...]
     descriptors: Mapping[UUID, Element]
 
     @property
@@ -117,7 +117,7 @@ def read_playlist(path: Path) -> Playlist | None:
 
 def _dcp(root: Element, path: Path) -> Playlist:
     reels = tuple(
-        Segment(
+        PlaylistSegment(
             identifier(reel),
             tuple(
                 TrackSequence(_kind(asset), None, (_resource(asset, "Id", "Duration", None),))
@@ -135,7 +135,7 @@ def _dcp(root: Element, path: Path) -> Playlist:
 def _imf(root: Element, path: Path) -> Playlist:
     edit_rate = rate(root, "EditRate")
     segments = tuple(
-        Segment(
+        PlaylistSegment(
             identifier(one), tuple(_sequence(each, edit_rate) for each in _with_files(one, "SequenceList"))
         )
         for one in children(root, "SegmentList/Segment")

@@ -7,7 +7,7 @@ from fractions import Fraction
 
 from mesh.packages.reading.errors import UnreadablePackage
 from mesh.packages.reading.package import Package
-from mesh.packages.reading.playlists import Kind, Playlist, Resource, Segment
+from mesh.packages.reading.playlists import Kind, Playlist, PlaylistSegment, Resource
 from mesh.packages.reading.track_files import TrackFile
 from mesh.packages.reading.xml_files import descendant_text
 from mesh.packages.standards import CINEMA_2K, DCP_RATES
@@ -35,16 +35,16 @@ class CompositionCheck:
                 self._error(_REFERENCES, "does not have the same tracks as the first segment")
             self._check_lengths(segment)
             for sequence in segment.sequences:
-                for resource in sequence.resources:
-                    track = self._find(resource, sequence.kind)
+                for clip in sequence.resources:
+                    track = self._find(clip, sequence.kind)
                     if track is not None:
-                        self._check_resource(resource, track, sequence.kind)
-                        self._check_format(resource, track, (sequence.kind, sequence.track))
+                        self._check_resource(clip, track, sequence.kind)
+                        self._check_format(clip, track, (sequence.kind, sequence.track))
 
     def _error(self, check: PackageCheck, message: str) -> None:
         self._log.error(check, self._playlist.path, f"{self._where} {message}")
 
-    def _check_lengths(self, segment: Segment) -> None:
+    def _check_lengths(self, segment: PlaylistSegment) -> None:
         playlist = self._playlist
         if not segment.pictures:
             self._error(_REFERENCES, "has no picture")
@@ -62,18 +62,18 @@ class CompositionCheck:
             message = f"{self._where} has no sound, which some cinema servers refuse"
             self._log.warning(PackageCheck.SOUND, playlist.path, message)
 
-    def _find(self, resource: Resource, kind: Kind) -> TrackFile | None:
+    def _find(self, clip: Resource, kind: Kind) -> TrackFile | None:
         """Check that a resource's file is there, and return it if it is a readable picture or sound."""
-        package, key = self._package, resource.file
-        if resource.entry + resource.duration > resource.intrinsic or not resource.seconds:
-            span = f"{resource.duration} edit units from {resource.entry}"
-            self._error(_DURATION, f"plays {span} of {key}, which has {resource.intrinsic}")
+        package, key = self._package, clip.file
+        if clip.entry + clip.duration > clip.intrinsic or not clip.seconds:
+            span = f"{clip.duration} edit units from {clip.entry}"
+            self._error(_DURATION, f"plays {span} of {key}, which has {clip.intrinsic}")
         if key not in package.listed or key not in package.paths:
             remedy = "If this is a supplemental package, add its original with --original DIR"
             self._error(_REFERENCES, f"needs the track file {key}, which is not in the package. {remedy}")
             return None
         path, listed = package.paths[key], package.listed[key]
-        if resource.hash not in ("", listed.hash):
+        if clip.hash not in ("", listed.hash):
             self._error(PackageCheck.HASH, f"has another hash for {path.name} than the packing list")
         if key not in package.folders[0].asset_map.assets and (
             not os.path.isfile(path) or path.stat().st_size != listed.size
@@ -89,16 +89,16 @@ class CompositionCheck:
             self._log.error(PackageCheck.FORMAT, error.path, error.reason)
             return None
 
-    def _check_resource(self, resource: Resource, track: TrackFile, kind: Kind) -> None:
+    def _check_resource(self, clip: Resource, track: TrackFile, kind: Kind) -> None:
         name = track.path.name
         if (track.picture if kind == "picture" else track.sound) is None:
             self._error(_REFERENCES, f"plays {name} as {kind}, but it holds something else")
-        elif kind == "picture" and resource.rate != track.rate:
-            self._error(_DURATION, f"plays {name} at {resource.rate} fps, but it has {track.rate} fps")
-        elif (length := Fraction(track.duration * resource.rate, track.rate)) != resource.intrinsic:
-            self._error(_DURATION, f"states {resource.intrinsic} edit units for {name}, which has {length}")
+        elif kind == "picture" and clip.rate != track.rate:
+            self._error(_DURATION, f"plays {name} at {clip.rate} fps, but it has {track.rate} fps")
+        elif (length := Fraction(track.duration * clip.rate, track.rate)) != clip.intrinsic:
+            self._error(_DURATION, f"states {clip.intrinsic} edit units for {name}, which has {length}")
 
-    def _check_format(self, resource: Resource, track: TrackFile, virtual_track: object) -> None:
+    def _check_format(self, clip: Resource, track: TrackFile, virtual_track: object) -> None:
         if track.picture:
             stated = {"StoredWidth": track.picture.width, "StoredHeight": track.picture.height}
             found = f"{track.picture.width}x{track.picture.height}"
@@ -109,11 +109,11 @@ class CompositionCheck:
             return
         if (first := self._formats.setdefault(virtual_track, found)) != found:
             self._error(_REFERENCES, f"changes from {first} to {found}")
-        if resource.descriptor is None or not self._playlist.descriptors:  # they are optional before 2016
+        if clip.descriptor is None or not self._playlist.descriptors:  # they are optional before 2016
             return
-        descriptor = self._playlist.descriptors.get(resource.descriptor)
+        descriptor = self._playlist.descriptors.get(clip.descriptor)
         if descriptor is None:
-            self._error(_REFERENCES, f"needs the essence descriptor {resource.descriptor}, which is missing")
+            self._error(_REFERENCES, f"needs the essence descriptor {clip.descriptor}, which is missing")
             return
         for name, value in stated.items():
             if descendant_text(descriptor, name) != str(value):

@@ -1,0 +1,70 @@
+"""Decodes JPEG 2000 frames and encodes PCM sound that come without a container, as they do from a DCP or IMF package."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+import av
+import numpy as np
+from av.audio.stream import AudioStream
+from av.video.codeccontext import VideoCodecContext
+from numpy.typing import NDArray
+
+from mesh.media.errors import UnreadableFrame
+from mesh.media.views import Floats
+
+
+def decode_jpeg_2000(data: bytes, name: str, bits: int, threads: int) -> Floats:
+    """Return the code values in the order of the codestream, with subsampled components at the full size."""
+    decoder = av.CodecContext.create("jpeg2000", "r")
+    assert isinstance(decoder, VideoCodecContext)
+    decoder.thread_count, decoder.thread_type = threads, "SLICE"
+    try:
+        frames = decoder.decode(av.Packet(data))
+    except av.FFmpegError as error:
+        raise UnreadableFrame(name=name, reason=error.strerror) from error
+    if not frames:
+        raise UnreadableFrame(name=name, reason="it holds no image")
+    frame, kind = frames[0], np.dtype(np.uint16 if bits > 8 else np.uint8)
+    planes = [np.frombuffer(memoryview(one), kind).reshape(one.height, -1) for one in frame.planes]
+    if len(planes) == 1:  # FFmpeg shifts interleaved components to the top of their words
+        packed = planes[0][:, : 3 * frame.width] >> (8 * kind.itemsize - bits)
+        return packed.reshape(frame.height, frame.width, 3).astype(np.float32)
+    values = np.empty((frame.height, frame.width, 3), np.float32)
+    for index, (plane, size) in enumerate(zip(planes, frame.planes, strict=True)):
+        rows = plane[np.arange(frame.height) * size.height // frame.height, : size.width]
+        values[..., index] = rows if size.width == frame.width else _widened(rows, frame.width)
+    return values
+
+
+def _widened(plane: NDArray[Any], width: int) -> Floats:
+    """Interpolate between chroma samples, which sit on the columns of luma samples."""
+    position = np.arange(width, dtype=np.float32) / round(width / plane.shape[1])
+    left = np.minimum(position.astype(np.intp), plane.shape[1] - 1)
+    right, weight = np.minimum(left + 1, plane.shape[1] - 1), position % 1
+    widened: Floats = plane[:, left] * (1 - weight) + plane[:, right] * weight
+    return widened
+
+
+def write_flac(
+    samples: Iterable[bytes], target: Path, *, stored_channels: int, width: int, rate: int
+) -> None:
+    """Write little-endian samples of `width` bytes as mono, stereo or 5.1. Further channels are left out."""
+    channels, layout = next(
+        one for one in ((6, "5.1"), (2, "stereo"), (1, "mono")) if one[0] <= stored_channels
+    )
+    written = 0
+    with av.open(str(target), "w", "flac") as file:
+        stream = file.add_stream("flac", rate, layout=layout, format="s32")
+        assert isinstance(stream, AudioStream)
+        for piece in samples:
+            narrow = np.frombuffer(piece, np.uint8).reshape(-1, stored_channels, width)[:, :channels]
+            wide = np.zeros((len(narrow), channels, 4), np.uint8)
+            wide[..., -width:] = narrow
+            block = av.AudioFrame.from_ndarray(wide.view("<i4").reshape(1, -1), "s32", layout)
+            block.sample_rate, block.pts = rate, written
+            written += block.samples
+            file.mux(stream.encode(block))
+        file.mux(stream.encode(None))
