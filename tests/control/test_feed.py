@@ -11,7 +11,7 @@ import trio.testing
 from mesh.control.convert import from_json, to_json
 from mesh.control.feed.hub import MAX_QUEUED, SNAPSHOT_JOBS, StatusFeed
 from mesh.control.feed.messages import FarmSummary, FeedMessage
-from mesh.control.feed.table import Table
+from mesh.control.feed.table import FeedTable
 from tests.support.statuses import event, job_status
 
 
@@ -27,9 +27,9 @@ class Source:
     def open(self):
         self.opened += 1
         self.tables = {
-            "jobs": Table("job", self._build, batch=100, turns=(2,)),
-            "nodes": Table("node", lambda _key: None, batch=1, turns=(1,)),
-            "machines": Table("node", lambda _key: None, batch=1, turns=(1,)),
+            "jobs": FeedTable("job", self._build, batch=100, turns=(2,)),
+            "nodes": FeedTable("node", lambda _key: None, batch=1, turns=(1,)),
+            "machines": FeedTable("node", lambda _key: None, batch=1, turns=(1,)),
         }
         return self
 

@@ -15,7 +15,7 @@ import trio
 
 from mesh.control.convert import Json, to_json
 from mesh.control.feed.messages import KEYS, FarmSummary
-from mesh.control.feed.table import Differences, Table
+from mesh.control.feed.table import Differences, FeedTable
 from mesh.model.status import EventStatus
 
 INTERVAL_SECONDS = 0.5
@@ -33,7 +33,7 @@ class FeedSource(Protocol):
     """`NodeSource` describes the methods."""
 
     @property
-    def tables(self) -> Mapping[str, Table[Any]]: ...
+    def tables(self) -> Mapping[str, FeedTable[Any]]: ...
 
     def prepare(self) -> None: ...
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any
 
 from mesh.control.feed.messages import KEYS, FarmSummary
-from mesh.control.feed.table import Table
+from mesh.control.feed.table import FeedTable
 from mesh.control.machines.directory import known_machine_ids
 from mesh.control.machines.service import MachineService
 from mesh.control.pending import PendingJobs
@@ -61,9 +61,9 @@ class NodeSource:
         self._reasons = reasons(
             node, lambda job: self._running.get(job) or self._views.job(job, shares=False)
         )
-        self._jobs = Table(KEYS["jobs"], self._job, batch=100, turns=(4, 2, 2), group=_job_group)
-        self._nodes = Table(KEYS["nodes"], self._member, batch=1000, turns=(24,))
-        self._machines = Table(
+        self._jobs = FeedTable(KEYS["jobs"], self._job, batch=100, turns=(4, 2, 2), group=_job_group)
+        self._nodes = FeedTable(KEYS["nodes"], self._member, batch=1000, turns=(24,))
+        self._machines = FeedTable(
             KEYS["machines"],
             lambda key: machines.entry(NodeId(key)),
             batch=1000,
@@ -71,7 +71,7 @@ class NodeSource:
             group=lambda machine: 0 if machine.pending else 1,
         )
         # Jobs come first, because building them finds out what the nodes are rendering.
-        self.tables: dict[str, Table[Any]] = {
+        self.tables: dict[str, FeedTable[Any]] = {
             "jobs": self._jobs,
             "nodes": self._nodes,
             "machines": self._machines,

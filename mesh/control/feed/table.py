@@ -27,7 +27,7 @@ class Differences:
     removed: list[str] = field(default_factory=list)
 
 
-class Table(Generic[Record]):
+class FeedTable(Generic[Record]):
     def __init__(
         self,
         key: str,

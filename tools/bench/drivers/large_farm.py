@@ -79,7 +79,7 @@ class FrozenNode(Node):
 
 
 @dataclass(slots=True)
-class Machine:
+class InventedMachine:
     known: Known
     job: Job
     frame: int
@@ -106,7 +106,7 @@ class LargeFarm:
             self._learn(self.large, next(self._next[self.large.id]), self._random.choice(members).node)
         shares = cycle(job for other in jobs[1:RUNNING] for job in (self.large, other))
         self._machines = [
-            Machine(known, job, next(self._next[job.id]), self._random.random())
+            InventedMachine(known, job, next(self._next[job.id]), self._random.random())
             for known, job in zip(members, shares, strict=False)
         ]
         for machine in self._machines:
@@ -180,7 +180,7 @@ class LargeFarm:
                 renderer, Entry(thumbnail=ThumbnailFact(frame, 0, finished.version, pixels, _STATISTICS))
             )
 
-    def _report(self, machine: Machine) -> None:
+    def _report(self, machine: InventedMachine) -> None:
         """Do what a machine's claim and its gossip would."""
         known = machine.known
         activity = Activity(Unit(machine.frame, 0, _PICTURE.positions), machine.fraction, 0.0)
