@@ -128,6 +128,8 @@ def bake_copy(folder):
     bpy.ops.wm.open_mainfile(filepath=f"{folder}/copy/shot.blend")
     for _, domain in domains():
         domain.cache_type = "ALL"
+    if hair := bpy.data.objects.get("Hair"):  # in memory, Blender blurs the cache's last frame differently
+        hair.particle_systems[0].point_cache.use_disk_cache = True
     bpy.context.scene.frame_set(1)
     bpy.ops.ptcache.bake_all(bake=True)
     if pushed := bpy.data.objects.get("Zone"):

@@ -89,7 +89,7 @@ class BakedShot:
 
     def states(self) -> list[JobState | None]:
         views = map(self.made.scheduler(0).views.job, (self.bake, self.shot))
-        return [view and view.state for view in views]
+        return [view.state if view else None for view in views]
 
     def finish(self) -> None:
         """Run until both jobs are done, and check that the frames were rendered from the bake's current results."""

@@ -42,9 +42,10 @@ class BakeLinker:
     ) -> JobId:
         """Open a job, after the bake that its engine asks for, if any. Raises BadOptions and what `open_one` raises."""
         engine = next((one for one in engines() if one.name == request.engine), None)
-        options = engine and unpack(engine.options, request.options, engine.name)
-        bake = engine and engine.bake_for(options, request.frames, request.needs)
-        if engine is None or bake is None:
+        if engine is None:
+            return await open_one(request)
+        options = unpack(engine.options, request.options, engine.name)
+        if (bake := engine.bake_for(options, request.frames, request.needs)) is None:
             return await open_one(request)
         mesh = mesh_status(self._node)
         if note := why_not_behind_bake(mesh, engine.name, request.build, request.needs, request.terms):

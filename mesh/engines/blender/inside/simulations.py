@@ -55,7 +55,7 @@ class Simulation:
 
 def simulations(scene: Any) -> list[Simulation]:
     """Return those that may affect a scene. Hidden ones are included, because they may drive visible objects."""
-    found = []
+    found: list[Simulation] = []
     for thing in bpy.data.objects:
         if thing.users and (scene in thing.users_scene or not thing.hide_render or thing.animation_data):
             for modifier in thing.modifiers:
