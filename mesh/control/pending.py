@@ -316,6 +316,7 @@ def _wish(request: PendingRequest, config: NodeConfig) -> JobWish:
         Path(request.folder),
         request.allow_missing,
         config.engines.get(renderer.name, {}),
+        volumes=config.paths,
     )
     return JobWish(
         renderer, wish, request.name, request.terms, request.allow_outside, config.libraries, request.extra

@@ -67,6 +67,7 @@ class ScriptingClient(BaseClient):
             Path.cwd(),
             allow_missing,
             config.engines.get(renderer.name, {}),
+            volumes=config.paths,
         )
         job = submission.JobWish(renderer, wish, name, terms or JobTerms(), allow_outside, config.libraries)
         prepared = submission.prepare(job)

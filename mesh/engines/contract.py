@@ -31,6 +31,7 @@ from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
 if TYPE_CHECKING:  # brings numpy
+    from mesh.config.volumes import Volume
     from mesh.engines.bakes import BakeJob, Baking
     from mesh.engines.device_check import DeviceResult
     from mesh.engines.file_map import FileMap
@@ -90,6 +91,8 @@ class Wish(Generic[Options]):
     """The absolute paths of the files that `--with` names. Those that the plan omits are added beside the scene."""
     name_after_scene: bool = False
     """If the options choose one of a file's scenes, include that scene in `Plan.name`."""
+    volumes: tuple[Volume, ...] = ()
+    """The shared volumes in mesh.toml. `mesh.config.volumes.local_path` translates another system's paths on them."""
     to_bake: bool = field(default=False, kw_only=True)
     """Plan `Plan.baking` instead of a render. Only set if the engine `bakes`."""
     snapshot: Path | None = field(default=None, kw_only=True)

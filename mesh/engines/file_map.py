@@ -19,6 +19,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from mesh.blocks.errors import BadTree
+from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
 from mesh.blocks.tree import check_path
 from mesh.errors import MeshError
 
@@ -66,6 +67,8 @@ class FileMap:
     """Sequences and cache folders that were uploaded whole. Renderers look for further files in them as a matter of course."""
     inventory: dict[str, list[str]] = field(default_factory=dict)
     """The content of some folders, as digests of paths and names, which keep the names private."""
+    mapped: dict[str, str] = field(default_factory=dict)
+    """The prefixes by which the scene names shared volumes on other systems, each with the submitter's path for the volume."""
 
     def encode(self) -> bytes:
         return json.dumps(asdict(self), sort_keys=True, separators=(",", ":")).encode()
@@ -89,10 +92,23 @@ def decode_map(data: bytes) -> FileMap:
     """Decode a map that another node may have written. Keys of later releases are ignored. Raises BadFileMap."""
     try:
         given = json.loads(data)
-        found = FileMap(**{one.name: given[one.name] for one in fields(FileMap)})
-        paths = (found.home, found.scene, found.project, *found.stored, *found.aliases)
+        found = FileMap(**{one.name: given[one.name] for one in fields(FileMap) if one.name != "mapped"})
+        found.mapped.update(given.get("mapped", {}))
+        paths = (
+            found.home,
+            found.scene,
+            found.project,
+            *found.stored,
+            *found.aliases,
+            *found.mapped.values(),
+        )
         lists = (found.absent, found.probed, *found.inventory.values())
-        texts = (*found.stored.values(), *found.aliases.values(), *(text for one in lists for text in one))
+        texts = (
+            *found.stored.values(),
+            *found.aliases.values(),
+            *found.mapped,
+            *(text for one in lists for text in one),
+        )
         is_valid = (
             all(path.startswith("/") and normalized(path) == path and "\0" not in path for path in paths)
             and all(isinstance(one, list) for one in lists)
@@ -133,7 +149,7 @@ class TreeNames:
         self._prefix = home.rstrip("/") + "/"
         self._files: set[str] = set()
         self._folders: set[str] = set()
-        for name in (MAP_FILE, f"{STORED_FOLDER}/", *taken):
+        for name in (MAP_FILE, FRAMES_FILE, VOLUMES_FILE, f"{STORED_FOLDER}/", *taken):
             self._take(name)
 
     def add(self, path: str) -> str:

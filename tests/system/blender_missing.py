@@ -301,6 +301,7 @@ def main(root: str, *wanted: str) -> None:
             save()
 
 
-main(*sys.argv[sys.argv.index("--") + 1 :])
-sys.stdout.flush()
-os._exit(0)
+if __name__ == "__main__":
+    main(*sys.argv[sys.argv.index("--") + 1 :])
+    sys.stdout.flush()
+    os._exit(0)

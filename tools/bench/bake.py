@@ -17,6 +17,7 @@ from pathlib import Path
 from mesh.engines import blender
 from mesh.engines.blender.inside.threads import THREADS
 from mesh.model.status import ENDED, JobState
+from tools.bench import fetching
 from tools.bench.report import Case, cost
 from tools.harness.processes import NodeProcess
 from tools.harness.system_blender import blender_mesh, set_up
@@ -28,7 +29,7 @@ _DRIVER = Path(__file__).parent / "drivers" / "cloth_shot.py"
 
 
 def run() -> list[Case]:
-    return [_behind_bake()]
+    return [_behind_bake(), *fetching.run()]
 
 
 def _behind_bake() -> Case:

@@ -2,6 +2,7 @@
 """Frames and their files, as Blender and the mesh write them. Pure."""
 
 import os
+import re
 import struct
 from array import array
 
@@ -25,6 +26,11 @@ def output_pattern(path_of):
     pattern = f"{one[: end - digits]}{'#' * digits}{one[end:]}"
     name, ending = os.path.splitext(pattern)
     return pattern if "#" in ending else name
+
+
+def is_windows_path(path):
+    """Whether Blender cannot resolve a path on this system. The mesh can, if the path is on a shared volume."""
+    return os.name != "nt" and bool(re.match(r"[A-Za-z]:|\\\\", path))
 
 
 def planes_of(name, planes):

@@ -13,6 +13,7 @@ from . import caption, edits, window
 from .animation import Animation
 from .errands import Asking, Finding, Having, Sending, Starting
 from .farm import Farm
+from .frames import is_windows_path
 from .history import History
 from .program import Installation
 from .words import unforeseen
@@ -76,8 +77,7 @@ class Session:
         self.word = ""
         words = [
             *words,
-            "--output",
-            output,
+            *(("--scene-output",) if is_windows_path(scene.render.filepath) else ("--output", output)),
             "--overwrite" if scene.render.use_overwrite else "--skip-existing",
         ]
         sending = Animation(

@@ -180,6 +180,7 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
         flags.allow_missing,
         config.engines.get(renderer.name, {}),
         name_after_scene=by_scene,
+        volumes=config.paths,
         snapshot=flags.snapshot,
     )
     terms, libraries = flags.terms, config.libraries

@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from mesh.blocks.split import FRAMES_FILE, is_placeholder
 from mesh.engines.blender.inside.disk import CACHE_EXTENSIONS
 from mesh.engines.blender.scene_view import SceneView, default_map, read_map
 from mesh.engines.blender.settings import Options
@@ -50,6 +51,13 @@ _FORMAT_NAME = re.compile(r"[a-z0-9]+(://.*)?")
 """OpenImageIO checks whether names such as `png` and `ocio://default` are files in the current folder."""
 
 
+class PlaceholderRead(FilesNotUploaded):
+    """the frame may need files of other frames, which this node has not fetched"""
+
+    def __init__(self) -> None:
+        super().__init__((FRAMES_FILE,))  # the node recognises this name
+
+
 class FileMonitor:
     """Follows one Blender from one scene to the next. `accessed` and `may_serve` are called on another thread."""
 
@@ -62,6 +70,9 @@ class FileMonitor:
         """Whether Blender has begun to open the scene. What it looks for earlier is no part of the scene."""
         self._may_wait = False
         """Whether the submitter's release answers reports of missing files."""
+        self._is_split = False
+        self.read_placeholder = False
+        """Whether Blender has opened the placeholder of a file that this node has not fetched."""
         self._runs_scripts = False
         self._installed: tuple[str, ...] = ()
         self._own_folders: tuple[str, ...] = ()
@@ -81,6 +92,7 @@ class FileMonitor:
         if self._view is not None:
             files.remove_tree(Path(self._view.root).parent)
         self._view, self._is_loading = None, False
+        self._is_split, self.read_placeholder = (scene.folder / FRAMES_FILE).exists(), False
         file_map = read_map(scene.folder)
         if file_map is None and scene.options.needs_file_map:
             raise BadFileMap(reason="it is missing")
@@ -113,6 +125,12 @@ class FileMonitor:
     # --- what Blender does ----------------------------------------------------------------------------
 
     def accessed(self, path: str, *, named: str, opens: bool) -> str | None:
+        substitute = self._look_up(path, named=named, opens=opens)
+        if opens and self._is_split and is_placeholder(substitute or path):
+            self.read_placeholder = True
+        return substitute
+
+    def _look_up(self, path: str, *, named: str, opens: bool) -> str | None:
         view, plain = self._view, normalized(path)
         if view is None or self._is_stray(named, opens=opens):
             return None
@@ -190,13 +208,15 @@ class FileMonitor:
         return bool(self._unknown)
 
     def check(self) -> None:
-        """Raises FilesNotUploaded, with the newest paths first."""
+        """Raises FilesNotUploaded, with the newest paths first, or PlaceholderRead. That one is raised only once."""
+        self._check_placeholders()
         if self.has_unknown:
             raise FilesNotUploaded(self._unknown[::-1][:MAX_MISSES])
 
     @contextmanager
     def judging(self, control: Control) -> Iterator[None]:
         """Render within this block. Raises FilesNotUploaded, also in place of a failure that a missing file may explain."""
+        self._check_placeholders()
         try:
             yield
         except FailedHere:
@@ -204,6 +224,15 @@ class FileMonitor:
             raise
         self.check()
         self._report(control.warn)
+
+    def _check_placeholders(self) -> None:
+        """Without a working watch, any placeholder may have been read."""
+        was_read, self.read_placeholder = self.read_placeholder, False
+        if self._is_split and self._view and self._watch and self._watch.problem:
+            was_read = any(is_placeholder(str(file)) for file in Path(self._view.folder).rglob("*"))
+            self._is_split = was_read
+        if was_read:
+            raise PlaceholderRead
 
     def _report(self, warn: Callable[[str], None]) -> None:
         warnings = list(self._warnings)

@@ -17,6 +17,7 @@ from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 
+from mesh.config.volumes import foreign_prefixes
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.header import saved_by
@@ -109,7 +110,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         name=name,
         output=facts["output"],
         file_map=sent.file_map,
-        generated=facts["generated"],
+        generated=facts["generated"] | sent.generated,
         movie=MovieExport(
             partial(scene_movie, program, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(_IS_MOVIE)), ""),
@@ -188,7 +189,12 @@ def _look(program: str, scene: Path, wish: Wish[Options]) -> Any:
         tempfile.TemporaryDirectory(prefix="mesh-blender-") as work,
         Program(program, "inspect", Path(work), hear_log=printed.append) as it,
     ):
-        facts = it.ask("look", file=str(scene), wishes=wish.options.wishes(wish.size))
+        facts = it.ask(
+            "look",
+            file=str(scene),
+            mapped=foreign_prefixes(wish.volumes),
+            wishes=wish.options.wishes(wish.size),
+        )
         facts["generated"] = playback_files(it, facts, Path(work))
     return facts | {"foreign": {scene: renderer for renderer, scene in _FOREIGN.findall("\n".join(printed))}}
 

@@ -6,10 +6,12 @@ unpacked scene, unless it leads to the .blend or to a file that has another name
 
 from __future__ import annotations
 
+import json
 import os
 import tempfile
 from pathlib import Path
 
+from mesh.engines.blender.inside.volumes import MAPPED_SUFFIX
 from mesh.engines.file_map import (
     MAP_FILE,
     MAX_MAP_BYTES,
@@ -45,6 +47,7 @@ class SceneView:
         self.root = os.path.join(os.path.realpath(tempfile.mkdtemp(prefix="scene-", dir=work)), "disk")
         """The folder that stands for the root of the submitter's file system."""
         try:
+            Path(self.root + MAPPED_SUFFIX).write_text(json.dumps(file_map.mapped))
             self._link(file_map.home, self.folder)
             self._expand(os.path.dirname(file_map.scene))
             for path, name in file_map.stored.items():

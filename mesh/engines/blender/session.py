@@ -5,14 +5,16 @@ from __future__ import annotations
 
 import shutil
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from mesh.blocks.split import FRAMES_FILE
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
-from mesh.engines.blender.file_monitor import FileMonitor
+from mesh.engines.blender.file_monitor import FileMonitor, PlaceholderRead
 from mesh.engines.blender.frame_log import FrameLog
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
@@ -78,7 +80,7 @@ class BlenderSession(Session):
         """What it says of how its frames are cut; None where they are not."""
         self._open_pieces: PieceRenderer | None = None
         self._monitor = FileMonitor(scene.work)
-        self._open()
+        self._open_for_job()
 
     def turn_to(self, scene: Scene[Options]) -> None:
         before, self._scene, self._open_pieces = self._scene, scene, None
@@ -93,7 +95,25 @@ class BlenderSession(Session):
             else:
                 self._log.write("Reusing the open scene from the previous job")
                 return
-        self._open()
+        self._open_for_job()
+
+    def _open_for_job(self) -> None:
+        """If a placeholder has caused the failure, the first frame reports that instead."""
+        try:
+            self._open()
+        except (FrameFailed, BlenderFailed):
+            if not self._monitor.read_placeholder:
+                raise
+
+    @contextmanager
+    def _judging(self, control: Control) -> Iterator[None]:
+        """A Blender that has read a placeholder may keep what it made of it, so it is replaced."""
+        try:
+            with self._monitor.judging(control):
+                yield
+        except PlaceholderRead:
+            self.close()
+            raise
 
     def _adjust(self, blender: Program, before: Scene[Options]) -> None:
         """Raises MoreHasChanged and BlenderFailed where the file has to be opened."""
@@ -101,6 +121,8 @@ class BlenderSession(Session):
         adjusted = replace(before.options, camera=options.camera, samples=options.samples)
         if (adjusted, before.entry) != (options, scene.entry):
             raise MoreHasChanged("the options have changed")
+        if self._loaded != scene.folder and len(scene.frames) > 1 and (scene.folder / FRAMES_FILE).exists():
+            raise MoreHasChanged("the files of its frames arrive in another folder")
         changed = changes(self._loaded, scene.folder, scene.entry)
         wishes = options.wishes((scene.picture.width, scene.picture.height))
         self._note(blender.ask("adjust", look=HangWatch(blender).look, changes=changed, wishes=wishes))
@@ -168,18 +190,18 @@ class BlenderSession(Session):
         if self._devices:
             self._log.write(f"Cycles renders on {' and '.join(self._devices)}")
         if unit.size < self._scene.picture.positions:
-            self._monitor.check()
-            with self._monitor.judging(control):
+            with self._judging(control):
+                self._monitor.check()
                 return self._pieces().render(unit, control)
         # A Blender that has missed a file cannot return a frame any more. A new one starts afresh.
         is_draft = self._blender is not None and self._monitor.has_unknown
-        with self._monitor.judging(control):
+        with self._judging(control):
             return self._finished(unit, control, "render", draft=is_draft)
 
     def finish(self, frame: int, pieces: Sequence[Payload], control: Control) -> Files:
         count = self._scene.picture.grid.count
         file = self._pieces().put_together(pieces)
-        with self._monitor.judging(control):
+        with self._judging(control):
             return self._finished(Unit(frame, count, count + 1), control, "finish", file=str(file))
 
     def _pieces(self) -> PieceRenderer:

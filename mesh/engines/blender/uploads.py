@@ -5,10 +5,13 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
+from mesh.blocks.split import FRAMES_FILE, encode_frame_list
 from mesh.engines.blender.colors import config_files
+from mesh.engines.blender.frame_files import MIN_SPLIT_BYTES, FrameFiles
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Needed, Wish
 from mesh.engines.file_map import FileMap, TreeNames, take_inventory
@@ -25,6 +28,8 @@ class ChosenFiles:
     options: Options
     notes: tuple[str, ...]
     problems: tuple[str, ...]
+    generated: dict[str, bytes]
+    """The list of the frames that read each file, if the scene is worth splitting."""
 
 
 def uploads(
@@ -33,7 +38,9 @@ def uploads(
     """Choose the files of a job. `facts` is what Blender found in `scene`."""
     scan = facts["scan"]
     shown = {one["pattern"]: list(_gaps_shown(one, frames)) for one in scan["sequences"]}
-    wanted = dict.fromkeys((*facts["files"], *(gap for gaps in shown.values() for gap in gaps)))
+    by_frame = FrameFiles(facts)
+    gaps = (*(gap for gaps in shown.values() for gap in gaps), *by_frame.missing(frames))
+    wanted = dict.fromkeys((*facts["files"], *gaps))
     missing = dict.fromkeys(file for file in wanted if not os.path.isfile(file))
     colors = [str(file) for file in config_files()]
     by_hand = dict.fromkeys((str(scene), *colors, *map(str, wish.extra), *scan["bundled"]))
@@ -55,12 +62,17 @@ def uploads(
         absent=[*missing, *scan["absent"]],
         probed=scan["probed"],
         inventory=take_inventory(folders) if computes_paths else {},
+        mapped=scan["mapped"],
     )
     options = replace(
         options,
         home=home if facts["absolute"] else "",
         colors=names[colors[0]] if colors else "",
         needs_file_map=bool(tree.stored or scan["aliases"] or scan["needs_file_map"]),
+    )
+    ranges = {file: read for file, read in by_frame.ranges().items() if file in names and file not in missing}
+    is_split = not wish.to_bake and any(
+        size >= MIN_SPLIT_BYTES for size in accumulate(map(os.path.getsize, ranges))
     )
     return ChosenFiles(
         # `problems` reports the missing files.
@@ -72,6 +84,9 @@ def uploads(
         options,
         tuple(_notes(scan, list(missing), shown)),
         () if wish.allow_missing or not missing else (_missing_problem(list(missing)),),
+        {FRAMES_FILE: encode_frame_list({names[file]: read for file, read in ranges.items()})}
+        if is_split
+        else {},
     )
 
 

@@ -12,27 +12,33 @@ from typing import Any
 import bpy
 
 from .datablocks import all_point_caches, node_trees, point_caches
-from .disk import Spellings, cached_in, numbered_like
+from .disk import NumberedFiles, Spellings, cached_in, numbered_like
 from .names import Name, computes_paths, names
+from .timing import about_point_cache
 from .usd import ENDINGS, with_parts
 
 
 class Scan:
     def __init__(self) -> None:
-        """Load the libraries whose paths are misspelled. Create the scan before anything else inspects the file."""
+        """Load the libraries whose paths are misspelled or translated. Create the scan before anything else inspects the file."""
         self._spellings = Spellings()
         self._files: dict[str, None] = {}
         self._absent: dict[str, None] = {}
         self._probed: dict[str, None] = {}
         self._sequences: dict[str, dict[str, Any]] = {}
+        self._numbered: list[dict[str, object]] = []
+        self._point_caches: list[dict[str, object]] = []
+        self._fluids: list[tuple[str, int, bool]] = []
+        self._mapped: dict[str, str] = {}
         while any(self._respell(library) for library in bpy.data.libraries):
             pass  # a library that is found now may link to others
 
     def _respell(self, library: Any) -> bool:
         name = Name(library, "filepath")
         found = self._spellings.resolve(name.path)
-        if library.packed_file or found == name.path or not os.path.isfile(found):
+        if library.packed_file or (found == name.path and not name.mapping) or not os.path.isfile(found):
             return False
+        self._mapped |= name.mapping
         library.filepath = bpy.path.relpath(found) if name.text.startswith("//") else found
         library.reload()
         return True
@@ -43,10 +49,13 @@ class Scan:
         self._probed.update(dict.fromkeys(name.path for name in names(of_brushes=True)))
         for name in named:
             self._add_name(name)
+            self._mapped |= name.mapping
         seen = [cache for _, cache in point_caches()]
         for owner, cache in all_point_caches():
             if cache.use_disk_cache and not cache.use_external:
                 self._add_cache(_cache_folder(owner), required=cache.is_baked and cache in seen)
+            if cache in seen and (cache.use_external or (cache.use_disk_cache and cache.is_baked)):
+                self._describe_point_cache(owner, cache)
         rooted = [name for name in named if not name.text.startswith("//")]
         listed = dict.fromkeys(_listed_by_blender())
         bundled = os.path.join(os.path.realpath(bpy.utils.system_resource("DATAFILES")), "")
@@ -65,9 +74,20 @@ class Scan:
                 "aliases": self._spellings.aliases,
                 "sequences": list(self._sequences.values()),
                 "computes_paths": computes_paths(),
-                "needs_file_map": any(map(_needs_file_map, named)),
+                "needs_file_map": bool(self._mapped) or any(map(_needs_file_map, named)),
+                "mapped": self._mapped,
+                "numbered": self._numbered,
+                "point_caches": self._point_caches,
+                "fluids": self._fluids,
             },
         }
+
+    def _describe_point_cache(self, owner: Any, cache: Any) -> None:
+        folder = Name(cache, "filepath", owner).path if cache.use_external else _cache_folder(owner)
+        folder = self._spellings.resolve(folder)
+        # An empty folder is reported as a whole.
+        if folder not in self._files and (about := about_point_cache(owner, cache, folder)):
+            self._point_caches.append(about)
 
     def _add_name(self, name: Name) -> None:
         path = name.path
@@ -75,6 +95,10 @@ class Scan:
             self._add_sequence(name)
         elif name.kind == "folder":
             self._add_cache(path, required=name.required)
+            if name.field == "cache_directory":
+                self._fluids.append(
+                    (self._spellings.resolve(path), name.holder.cache_frame_offset, name.required)
+                )
         elif name.kind == "tiles":
             for tile in name.holder.tiles:
                 self._add(_tile(path, tile.number))
@@ -108,6 +132,8 @@ class Scan:
             return
         self._files.update(dict.fromkeys(file for _, file in sequence.files))
         is_image = isinstance(name.holder, bpy.types.Image)
+        if is_image or isinstance(name.holder, bpy.types.Volume):
+            self._describe_sequence(name, sequence)
         # Blender finds the length of other sequences by looking for the next file.
         as_named = os.path.join(os.path.dirname(name.path), os.path.basename(sequence.pattern))
         (self._absent if is_image else self._probed)[as_named] = None
@@ -115,6 +141,16 @@ class Scan:
             about = {key: getattr(sequence, key) for key in ("pattern", "prefix", "suffix", "digits")}
             entry = self._sequences.setdefault(sequence.pattern, {**about, "gaps": gaps, "users": []})
             entry["users"] += _users_of(name.holder) if is_image else []
+
+    def _describe_sequence(self, name: Name, sequence: NumberedFiles) -> None:
+        holder = name.holder
+        if is_volume := isinstance(holder, bpy.types.Volume):
+            users = [(holder.frame_start, holder.frame_duration, holder.frame_offset, holder.sequence_mode)]
+        else:
+            users = [(*user[:3], "REPEAT" if user[3] else "IMAGE") for user in _users_of(holder)]
+        about = {key: getattr(sequence, key) for key in ("prefix", "suffix", "digits", "files")}
+        named = self._spellings.resolve(name.path)
+        self._numbered.append({**about, "named": named, "users": users, "is_volume": is_volume})
 
 
 def _needs_file_map(name: Name) -> bool:

@@ -30,12 +30,15 @@ from .settle import (
 from .sim_limits import bake_facts
 from .simulate import first_frame, fluids, frames_ahead, unbaked
 from .styles import style_modules
+from .timing import timing
 from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
+from .volumes import map_prefixes
 
 
-def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
+def look(file: str, wishes: dict[str, Any], mapped: dict[str, str] | None = None) -> dict[str, object]:
     """All that has to be known of it. Raises RuntimeError where it cannot be opened, or has not what is wished for."""
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
+    map_prefixes(mapped or {})
     scan = Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
@@ -91,6 +94,7 @@ def look(file: str, wishes: dict[str, Any]) -> dict[str, object]:
         "simulated": sorted(set(unbaked())),
         "bakes": bake_facts(scene),
         "missing_bakes": sorted(set(missing_bakes())),
+        "timing": timing(scene),
         **scan.facts(),
     }
 

@@ -11,6 +11,7 @@ from typing import Any
 import bpy
 
 from .datablocks import all_point_caches, editor_strips, may_show, node_trees, point_caches
+from .volumes import mapping_for, translated
 
 _IMAGES = {"FILE": "file", "MOVIE": "file", "SEQUENCE": "sequence", "TILED": "tiles"}
 _IMPORTED = (".obj", ".ply", ".stl", ".csv", ".txt", ".vdb")
@@ -34,8 +35,13 @@ class Name:
 
     @property
     def text(self) -> str:
-        """The path as Blender reads it on this system, which ignores a drive letter."""
-        return re.sub(r"^[A-Za-z]:(?=/)", "", getattr(self.holder, self.field).replace("\\", "/"))
+        """The path as Blender reads it on this system, which ignores a drive letter, unless it is on a shared volume."""
+        return re.sub(r"^[A-Za-z]:(?=/)", "", translated(getattr(self.holder, self.field)).replace("\\", "/"))
+
+    @property
+    def mapping(self) -> dict[str, str]:
+        """The translation that applies to the path, if any."""
+        return mapping_for(getattr(self.holder, self.field))
 
     @property
     def is_absolute(self) -> bool:

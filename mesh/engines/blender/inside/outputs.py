@@ -14,6 +14,7 @@ from typing import Any
 
 from .datablocks import strips
 from .overrides import curves
+from .volumes import translated
 
 _PICTURE, _NODES = "picture", "nodes"
 """Folders for the picture, and for what nodes write."""
@@ -40,6 +41,7 @@ def main_files(scene: Any) -> list[str]:
 
 def output_path(scene: Any) -> str:
     """The scene's own output path, as `Plan.output` describes it. Blender expands `//` and any templates in it."""
+    scene.render.filepath = translated(scene.render.filepath)
     one, two, widest = (str(scene.render.frame_path(frame=frame)) for frame in (1, 2, 1_000_000))
     if one == two:  # a movie, whose frames are written as images into its folder
         return os.path.join(os.path.dirname(one), "")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import tempfile
@@ -12,6 +13,7 @@ import bpy
 from .datablocks import node_trees
 from .names import Name, names
 from .settle import open_file
+from .volumes import MAPPED_SUFFIX, map_prefixes
 from .watching import begin_watching
 
 
@@ -33,6 +35,8 @@ def move(root: str, *, absolute: bool) -> bool:
 
     Returns whether a cache folder has moved. Blender looks for those only once, so the file must then be opened again.
     """
+    with open(f"{root}{MAPPED_SUFFIX}", "rb") as file:
+        map_prefixes(json.load(file))
     while any(_move(name, root, absolute) for name in takewhile(_is_library, names())):
         pass  # a library that is found now may link to others
     moved = [name for name in names() if _move(name, root, absolute)]

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+MAPPED_SUFFIX = ".json"
+"""A renderer finds its table in the file that is named like the root of its view, with this suffix."""
+
 _mounts: dict[str, str] = {}
 
 
