@@ -36,7 +36,7 @@ def _behind_bake() -> Case:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         scenes = [folder / "alone.blend", folder / "together.blend"]
-        command = (set_up(), "-I", _DRIVER, *blender.__path__, str(RENDER_SECONDS), *scenes)
+        command = list(map(str, (set_up(), "-I", _DRIVER, *blender.__path__, RENDER_SECONDS, *scenes)))
         subprocess.run(command, env={**os.environ, THREADS: "1"}, check=True, stdout=subprocess.DEVNULL)
         with blender_mesh(folder, set_up(), ("ada", "grace")) as nodes:
             alone, share = _timed(nodes["ada"], scenes[0], "--on", "ada")
