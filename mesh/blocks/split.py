@@ -18,7 +18,7 @@ from mesh.model.scene_parts import MAX_PARTS, NO_FRAMES, FrameRange, numbers_in
 
 FRAMES_FILE = ".mesh-frames.json"
 VOLUMES_FILE = ".mesh-volumes.json"
-"""Lists the files that are on shared volumes (`mesh/node/volumes/listing.py`)."""
+"""Lists the files that are on shared volumes (`mesh/node/storage/volumes/listing.py`)."""
 MAX_LIST_BYTES = 128 << 20
 
 

@@ -59,7 +59,7 @@ from mesh.node.rendering.installed import Installed, withheld
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.order_file import load_orders
 from mesh.node.storage.stores import Stores
-from mesh.node.volumes.reader import VolumeReader
+from mesh.node.storage.volumes.reader import VolumeReader
 from mesh.roster import roster
 from mesh.sites import events as sites
 from mesh.wire.codec import BadMessage

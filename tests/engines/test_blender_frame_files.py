@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.engines.blender.frame_files import FrameFiles, frames_showing
+from mesh.engines.blender.frame_files import FrameFileRules, frames_showing
 from mesh.engines.blender.uploads import image_number
 from mesh.model.scene_parts import LATEST
 
@@ -18,7 +18,7 @@ def cloth(*frames):
 def rule(files, reach=0, saved=1, simulated=(), **scan):
     timing = {"reach": reach, "saved_frames": [saved], "is_regular": True}
     scan = {"fluids": [], "numbered": [], "point_caches": [], **scan}
-    return FrameFiles({"files": files, "timing": timing, "simulated": simulated, "scan": scan})
+    return FrameFileRules({"files": files, "timing": timing, "simulated": simulated, "scan": scan})
 
 
 def test_a_cache_file_is_read_by_its_frame_and_with_motion_blur_by_the_neighbours() -> None:

@@ -18,14 +18,14 @@ from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.config.volumes import Volume
 from mesh.control.delivery.direct import DirectFrame, write_frame
-from mesh.control.delivery.receipts import Receipt, Receipts
+from mesh.control.delivery.receipts import FrameReceipt, Receipts
 from mesh.engines.contract import File
 from mesh.engines.finished import pack
 from mesh.model.ids import JobId, NodeId
 from mesh.model.scene_parts import FileSelection
 from mesh.node.storage.transfers import Transfers
-from mesh.node.volumes import reader
-from mesh.node.volumes.proofs import Proofs
+from mesh.node.storage.volumes import reader
+from mesh.node.storage.volumes.proofs import Proofs
 from tests.support.store_lab import ROOMY, noise
 
 ADA, EVE = NodeId(b"a" * 32), NodeId(b"e" * 32)
@@ -187,4 +187,4 @@ def test_a_receipt_cannot_name_files_outside_the_destination(studio) -> None:
     receipts = invited(studio)
     receipts.complete(7, rendered(studio).pixels, {"../maps/wood": ""})
 
-    assert receipts.take(7) == Receipt()
+    assert receipts.take(7) == FrameReceipt()

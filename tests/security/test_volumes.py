@@ -21,7 +21,7 @@ from mesh.engines.command import Command, Options
 from mesh.engines.contract import Wish
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import NodeId
-from mesh.node.volumes.listing import VolumeFile, encode_listing, proof_hasher
+from mesh.node.storage.volumes.listing import VolumeFile, encode_listing, proof_hasher
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tests.support.store_lab import noise

@@ -26,7 +26,7 @@ from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
 from mesh.node.runtime import Node
-from mesh.node.volumes.mounts import resolve_inside
+from mesh.node.storage.volumes.mounts import resolve_inside
 from mesh.system import files as system_files
 from mesh.wire.effects import RenderDone
 

@@ -23,7 +23,7 @@ _MAX_BYTES = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class Receipt:
+class FrameReceipt:
     """A rendering node has claimed a frame. The fields are empty until it has written the frame."""
 
     pixels: Digest | None = None
@@ -56,7 +56,7 @@ class Receipts:
             json.dump({"pixels": pixels.hex(), "files": files}, file)
         draft.replace(self.folder / str(frame))
 
-    def take(self, frame: int) -> Receipt | None:
+    def take(self, frame: int) -> FrameReceipt | None:
         """Claim a frame for the submitter's node. Returns the receipt if a rendering node was first."""
         entry = self.folder / str(frame)
         with suppress(OSError):
@@ -69,6 +69,6 @@ class Receipts:
             for name in written["files"]:
                 check_path(name)
             files = tuple((str(self._destination / name), str(one)) for name, one in written["files"].items())
-            return Receipt(Digest(bytes.fromhex(written["pixels"])), files)
+            return FrameReceipt(Digest(bytes.fromhex(written["pixels"])), files)
         except (OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError, BadTree):
-            return Receipt()
+            return FrameReceipt()

@@ -11,7 +11,7 @@ import trio
 
 from mesh.config.volumes import Volume, on_volume
 from mesh.control.delivery.place import NotMounted, Place
-from mesh.control.delivery.receipts import Receipt, Receipts
+from mesh.control.delivery.receipts import FrameReceipt, Receipts
 from mesh.control.delivery.record import DeliveryRecord
 from mesh.model.ids import Digest, JobId
 from mesh.sched.events import ActOnJob
@@ -57,13 +57,13 @@ class SharedWriting:
             return
         self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT, words=new or ()))
 
-    async def receipt(self, record: DeliveryRecord, frame: int) -> Receipt | None:
+    async def receipt(self, record: DeliveryRecord, frame: int) -> FrameReceipt | None:
         """Return the receipt of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""
         if not self._volumes or output_on_volume(self._views, record.job) is None:
             return None
         return await self._in_thread(lambda: _take(record.place, record.job, frame))
 
-    def is_being_written(self, frame: int, receipt: Receipt) -> bool:
+    def is_being_written(self, frame: int, receipt: FrameReceipt) -> bool:
         if receipt.pixels is not None:
             return False
         return (
@@ -95,10 +95,10 @@ class SharedWriting:
         return await trio.to_thread.run_sync(function, abandon_on_cancel=True, limiter=self._threads)
 
 
-def _take(place: Place, job: JobId, frame: int) -> Receipt | None:
+def _take(place: Place, job: JobId, frame: int) -> FrameReceipt | None:
     """A receipt whose files are not all there does not stand for any result."""
     receipt = Receipts(Path(place.folder), job).take(frame)
     if receipt is None or receipt.pixels is None:
         return receipt
     is_whole = place.pattern.exists(frame) and all(os.path.isfile(file) for file, _ in receipt.files)
-    return receipt if is_whole else Receipt(Digest(b""))
+    return receipt if is_whole else FrameReceipt(Digest(b""))

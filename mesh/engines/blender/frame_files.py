@@ -58,7 +58,7 @@ class CacheFiles:
         ]
 
 
-class FrameFiles:
+class FrameFileRules:
     def __init__(self, facts: Any) -> None:
         """`facts` is what Blender found in the scene."""
         self._timing, self._scan = facts["timing"], facts["scan"]

@@ -11,7 +11,7 @@ from typing import Any
 
 from mesh.blocks.split import FRAMES_FILE, encode_frame_list
 from mesh.engines.blender.colors import config_files
-from mesh.engines.blender.frame_files import MIN_SPLIT_BYTES, FrameFiles
+from mesh.engines.blender.frame_files import MIN_SPLIT_BYTES, FrameFileRules
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Needed, Wish
 from mesh.engines.file_map import FileMap, TreeNames, take_inventory
@@ -38,7 +38,7 @@ def uploads(
     """Choose the files of a job. `facts` is what Blender found in `scene`."""
     scan = facts["scan"]
     shown = {one["pattern"]: list(_gaps_shown(one, frames)) for one in scan["sequences"]}
-    by_frame = FrameFiles(facts)
+    by_frame = FrameFileRules(facts)
     gaps = (*(gap for gaps in shown.values() for gap in gaps), *by_frame.missing(frames))
     wanted = dict.fromkeys((*facts["files"], *gaps))
     missing = dict.fromkeys(file for file in wanted if not os.path.isfile(file))

@@ -8,6 +8,7 @@ blob_writer       writes small blobs in batches
 block_exchange    saves and serves blocks in batches
 blob_waiters      lets tasks wait for a blob
 scene_import      stores a scene from files on this machine
+volumes           reads the files of scenes from shared volumes
 transfers         measures storing, fetching and unpacking
 upkeep            syncs and compacts the block store in the background
 free_space        stops new work before a disk is full

@@ -33,7 +33,7 @@ from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWrit
 from mesh.node.storage.block_exchange import BlockExchange
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.upkeep import Upkeep
-from mesh.node.volumes.reader import VolumeReader
+from mesh.node.storage.volumes.reader import VolumeReader
 from mesh.wire.codec import Unencodable, encode_record
 from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob
 

@@ -26,7 +26,7 @@ from mesh.model.transfer import STORING
 from mesh.model.words import size
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.upkeep import SYNC_SECONDS
-from mesh.node.volumes.proofs import Proofs
+from mesh.node.storage.volumes.proofs import Proofs
 
 READERS = 2
 """Threads for large files. Most of their time is spent outside the interpreter's lock, unlike that of small files."""

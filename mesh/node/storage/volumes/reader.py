@@ -31,8 +31,8 @@ from mesh.model.scene_parts import FileSelection
 from mesh.model.transfer import FETCHING
 from mesh.model.words import plural
 from mesh.node.storage.transfers import Transfers
-from mesh.node.volumes.listing import VolumeFile, decode_listing, proof_hasher
-from mesh.node.volumes.mounts import resolve_inside
+from mesh.node.storage.volumes.listing import VolumeFile, decode_listing, proof_hasher
+from mesh.node.storage.volumes.mounts import resolve_inside
 
 HANG_SECONDS = 5.0
 """A mount that takes this long to answer one call is left alone until that call returns."""

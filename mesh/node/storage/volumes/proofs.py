@@ -11,7 +11,7 @@ from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.config.volumes import Volume
 from mesh.model.ids import Digest, NodeId
-from mesh.node.volumes.listing import (
+from mesh.node.storage.volumes.listing import (
     VolumeFile,
     encode_listing,
     find_on_volumes,
