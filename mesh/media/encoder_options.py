@@ -35,6 +35,9 @@ def encoder_options(settings: MovieSettings, threads: int) -> dict[str, str]:
     match settings.codec:
         case VideoCodec.H264:
             params = "stitchable=1" if reorder_delay(settings) else "stitchable=1:bframes=0"
+            if settings.speed is EncoderSpeed.FAST:
+                # With the macroblock tree, superfast makes files about as small as veryfast in half the time.
+                preset, params = "superfast", f"{params}:mbtree=1:rc-lookahead=10"
             return interframe | {"preset": preset, "x264-params": params}
         case VideoCodec.H265:
             params = f"open-gop=0:info=0:log-level=none:frame-threads=1:pools={threads}:lossless={lossless}"
