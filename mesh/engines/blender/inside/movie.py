@@ -7,6 +7,7 @@ from typing import Any
 
 import bpy
 
+from .outputs import frame_path
 from .settle import open_file, settle
 
 _SETTINGS = (
@@ -36,7 +37,7 @@ def describe(file: str, wishes: dict[str, Any], first: int, last: int) -> dict[s
     return {name: getattr(render.ffmpeg, name, None) for name in _SETTINGS} | {
         "scene": scene.name,
         "file_format": image.file_format,
-        "path": render.frame_path(frame=first),
+        "path": frame_path(scene, first),
         "rate": render.fps / render.fps_base,
         "deep": image.color_depth not in ("", "8"),
         "alpha": image.color_mode == "RGBA",

@@ -10,7 +10,11 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
+
+import bpy
 
 from .datablocks import strips
 from .overrides import curves
@@ -39,10 +43,21 @@ def main_files(scene: Any) -> list[str]:
     return [ending.format("")]
 
 
+def frame_path(scene: Any, frame: int) -> str:
+    """Return the path of a frame or of the movie. Blender creates a movie's folder when asked, so that is removed again."""
+    folder = Path(os.path.normpath(os.path.dirname(bpy.path.abspath(scene.render.filepath))))
+    missing = [one for one in (folder, *folder.parents) if not os.path.lexists(one)]
+    path = str(scene.render.frame_path(frame=frame))
+    for one in missing:
+        with suppress(OSError):
+            one.rmdir()
+    return path
+
+
 def output_path(scene: Any) -> str:
     """The scene's own output path, as `Plan.output` describes it. Blender expands `//` and any templates in it."""
     scene.render.filepath = translated(scene.render.filepath)
-    one, two, widest = (str(scene.render.frame_path(frame=frame)) for frame in (1, 2, 1_000_000))
+    one, two, widest = (frame_path(scene, frame) for frame in (1, 2, 1_000_000))
     if one == two:  # a movie, whose frames are written as images into its folder
         return os.path.join(os.path.dirname(one), "")
     end = 1 + next(at for at, letter in enumerate(one) if letter != two[at])
