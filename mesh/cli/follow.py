@@ -95,6 +95,8 @@ class Following:
     """The user's --frames. The command ends once these are written."""
     present: Sequence[int] = ()
     """The frames that are skipped because they are already on the disk."""
+    awaited: Sequence[str] = ()
+    """The IDs of all jobs that the command waits for, such as those that encode the movie."""
 
     @property
     def resuming(self) -> Existing:
@@ -212,10 +214,9 @@ def _company(following: Following) -> str:
 
 
 def _others(following: Following) -> str:
-    """Name the unfinished jobs other than the followed one. Returns an empty string if there are none."""
-    jobs = [
-        job for job in following.client.status().jobs if job.state not in ENDED and job.job != following.job
-    ]
+    """Name the unfinished jobs that the command does not wait for. Returns an empty string if there are none."""
+    ours = {following.job, *following.awaited}
+    jobs = [job for job in following.client.status().jobs if job.state not in ENDED and job.job not in ours]
     more = f" and {len(jobs) - 1} more" if len(jobs) > 1 else ""
     return f"{jobs[0].name} ({jobs[0].short}){more}" if jobs else ""
 

@@ -8,10 +8,12 @@ import subprocess
 import sys
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import psutil
 import pytest
 
+from mesh.cli.follow import Following, _others
 from mesh.cli.solo import OwnNodeDied, any_node
 from mesh.config.paths import Paths
 from mesh.engines.protocol import WriteFrame, Written
@@ -101,6 +103,13 @@ def test_what_is_left_to_a_node_for_commands_is_told_with_what_has_it_go_on(
             "not finished yet: box (1234-5678); to continue rendering, start a node with `mesh join`"
             in watched.out
         )
+
+
+def test_a_job_that_the_command_waits_for_is_not_reported_as_left_over() -> None:
+    movie, box = (replace(job_status(name, state=JobState.RUNNING), job=name) for name in ("movie", "box"))
+    client = SimpleNamespace(status=lambda: SimpleNamespace(jobs=(movie, box)))
+    following = Following(client, "shot", (), None, None, None, awaited=("movie",))
+    assert _others(following) == f"box ({box.short})"
 
 
 def test_a_node_for_commands_stays_while_frames_are_collected(

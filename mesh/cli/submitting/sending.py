@@ -71,8 +71,13 @@ def submit_jobs(jobs: Sequence[PlannedJob]) -> ExitCode:
                 for one in waiting
             ]
             followed = [one.receipt.job.hex() for one in waiting]
+            movies = [
+                job.hex() for one in waiting if one.movie for job in (one.movie.segments, one.movie.movie)
+            ]
             while waiting and code is not ExitCode.INTERRUPTED:
-                code = max(code, _follow(client, waiting.pop(0), temporary=temporary, farm=farm))
+                code = max(
+                    code, _follow(client, waiting.pop(0), followed + movies, temporary=temporary, farm=farm)
+                )
         finally:
             for one in waiting:
                 _report_left(one.planned, one.receipt)
@@ -166,7 +171,9 @@ def _report_left(planned: PlannedJob, receipt: SubmitReceipt) -> None:
     )
 
 
-def _follow(client: Client, job: _Submitted, *, temporary: bool, farm: bool) -> ExitCode:
+def _follow(
+    client: Client, job: _Submitted, awaited: Sequence[str], *, temporary: bool, farm: bool
+) -> ExitCode:
     from mesh.cli.follow import Following, follow
     from mesh.cli.reports import choose_report
 
@@ -186,6 +193,7 @@ def _follow(client: Client, job: _Submitted, *, temporary: bool, farm: bool) -> 
             existing=flags.existing,
             in_farm=farm,
             encodes=not planned.order.files,
+            awaited=awaited,
         )
     )
     if job.movie is None or code is ExitCode.INTERRUPTED:
