@@ -150,7 +150,7 @@ class Plan(Generic[Options]):
     """Uploaded with the files, if the engine notices files that were not uploaded and raises FilesNotUploaded."""
     movie: MovieExport | None = field(default=None, compare=False)
     """The scene's own movie output, if it has one."""
-    generated: Mapping[str, bytes] = field(default_factory=dict)
+    generated: Mapping[str, bytes] = field(default_factory=dict, hash=False)
     """Small files that the engine has made, by name. They are uploaded beside the scene, where `playback` can read them."""
     baking: Baking | None = field(default=None, compare=False, kw_only=True)
     """How to bake the scene's simulations, if the wish is `to_bake`."""

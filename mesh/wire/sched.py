@@ -44,6 +44,6 @@ SCHED_MESSAGES: dict[int, type[Message]] = {
     61: WorkHint,
     62: JobForgotten,
     63: FinishFrame,
-    195: CopyParts,
+    64: CopyParts,
 }
-"""Type numbers, never reused: 40 to 79 and 195 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""
+"""Type numbers, never reused: 40 to 79 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""

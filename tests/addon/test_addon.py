@@ -65,7 +65,10 @@ def test_the_command_writes_an_add_on_that_knows_where_the_mesh_is(tmp_path: Pat
     assert done.returncode == 0, done.stderr
     with zipfile.ZipFile(tmp_path / "addon.zip") as archive:
         names = {Path(name).name for name in archive.namelist()}
-        assert names == {path.name for path in ADDON.iterdir() if path.is_file()} | {"installed.json"}
+        assert names == {path.name for path in ADDON.iterdir() if path.is_file()} | {
+            "installed.json",
+            "attach.py",
+        }
         installed = json.loads(archive.read("render_mesh/installed.json"))
     assert Path(installed["program"]).exists()
     assert installed["control"] == str(Paths.locate({"MESH_HOME": str(home)}).control)

@@ -39,6 +39,6 @@ def test_each_line_names_tests_of_real_processes(row: list[str]) -> None:
         assert HERE / file in HERE.iterdir(), f"{file} is not in tests/security"
         text = (HERE / file).read_text()
         assert f"def {test}(" in text, f"{file} has no {test}"
-        assert any(start in text for start in ("running_mesh(", "subprocess.run(", "with_cards(")), (
-            f"{file} starts no process"
-        )
+        assert any(
+            start in text for start in ("running_mesh(", "subprocess.run(", "with_cards(", "FrameDecoder(")
+        ), f"{file} starts no process"

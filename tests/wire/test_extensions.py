@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from typing import Annotated
 
 import pytest
@@ -80,10 +80,9 @@ def test_unknown_fields_survive_a_change_of_known_ones():
 @pytest.mark.parametrize("cls", SIGNED, ids=lambda cls: cls.__name__)
 @given(data=st.data())
 def test_every_signed_record_keeps_the_fields_of_a_later_release(cls, data):
-    fields = loads(encode_record(data.draw(instances(cls))))
-    if cls is Manifest:
-        fields = (*fields, *(0, None)[len(fields) - 12 :])  # the added fields that have their defaults
-    later = dumps([*fields, "new", (1, b"\0", None, 0.1)])
+    written = loads(encode_record(data.draw(instances(cls))))
+    defaults = [field.default for field in fields(cls) if field.name != "unknown"][len(written) :]
+    later = dumps([*written, *defaults, "new", (1, b"\0", None, 0.1)])
     record = decode_record(cls, later)
     assert encode_record(record) == later
     assert features_of(record) & BASIC

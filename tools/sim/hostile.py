@@ -116,6 +116,7 @@ class HostileNode(WholeNode):
         self._keys = SimKeys(me.public_key)
         self._heard: deque[Message] = deque(maxlen=200)
         self._types = cycle(rng.sample(list(MESSAGES.values()), len(MESSAGES)))
+        self._registers = cycle(rng.sample(list(EditName), len(EditName)))
 
     def handle(self, event: object, now: float) -> list[Effect]:
         if isinstance(event, Mischief) or (
@@ -178,6 +179,8 @@ class HostileNode(WholeNode):
                 edits = tuple(self._rights.sign_edit(mine, edit) for edit in thing.edits)
                 return replace(thing, job=mine, submitter=me, signature=signature, edits=edits)
             case Edit():
+                if self._rng.random() < 0.7:  # in turn, because overheard edits are of only a few registers
+                    thing = replace(thing, name=next(self._registers))
                 return self._rights.sign_edit(job, replace(self._fitting(thing), author=me))
             case LogRun():
                 return self._log(thing, job)

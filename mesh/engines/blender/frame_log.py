@@ -12,7 +12,7 @@ _STATUS = ("Fra:", "Time:")
 _MAX_OPENING_LINES, _MAX_FRAME_LINES, _MAX_LINE = 50, 200, 1000
 
 
-class FrameLog:
+class LogSplitter:
     """A frame's log starts with what Blender printed while opening the file, where most warnings appear."""
 
     def __init__(self) -> None:

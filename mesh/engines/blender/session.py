@@ -15,7 +15,7 @@ from mesh.blocks.split import FRAMES_FILE
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
 from mesh.engines.blender.file_monitor import FileMonitor, PlaceholderRead
-from mesh.engines.blender.frame_log import FrameLog
+from mesh.engines.blender.frame_log import LogSplitter
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.scene_view import SceneView
@@ -66,7 +66,7 @@ class BlenderSession(Session):
         self._scene = scene
         self._place = BuildLocation.read(scene.build.place)
         self._blender: Program | None = None
-        self._log = FrameLog()
+        self._log = LogSplitter()
         self._loaded = scene.folder
         """Of the file that it has open, which may be that of an earlier job."""
         self._headway = ProgressEstimator(1)
