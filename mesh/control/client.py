@@ -64,6 +64,7 @@ from mesh.control.scripting import ScriptingClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
 from mesh.control.web.client import WebClient
+from mesh.errors import BadOption
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest
 from mesh.model.site_status import SitesCheck, SitesStatus
@@ -155,8 +156,12 @@ class Client(
     def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
         return self._post(SubmitReceipt, "/v1/pending-jobs", request)
 
-    def act(self, job: str, action: JobAction) -> JobStatus:
-        return self._post(JobStatus, f"{job_path(job)}/{action.value}")
+    def act(self, job: str, action: JobAction | str) -> JobStatus:
+        if action not in tuple(JobAction):
+            raise BadOption(
+                field="action", reason=f"it is {action!r}", hint=f"Use one of: {', '.join(JobAction)}."
+            )
+        return self._post(JobStatus, f"{job_path(job)}/{action}")
 
     def change(self, job: str, change: JobChange) -> JobStatus:
         return self._post(JobStatus, f"{job_path(job)}/change", change)

@@ -1,12 +1,14 @@
-"""Reads an engine's options from plain JSON values, such as `{"samples": 16, "device": "gpu"}`."""
+"""Reads a job's terms and its engine's options from plain JSON values, such as `{"samples": 16, "device": "gpu"}`."""
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Mapping
 from dataclasses import Field, fields, replace
 from typing import Any, get_type_hints
 
 from mesh.control.convert import Json, from_json, to_json
+from mesh.control.terms import JobTerms
 from mesh.engines.contract import Engine
 from mesh.engines.options import how_of, is_for_people, pack
 from mesh.engines.registry import engine
@@ -66,8 +68,28 @@ def with_packed_options(body: Json) -> Json:
     return {"traits": to_json(renderer.traits(options)), **body, "options": pack(options).hex()}
 
 
+def terms_from(given: Mapping[str, Json]) -> JobTerms:
+    """Raises BadOption for an unknown name or an invalid value."""
+    known = [one.name for one in fields(JobTerms)]
+    hint = f"The terms are: {', '.join(known)}."
+    for name in given:
+        if name not in known:
+            raise BadOption(field=f"terms.{name}", reason="there is no such term", hint=hint)
+    try:
+        return from_json(JobTerms, to_json(dict(given)), "terms")
+    except ValueError as error:
+        raise BadOption(field="terms", reason=error, hint=hint) from error
+
+
 def check_resolution(resolution: tuple[int, int] | None) -> None:
     """Raises BadOption."""
-    if resolution is not None and not all(1 <= side <= MAX_SIDE for side in resolution):
+    if resolution is None:
+        return
+    try:
+        width, height = map(operator.index, resolution)
+    except (TypeError, ValueError) as error:
+        hint = "Give the width and the height, such as (1920, 1080)."
+        raise BadOption(field="resolution", reason=f"it is {resolution!r}", hint=hint) from error
+    if not all(1 <= side <= MAX_SIDE for side in (width, height)):
         hint = f"Each side must be from 1 to {MAX_SIDE}."
         raise BadOption(field="resolution", reason="it is {}x{}".format(*resolution), hint=hint)

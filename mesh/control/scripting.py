@@ -42,21 +42,24 @@ class ScriptingClient(BaseClient):
         name: str = "",
         engine: str = "",
         options: Mapping[str, object] | None = None,
-        terms: JobTerms | None = None,
+        terms: JobTerms | Mapping[str, object] | None = None,
         allow_missing: bool = False,
         allow_outside: bool = False,
     ) -> str:
         """Check and upload a scene as `mesh submit --detach` does, and return the job's ID. Notes are logged as warnings.
 
-        `options` are the engine's, such as `{"samples": 16}`. Raises the errors of that command.
+        `options` are the engine's, such as `{"samples": 16}`, and `terms` may be plain too, such as `{"priority": 2}`.
+        Raises the errors of that command.
         """
         from mesh.config.load import load_config
         from mesh.control import submission
-        from mesh.control.plain_options import check_resolution, options_from
+        from mesh.control.plain_options import check_resolution, options_from, terms_from
         from mesh.engines import registry
         from mesh.engines.contract import Wish
 
         check_resolution(resolution)
+        if not isinstance(terms, JobTerms):
+            terms = terms_from(terms or {})
         config = load_config(self._paths.config_file)
         renderer = registry.engine(engine) if engine else submission.engine_of(Path(scene))
         wish = Wish(
@@ -69,7 +72,7 @@ class ScriptingClient(BaseClient):
             config.engines.get(renderer.name, {}),
             volumes=config.paths,
         )
-        job = submission.JobWish(renderer, wish, name, terms or JobTerms(), allow_outside, config.libraries)
+        job = submission.JobWish(renderer, wish, name, terms, allow_outside, config.libraries)
         prepared = submission.prepare(job)
         for note in prepared.warnings:
             logger.warning("%s: %s", prepared.name, note)

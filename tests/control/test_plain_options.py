@@ -2,7 +2,8 @@
 
 import pytest
 
-from mesh.control.plain_options import options_from, with_packed_options
+from mesh.control.plain_options import check_resolution, options_from, terms_from, with_packed_options
+from mesh.control.terms import JobTerms
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.options import pack
 from mesh.engines.registry import engine
@@ -30,6 +31,19 @@ def test_every_mistake_is_reported_with_its_option():
         )
     named = [str(error).partition(":")[0] for error in raised.value.each]
     assert named == [f"options.{name}" for name in ("sample", "samples", "device", "camera", "home")]
+
+
+def test_terms_may_be_plain_values():
+    assert terms_from({"priority": 2, "tags": ["gpu"]}) == JobTerms(priority=2, tags=("gpu",))
+    for terms, message in (({"prority": 2}, "no such term"), ({"priority": "high"}, "terms.priority")):
+        with pytest.raises(MeshError, match=message):
+            terms_from(terms)
+
+
+@pytest.mark.parametrize("resolution", ["1920x1080", 1080, (1920,), (960.5, 540)])
+def test_a_resolution_that_is_not_two_whole_numbers_is_explained(resolution):
+    with pytest.raises(MeshError, match="Give the width and the height"):
+        check_resolution(resolution)
 
 
 def test_a_request_may_have_plain_or_packed_options():

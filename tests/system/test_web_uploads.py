@@ -12,9 +12,8 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from mesh.control.bodies import JobAction
 from mesh.control.scripting import JobIncomplete
-from mesh.control.terms import JobTerms
+from mesh.errors import BadOption
 from tests.integration.test_commands import mesh_command
 from tests.support.fake_service import free_port
 from tests.support.gltf_builder import little_room
@@ -91,10 +90,12 @@ def test_the_python_example_renders_a_scene(ada, scenes):
 def test_waiting_times_out_and_collecting_a_cancelled_job_raises(ada, tmp_path):
     (tmp_path / "room.glb").write_bytes(little_room().glb())
     with ada.connect() as client:
-        job = client.submit_scene(tmp_path / "room.glb", terms=JobTerms(paused=True))
+        job = client.submit_scene(tmp_path / "room.glb", terms={"paused": True})
         with pytest.raises(TimeoutError, match="room is still paused"):
             client.wait(job, timeout=0)
-        client.act(job, JobAction.CANCEL)
+        with pytest.raises(BadOption, match="cancel, pause, resume, retry"):
+            client.act(job, "stop")
+        client.act(job, "cancel")
         assert client.wait(job).state == "cancelled"
         with pytest.raises(JobIncomplete, match="cancelled, with 0 of its 1 frames"):
             client.collect(job, tmp_path / "out")
