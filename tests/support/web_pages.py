@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import cache
 from urllib.parse import urlsplit
 
@@ -14,6 +15,7 @@ from playwright.sync_api import (
     Locator,
     Page,
     Request,
+    Route,
     WebSocketRoute,
     expect,
 )
@@ -116,6 +118,20 @@ class FeedTap:
                 socket.send(self._edit(message))
 
         socket.connect_to_server().on_message(forward)
+
+
+@contextmanager
+def delayed(page: Page, path: str) -> Iterator[None]:
+    """Hold back the next request whose URL matches the regular expression `path` until the block ends."""
+    held: list[Route] = []
+
+    def hold(route: Route) -> None:
+        held.append(route)
+
+    page.route(re.compile(path), hold, times=1)
+    with page.expect_request(re.compile(path)):
+        yield
+    held[0].continue_()
 
 
 def log_in(page: Page, link: str, path: str = "/") -> Page:

@@ -10,7 +10,7 @@ from mesh.control.web.bodies import WebLinkRequest
 from mesh.identity.invites import parse_code
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import wait_for
-from tests.support.web_pages import PHONE, check_accessibility, go, log_in, notices
+from tests.support.web_pages import PHONE, check_accessibility, delayed, go, log_in, notices
 from tests.support.web_requests import zipped
 
 _DROP = """([name, bytes]) => {
@@ -74,6 +74,21 @@ def test_a_zip_offers_its_scenes_and_is_deleted_when_the_view_is_left(farm, page
     uploads = farm.nodes["desk"].home / "spool/projects"
     assert len(list(uploads.iterdir())) == 1
     go(page, "/access")
+    wait_for(farm.client, lambda _: not any(uploads.iterdir()))
+
+
+def test_a_submission_that_fails_after_the_view_was_left_is_reported(farm, pages):
+    pages.allow("status of 400")
+    page = pages.open(farm.link(), "/submit")
+    drop(page, "late.glb", little_room().glb())
+    page.get_by_label("Frames", exact=True).fill("one")
+    with delayed(page, r"/projects/\w+/jobs$"):
+        page.get_by_role("button", name="Submit job").click()
+        go(page, "/jobs")
+        expect(page.locator("main h1")).to_have_text("Jobs")
+
+    expect(notices(page)).to_contain_text("late.glb was not submitted. The frame set 'one' is not valid")
+    uploads = farm.nodes["desk"].home / "spool/projects"
     wait_for(farm.client, lambda _: not any(uploads.iterdir()))
 
 

@@ -14,7 +14,7 @@ from playwright.sync_api import expect
 from mesh.control.bodies import JobAction
 from mesh.model.status import JobState
 from tests.support.gltf_builder import little_room
-from tests.support.web_pages import PHONE, check_accessibility, go, notices
+from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, go, notices
 
 BLACK, MAGENTA = 3, 6
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -198,15 +198,32 @@ def test_a_waiting_job_says_why(farm, pages):
     farm.client.act(job, JobAction.CANCEL)
 
 
-def test_the_review_movie_plays(farm, pages, shot, tmp_path):
-    page = pages.open(farm.link(), f"/jobs/{shot}")
-    farm.mesh("encode", shot, "--fps", "24", "-o", tmp_path / "shot.mp4")
+def test_the_review_movie_is_requested_and_plays(farm, pages, shot):
+    pages.allow("status of 400.*movie")
+    page = pages.open(farm.link("artist"), f"/jobs/{shot}")
+    dialog = choose(page, "Make a review movie…")
+    dialog.get_by_role("button", name="Make the movie").click()
+    expect(dialog.get_by_role("alert")).to_contain_text("Specify it in the field “Frame rate”")
+    dialog.get_by_label("Frame rate").fill("24")
+    dialog.get_by_role("button", name="Make the movie").click()
     page.get_by_role("link", name="Movie").click()
     movie = page.locator("video")
     expect(movie).to_have_js_property("videoWidth", 64)
     movie.evaluate("movie => { movie.loop = false; movie.muted = true; return movie.play() }")
     expect(movie).to_have_js_property("ended", True)
     assert movie.evaluate("movie => movie.duration") == pytest.approx(8 / 24, abs=0.01)
+
+
+def test_finished_frames_are_not_called_waiting_while_they_load(farm, pages, shot):
+    page = pages.open(farm.link(), width=PHONE)
+    with delayed(page, r"/sheet\?"):
+        go(page, f"/jobs/{shot}")
+        expect(tile(page, 1)).to_contain_text("Loading…")
+    expect(tile(page, BLACK)).to_contain_text("Black")
+
+    # On a phone, the filters stay on one line and the button that renders frames again moves below them.
+    every, wrong = (page.get_by_role("button", name=name).bounding_box() for name in ("All 8", "Look wrong"))
+    assert every["y"] == wrong["y"]
 
 
 @pytest.mark.parametrize(("width", "theme"), [(PHONE, "light"), (1280, "dark")])

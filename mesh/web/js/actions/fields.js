@@ -54,6 +54,15 @@ export function checkField(name, label, value = "yes") {
 }
 
 /**
+ * Rewrites a message of the node that proposes flags, so that it proposes the form's fields instead.
+ * @param {string} message
+ * @param {Record<string, string>} labels The label of the field for each flag.
+ */
+export function nameFields(message, labels) {
+  return message.replace(/with --([a-z-]+)/g, (all, flag) => (labels[flag] ? `in the field “${labels[flag]}”` : all));
+}
+
+/**
  * @param {FormData} form
  * @param {string} name
  */

@@ -11,6 +11,7 @@ import { href, place } from "../lib/router.js";
 import { may, session } from "../session.js";
 import { actionBar, applyToEach, nameList, subject } from "./bar.js";
 import { checkField, choiceField, settingFields, textField, textOf, words } from "./fields.js";
+import { canMakeMovie, makeMovie } from "./movie.js";
 
 /** @typedef {Api.JobStatus} Job */
 
@@ -61,6 +62,7 @@ const ACTIONS = [
   { label: "Exclude or include machines…", applies: canChange, run: chooseMachines },
   { label: "Render frames again…", applies: (job) => manages(job) && job.state !== "cancelled", run: chooseRerender },
   { label: "Resubmit…", applies: reaches, run: resubmit },
+  { label: "Make a review movie…", applies: canMakeMovie, run: makeMovie },
   {
     label: "Restore deleted files",
     applies: (job) =>

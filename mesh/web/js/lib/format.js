@@ -17,6 +17,11 @@ export function count(amount, noun) {
   return `${number(amount)} ${noun}${amount === 1 ? "" : "s"}`;
 }
 
+/** @param {string} path */
+export function siteName(path) {
+  return path || "Unnamed site";
+}
+
 /** @param {number} fraction */
 export function percent(fraction) {
   return `${Math.floor(fraction * 100)}%`;

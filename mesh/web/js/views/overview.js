@@ -12,7 +12,7 @@ import {
   timeText,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
-import { count, moment, number } from "../lib/format.js";
+import { count, moment, number, siteName } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { Throttle } from "../lib/throttle.js";
 import { callout, card, empty } from "../lib/widgets.js";
@@ -160,7 +160,7 @@ function drawSite(site, nodes) {
     h(
       "div.row",
       {},
-      h("h3.grow.clip", {}, h("a", { href: href("/machines", { site }) }, site || "This network")),
+      h("h3.grow.clip", {}, h("a", { href: href("/machines", { site }) }, siteName(site))),
       h("span.muted", {}, tally.join(", ")),
     ),
     farm.nodes.length > MAX_NAMED_MACHINES

@@ -4,7 +4,7 @@ import { showFindings } from "../actions/checks.js";
 import { farm } from "../farm.js";
 import { get, post } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { bytes, capitalised, count, duration, number } from "../lib/format.js";
+import { bytes, capitalised, count, duration, number, siteName } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { Resource } from "../lib/resource.js";
 import { href } from "../lib/router.js";
@@ -52,11 +52,6 @@ function checkSites() {
 /** @param {number} bytesPerSecond */
 function rate(bytesPerSecond) {
   return `${bytes(bytesPerSecond)}/s`;
-}
-
-/** @param {string} path */
-function siteName(path) {
-  return path || "Unnamed site";
 }
 
 /** @param {Api.SitesStatus} status */

@@ -1,11 +1,12 @@
 /** Uploads a scene or a zipped project, and submits it. */
 
-import { checkField, choiceField, textField, textOf, words } from "../actions/fields.js";
+import { checkField, choiceField, nameFields, textField, textOf, words } from "../actions/fields.js";
 import { ApiError, post } from "../lib/api.js";
 import { h, redraw } from "../lib/dom.js";
 import { bytes, count, percent } from "../lib/format.js";
 import { FormRequest, formPage } from "../lib/forms.js";
 import { icon } from "../lib/icons.js";
+import { notify } from "../lib/notices.js";
 import { href } from "../lib/router.js";
 import { callout, card, progress } from "../lib/widgets.js";
 import { may, session } from "../session.js";
@@ -95,14 +96,28 @@ class SubmitView {
    */
   async #submit(project, form) {
     const keep = project.scenes.length > 1;
+    const name = this.#upload?.file.name;
+    // Checking a scene takes a while, during which the user may open another view or drop another file.
+    const isShown = () => this.#upload?.project === project;
+    /** @type {Api.ProjectJob} */
+    let job;
     try {
-      this.#jobs.unshift(await post(`projects/${project.id}/jobs`, { ...jobRequest(form), keep }));
+      job = await post(`projects/${project.id}/jobs`, { ...jobRequest(form), keep });
     } catch (error) {
-      if (error instanceof ApiError) error.message = inWordsOfTheForm(error.message);
-      throw error;
+      if (!(error instanceof ApiError)) throw error;
+      error.message = inWordsOfTheForm(error.message);
+      if (isShown()) throw error;
+      notify("bad", `${name} was not submitted. ${error.message}`);
+      return discardProject(project);
     }
-    if (!keep && this.#upload?.project === project) this.#upload = undefined;
-    scrollTo(0, 0);
+    this.#jobs.unshift(job);
+    if (isShown()) {
+      if (!keep) this.#upload = undefined;
+      return scrollTo(0, 0);
+    }
+    notify("good", submittedText(job.status));
+    for (const note of job.notes) notify("bad", `${job.status.name}: ${note}`);
+    if (keep) discardProject(project);
   }
 
   draw() {
@@ -233,9 +248,14 @@ function jobRequest(form) {
 function inWordsOfTheForm(message) {
   const forbidden = 'The owner of this node has not allowed "scripts" under [web] in mesh.toml, so use the add-on.';
   const scripts = session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden;
-  return message
+  return nameFields(message, { name: "Job name", frames: "Frames", camera: "Camera", scene: "Scene" })
     .replace("Allow it for this job with --allow-scripts.", scripts)
     .replaceAll("use --allow-missing", `tick “${MISSING}”`);
+}
+
+/** @param {Api.JobStatus} status */
+function submittedText(status) {
+  return `Submitted ${status.name} with ${count(status.frames_total, "frame")}.`;
 }
 
 /** @param {Api.ProjectJob} job */
@@ -248,7 +268,7 @@ function drawSubmitted({ status, notes }) {
       h(
         "div.row",
         {},
-        h("span.grow", {}, `Submitted ${status.name} with ${count(status.frames_total, "frame")}.`),
+        h("span.grow", {}, submittedText(status)),
         h("a.button", { href: href(`/jobs/${status.job}`) }, "Open the job"),
       ),
     ),

@@ -70,7 +70,8 @@ export class FrameView {
     const src = tile?.state === "done" ? this.#picture.show(job, frame, tile.version, look) : "";
     const buckets = known && known.detail.buckets.length > 1 ? known.detail.buckets : [];
     const mapped = !this.#flipbook.page && (this.#showBuckets || !src) ? buckets : [];
-    const absent = tile ? "This frame failed." : running ? "Rendering…" : "This frame has not been rendered yet.";
+    const unstarted = this.#sheet.loaded ? "This frame has not been rendered yet." : "Loading…";
+    const absent = tile ? "This frame failed." : running ? "Rendering…" : unstarted;
     return h(
       "div.frame",
       { key: "frame" },

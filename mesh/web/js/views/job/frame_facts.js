@@ -28,7 +28,7 @@ export function drawFrameFacts(job, frame, sheet, buckets) {
   return h(
     "section.card.stack",
     {},
-    h("div.row", {}, h("h2.grow", {}, `Frame ${frame}`), drawState(tile, running)),
+    h("div.row", {}, h("h2.grow", {}, `Frame ${frame}`), (tile || sheet.loaded) && drawState(tile, running)),
     done?.flags.map((flag) => callout("warn", FLAGS[flag].text)),
     facts({
       Machine: buckets.length === 0 && (done ?? running)?.nodes.join(", "),

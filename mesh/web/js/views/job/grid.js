@@ -70,7 +70,7 @@ export class Grid {
       ),
       frames.length > 0
         ? this.#drawTiles(job, frames)
-        : empty(`No frames ${show === "failed" ? "failed" : "look wrong"}.`),
+        : empty(this.#sheet.loaded ? `No frames ${show === "failed" ? "failed" : "look wrong"}.` : "Loading…"),
     ];
   }
 
@@ -149,7 +149,7 @@ export class Grid {
       h(
         "a.tile",
         { href: href(`/jobs/${job.job}/frames/${frame}`), class: checked && "selected" },
-        h("div.poster", {}, drawPicture(job, frame, tile, running)),
+        h("div.poster", {}, tile || this.#sheet.loaded ? drawPicture(job, frame, tile, running) : drawLoading()),
         h(
           "div.caption",
           {},
@@ -181,6 +181,10 @@ export class Grid {
 /** @param {string} text */
 function muted(text) {
   return h("span.muted", {}, text);
+}
+
+function drawLoading() {
+  return h("div.pending", {}, "Loading…");
 }
 
 /** @param {Frames} frames */

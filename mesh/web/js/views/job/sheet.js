@@ -33,6 +33,8 @@ export class Sheet {
   rate = 24;
   /** Whether the job has a movie that browsers can play. */
   movie = false;
+  /** Until this is true, a frame without a tile may still be done. */
+  loaded = false;
   /** Changes when `tiles` does. */
   revision = 0;
   #framesText = "";
@@ -95,6 +97,7 @@ export class Sheet {
     }
     if (page.reset || page.tiles.length > 0) this.revision++;
     if (page.more) this.#pages++;
+    this.loaded = !page.more;
     this.#cursor = page.cursor;
     this.rendering = new Map(page.rendering.map((one) => [one.frame, one]));
     this.phases = page.phases;
