@@ -12,6 +12,7 @@ import click
 from mesh.cli.common import connect, json_option, print_json
 from mesh.cli.completers import complete_jobs
 from mesh.cli.misuse import MeshCommand, slips
+from mesh.cli.volume_paths import VolumePath
 from mesh.config.paths import Paths
 from mesh.control.archives.reading import open_archive
 from mesh.control.archives.writing import check_target, write_archive
@@ -27,7 +28,7 @@ _REPORT_SECONDS = 5.0
 
 @click.command(cls=MeshCommand, checks=True)
 @click.argument("job", shell_complete=complete_jobs)
-@click.argument("file", type=click.Path(path_type=Path))
+@click.argument("file", type=VolumePath(path_type=Path))
 @click.option("--overwrite", is_flag=True, help="Replace FILE if it already exists.")
 @json_option
 def archive(job: str, file: Path, overwrite: bool, as_json: bool) -> None:

@@ -18,6 +18,7 @@ from mesh.cli.solo import any_node, is_farm_member
 from mesh.cli.submitting.farm import find_farm
 from mesh.cli.submitting.storing import storing_progress
 from mesh.cli.terms import read_terms, terms_options
+from mesh.cli.volume_paths import VolumePath
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.bakes.results import as_submitted, fetch_caches, write_baked_scene
@@ -50,18 +51,18 @@ class _Target:
 
 
 @click.command(cls=MeshCommand)
-@click.argument("file", metavar="SCENE", type=click.Path(path_type=Path))
+@click.argument("file", metavar="SCENE", type=VolumePath(path_type=Path))
 @click.option(
     "-o",
     "--output",
-    type=click.Path(path_type=Path),
+    type=VolumePath(path_type=Path),
     metavar="FILE",
     help="The .blend to write. Default: SCENE with .baked before its extension.",
 )
 @click.option("--overwrite", is_flag=True, help="Replace that file if it exists. SCENE is never replaced.")
 @click.option(
     "--caches-only",
-    type=click.Path(path_type=Path),
+    type=VolumePath(path_type=Path),
     metavar="FOLDER",
     help="Write only the cache files, to this empty folder. The Blender add-on does this and attaches them itself.",
 )
@@ -80,7 +81,7 @@ class _Target:
     "extra",
     metavar="PATH",
     multiple=True,
-    type=click.Path(readable=False),
+    type=VolumePath(readable=False),
     help="Also upload this file, folder or pattern. Can be repeated.",
 )
 @click.option(
@@ -141,7 +142,14 @@ def _request(file: Path, given: dict[str, Any]) -> JobWish:
         raise CannotBake(engine=engine.name)
     options = engine.options(**{name: given[name] for name in ("scene", "blender", "allow_scripts")})
     settings = config.engines.get(engine.name, {})
-    wish = Wish(file, options, folder=Path.cwd(), allow_missing=given["allow_missing"], settings=settings)
+    wish = Wish(
+        file,
+        options,
+        folder=Path.cwd(),
+        allow_missing=given["allow_missing"],
+        settings=settings,
+        volumes=config.paths,
+    )
     terms = read_terms(given | _FIXED_TERMS)
     return JobWish(
         engine, wish, given["name"], terms, given["allow_outside"], config.libraries, given["extra"]

@@ -17,6 +17,7 @@ from mesh.cli.misuse import MeshCommand
 from mesh.cli.movies import movie_options, read_movie, report_submitted, wait_for_movie
 from mesh.cli.solo import any_node
 from mesh.cli.submitting.storing import storing_progress
+from mesh.cli.volume_paths import VolumePath, translate_paths
 from mesh.config.paths import Paths
 from mesh.control.movies.sources import FrameSource, folder_frames, job_frames
 from mesh.control.movies.submitting import submit_movie
@@ -33,12 +34,14 @@ _NO_VIEW = (
 
 
 @click.command(cls=MeshCommand)
-@click.argument("source", metavar="JOB|FOLDER|PACKAGE", shell_complete=complete_jobs)
+@click.argument(
+    "source", metavar="JOB|FOLDER|PACKAGE", callback=translate_paths, shell_complete=complete_jobs
+)
 @click.option(
     "-o",
     "--output",
     required=True,
-    type=click.Path(path_type=Path),
+    type=VolumePath(path_type=Path),
     metavar="FILE",
     help="The movie to write.",
 )
@@ -49,7 +52,7 @@ _NO_VIEW = (
     "--original",
     "originals",
     multiple=True,
-    type=click.Path(path_type=Path),
+    type=VolumePath(path_type=Path),
     metavar="DIR",
     help="The original of a supplemental package. Repeat it for a chain of supplements.",
 )

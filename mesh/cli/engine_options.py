@@ -13,6 +13,7 @@ import click
 
 from mesh.cli.completers import complete_files
 from mesh.cli.numbers import Finite, Whole
+from mesh.cli.volume_paths import translate_paths
 from mesh.engines.contract import Engine
 from mesh.engines.options import How, how_of, is_for_people
 from mesh.engines.registry import NoEngine, engine, engines
@@ -128,7 +129,7 @@ def _option(field: Field[Any], hint: Any, how: How, chooses_scene: bool) -> Engi
     if how.metavar:
         settings["metavar"] = how.metavar
     if "FILE" in how.metavar.split("|"):
-        settings["shell_complete"] = complete_files
+        settings |= {"shell_complete": complete_files, "callback": translate_paths}
     kind, limits = _kind(hint)
     if how.read is not None:
         settings["type"] = _Read(how.read)

@@ -12,6 +12,7 @@ import click
 from mesh.cli.completers import complete_files, one_of
 from mesh.cli.numbers import Finite
 from mesh.cli.printed import look_words
+from mesh.cli.volume_paths import translate_paths
 from mesh.engines.writer_client import WriterClient
 from mesh.model.look import MOST_STOPS, DenoiserMissing, Depth, Look, Metering, OcioView, View
 from mesh.model.words import listed
@@ -55,6 +56,7 @@ def look_options(command: Command) -> Command:
         click.option(
             "--ocio",
             metavar="CONFIG",
+            callback=translate_paths,
             shell_complete=complete_files,
             help="Take --view from this OpenColorIO configuration: a file, or a built-in one such as ocio://default.",
         ),

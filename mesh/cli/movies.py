@@ -10,6 +10,7 @@ from typing import Any, TypeVar
 import click
 
 from mesh.cli.printed import steering_command
+from mesh.cli.volume_paths import VolumePath
 from mesh.control.client import Client
 from mesh.control.movies.bodies import MovieJobs
 from mesh.control.movies.wish import MovieWish
@@ -30,7 +31,7 @@ def movie_options(command: Command) -> Command:
         click.option(
             "--sound",
             "movie_sound",
-            type=click.Path(path_type=Path),
+            type=VolumePath(path_type=Path),
             metavar="FILE",
             help="The movie's sound. It must be as long as the frames.",
         ),

@@ -20,6 +20,7 @@ from mesh.cli.misuse import MeshCommand
 from mesh.cli.package_options import SECTIONS, read_request
 from mesh.cli.solo import any_node
 from mesh.cli.submitting.storing import ERASE, LOG_SECONDS
+from mesh.cli.volume_paths import translate_paths
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.packages.checking import CheckedPackage, check_package
@@ -45,7 +46,7 @@ class _PackageCommand(MeshCommand):
 
 
 @click.command(cls=_PackageCommand, params=[option for options in SECTIONS.values() for option in options])
-@click.argument("source", metavar="JOB|FOLDER|MOVIE", shell_complete=complete_jobs)
+@click.argument("source", metavar="JOB|FOLDER|MOVIE", callback=translate_paths, shell_complete=complete_jobs)
 @look_options
 def package(source: str, **given: Any) -> None:
     """Make a DCP or an IMF package from a job, a folder of images or a movie.

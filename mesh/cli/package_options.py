@@ -11,13 +11,14 @@ from typing import Any
 import click
 
 from mesh.cli.look import read_look
+from mesh.cli.volume_paths import VolumePath
 from mesh.control.packages.request import PackageRequest
 from mesh.media.settings import parse_rate
 from mesh.packages import standards
 from mesh.packages.frame_format import ColorModel, FrameFit, SourceGamma
 from mesh.packages.settings import DCP_CONTAINERS, DcpSettings, ImfSettings, PackageMetadata
 
-_PATH = click.Path(path_type=Path)
+_PATH = VolumePath(path_type=Path)
 _CHANNELS = {"stereo": 2, "5.1": 6}
 _KINDS = dict.fromkeys((*standards.DCP_CONTENT_KINDS, *standards.IMF_CONTENT_KINDS))
 _DCP_ONLY = ("container", "source_gamma")

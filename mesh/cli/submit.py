@@ -19,11 +19,11 @@ from mesh.cli.submitting.repository import repository_options
 from mesh.cli.submitting.scene_movie import notes_to_show
 from mesh.cli.submitting.sending import submit_jobs
 from mesh.cli.terms import terms_options
-from mesh.cli.volume_paths import translate_paths
+from mesh.cli.volume_paths import VolumePath
 
 
 @click.command(cls=SubmitCommand, checks=True)
-@click.argument("scene", nargs=-1, required=True, type=click.Path(path_type=Path), callback=translate_paths)
+@click.argument("scene", nargs=-1, required=True, type=VolumePath(path_type=Path))
 @click.option(
     "--frames",
     metavar="SET",
@@ -54,10 +54,9 @@ from mesh.cli.volume_paths import translate_paths
 @click.option(
     "--with",
     "extra",
-    callback=translate_paths,
     metavar="PATH",
     multiple=True,
-    type=click.Path(readable=False),
+    type=VolumePath(readable=False),
     help="Also upload this file, folder or pattern, such as the data of a script. Can be repeated.",
 )
 @click.option(
@@ -73,7 +72,7 @@ from mesh.cli.volume_paths import translate_paths
 @click.option(
     "--snapshot",
     metavar="FILE",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    type=VolumePath(exists=True, dir_okay=False, path_type=Path),
     help="Render this copy of a .blend as if it were saved as SCENE. The Blender add-on sends unsaved work this way.",
 )
 @repository_options
@@ -100,7 +99,7 @@ from mesh.cli.volume_paths import translate_paths
 @click.option(
     "--movie",
     "movie_file",
-    type=click.Path(path_type=Path),
+    type=VolumePath(path_type=Path),
     metavar="FILE",
     help="Also encode the frames as this movie, such as shot.mp4. This machine's node writes it, also with --detach.",
 )

@@ -13,6 +13,7 @@ import click
 from mesh.cli.archive import verify_archive
 from mesh.cli.common import json_option, print_json
 from mesh.cli.misuse import MeshCommand
+from mesh.cli.volume_paths import VolumePath
 from mesh.errors import ExitCode
 from mesh.model.words import percent, plural, size
 from mesh.packages import verifying
@@ -20,19 +21,19 @@ from mesh.packages.verifying.findings import Verification
 
 
 @click.command(cls=MeshCommand)
-@click.argument("folder", metavar="DIR|FILE", type=click.Path(path_type=Path))
+@click.argument("folder", metavar="DIR|FILE", type=VolumePath(path_type=Path))
 @click.option(
     "--original",
     "originals",
     multiple=True,
-    type=click.Path(path_type=Path),
+    type=VolumePath(path_type=Path),
     metavar="DIR",
     help="A package that this one supplements. Repeat it for a chain of supplements.",
 )
 @click.option(
     "--schemas",
     multiple=True,
-    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    type=VolumePath(exists=True, file_okay=False, path_type=Path),
     metavar="DIR",
     help="A folder with XSD files, such as SMPTE's schemas for IMF.",
 )

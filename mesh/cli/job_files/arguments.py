@@ -65,7 +65,7 @@ def _scenes(entry: JobEntry) -> list[str]:
     if key is None or not all(entry.texts("file") or [""]):
         hint = " The key scene chooses a scene within that file." if "scene" in entry.keys else ""
         raise BadJobFile(entry.place if key is None else key.place, _NO_FILE + hint)
-    return [os.path.join(os.curdir, _path(text)) for text in _texts("file", key)]
+    return [os.path.join(os.curdir, _path(text, key)) for text in _texts("file", key)]
 
 
 def _refuse_unknown(name: str, key: JobKey, options: Mapping[str, click.Option], *, is_sure: bool) -> None:
@@ -89,7 +89,7 @@ def _words(name: str, key: JobKey, option: click.Option, folder: Path, context: 
     if _names_file(option):
         # Engines and --with look in the job file's folder by themselves, or in the checkout.
         start = "" if isinstance(option, EngineOption) or option.multiple or folder == Path() else folder
-        texts = [text if "://" in text else os.path.join(start, _path(text)) for text in texts]
+        texts = [text if "://" in text else os.path.join(start, _path(text, key)) for text in texts]
     if not option.multiple and texts:
         if len(texts) > 1 and option.type is click.STRING and name != "frames":
             raise BadJobFile(key.place, f"{name} takes one value. Write a [[job]] for each.")
@@ -134,6 +134,9 @@ def _names_file(option: click.Option) -> bool:
     return completes_files or isinstance(option.type, click.Path)
 
 
-def _path(text: str) -> str:
+def _path(text: str, key: JobKey) -> str:
     """Expand `~` as a shell would, and accept the separators of Windows."""
-    return os.path.expanduser(on_this_machine(text).replace("\\", "/"))
+    try:
+        return os.path.expanduser(on_this_machine(text).replace("\\", "/"))
+    except click.BadParameter as error:
+        raise BadJobFile(key.place, f"{error.message}.") from None

@@ -17,6 +17,7 @@ from mesh.cli.common import Sectioned
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
 from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
 from mesh.cli.submitting.words import ARCHIVE, files_of_type, split_job_files, with_guessed_url
+from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
 
@@ -49,8 +50,8 @@ def choose_renderer(ctx: click.Context, words: Sequence[str]) -> None:
     for file in files_of_type(ARCHIVE, words, ctx.command.params)[:1]:
         from mesh.cli.submitting.archived import engine_of_archive
 
-        with suppress(MeshError):  # planning reports it, together with any other errors
-            words = ("--engine", engine_of_archive(Path(file)).name)
+        with suppress(MeshError, click.BadParameter):  # it is reported later, with any other errors
+            words = ("--engine", engine_of_archive(Path(on_this_machine(file))).name)
     choose_engine(ctx, words)
 
 

@@ -11,6 +11,7 @@ import click
 
 from mesh.cli.engine_options import options_of
 from mesh.cli.submitting.repository import GUESS
+from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
 
 JOB_FILE, ARCHIVE = ".toml", ".zip"
@@ -27,7 +28,8 @@ def split_job_files(
         raise click.UsageError(
             f"{scenes[0]} cannot be submitted together with a job file. Add it to {files[0]}."
         )
-    return tuple(map(Path, files)), [word for word in words if word not in (*files, "--")]
+    others = [word for word in words if word not in (*files, "--")]
+    return tuple(Path(on_this_machine(file)) for file in files), others
 
 
 def files_of_type(extension: str, words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
