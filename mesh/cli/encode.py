@@ -12,19 +12,21 @@ import click
 
 from mesh.cli.common import telling
 from mesh.cli.completers import complete_jobs
-from mesh.cli.look import check_look, look_options, read_look
+from mesh.cli.look import check_look, read_look, view_options
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.movies import movie_options, read_movie, report_submitted, wait_for_movie
 from mesh.cli.solo import any_node
 from mesh.cli.submitting.storing import storing_progress
 from mesh.cli.volume_paths import VolumePath, translate_paths
 from mesh.config.paths import Paths
-from mesh.control.movies.sources import FrameSource, folder_frames, job_frames
+from mesh.control.client import Client
+from mesh.control.errors import RefusedByNode
+from mesh.control.movies.sources import FrameSource, NoMovieFrames, folder_frames, job_frames
 from mesh.control.movies.submitting import submit_movie
 from mesh.control.movies.wish import MovieWish, NoEncoder, check_movie
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 from mesh.media.settings import ViewTransform
-from mesh.model.look import Look
+from mesh.model.look import Look, View
 from mesh.packages.reading.assets import is_package
 
 _NO_VIEW = (
@@ -60,7 +62,7 @@ _NO_VIEW = (
     "--playlist", default="", metavar="ID", help="The playlist to encode, if a package has several."
 )
 @movie_options
-@look_options
+@view_options
 @click.option("--overwrite", is_flag=True, help="Replace the movie if it already exists.")
 @click.option(
     "--detach", is_flag=True, help="Submit the work and exit. This machine's node writes the movie."
@@ -104,11 +106,11 @@ def encode(
         )
     elif Path(source).is_dir():
         images = folder_frames(Path(source), frames)
-        check_movie(images, _with_view(images, wish))
+        check_movie(images, _with_view(images, wish, given["view"]))
     with any_node(Paths.locate()) as (client, _temporary):
-        found = images or job_frames(client, source, frames)
-        wish = _with_view(found, wish)
-        if found.job and wish.view == ViewTransform():
+        found = images or _from_job(client, source, frames)
+        wish = _with_view(found, wish, given["view"])
+        if found.job and wish.view is not None and given["view"] is None:
             click.echo(_NO_VIEW, err=True)
         with storing_progress() as progress:
             jobs = submit_movie(client, found, wish, progress)
@@ -119,14 +121,27 @@ def encode(
     sys.exit(code)
 
 
-def _with_view(source: FrameSource, wish: MovieWish) -> MovieWish:
-    """Apply --view and --exposure to EXR files that have no view transform. Raises UsageError for other files."""
+def _with_view(source: FrameSource, wish: MovieWish, chosen: str | None) -> MovieWish:
+    """Apply --view and --exposure to EXR files that have no view transform. Raises UsageError for other files.
+
+    If no view is `chosen`, a job is shown as plain sRGB, as in its packages and with `mesh submit --movie`."""
     look, files = wish.look, source.picture.files
     if files[:1] != ("*.exr",) or source.view != ViewTransform():
         check_look(look, files)
         return wish
     check_look(replace(look, view=Look().view, exposure=0.0, metering=Look().metering), files)
-    return replace(wish, view=ViewTransform(look.view, look.exposure))
+    view = View.STANDARD if source.job and chosen is None else look.view
+    return replace(wish, view=ViewTransform(view, look.exposure))
+
+
+def _from_job(client: Client, source: str, frames: str) -> FrameSource:
+    try:
+        return job_frames(client, source, frames)
+    except RefusedByNode as error:
+        if error.details["kind"] != "UnknownJob" or not Path(source).is_file():
+            raise
+        reason = "it is a single file. Specify a job, a folder of images, or the folder of a package"
+        raise NoMovieFrames(name=source, reason=reason) from error
 
 
 def _from_package(

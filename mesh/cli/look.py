@@ -38,15 +38,20 @@ class Stops(click.ParamType[float | Metering]):
 
 
 def look_options(command: Command) -> Command:
-    """--view, --exposure, --denoise, --ocio, --display and --exr-bits."""
+    """Add the options of a command that writes frames: those of `view_options`, and --exr-bits."""
+    exr_bits = click.option(
+        "--exr-bits",
+        type=click.Choice([depth.value for depth in Depth]),
+        default=Depth.HALF.value,
+        show_default=True,
+        help="Bits per colour channel in EXRs. Distances, positions and IDs always have 32.",
+    )
+    return view_options(exr_bits(command), "PNGs")
+
+
+def view_options(command: Command, images: str = "frames") -> Command:
+    """Add --view, --exposure, --denoise, --ocio and --display. `images` is what their help says that they change."""
     for decorate in (
-        click.option(
-            "--exr-bits",
-            type=click.Choice([depth.value for depth in Depth]),
-            default=Depth.HALF.value,
-            show_default=True,
-            help="Bits per colour channel in EXRs. Distances, positions and IDs always have 32.",
-        ),
         click.option(
             "--display",
             default="",
@@ -60,21 +65,21 @@ def look_options(command: Command) -> Command:
             shell_complete=complete_files,
             help="Take --view from this OpenColorIO configuration: a file, or a built-in one such as ocio://default.",
         ),
-        click.option("--denoise", is_flag=True, help="Denoise the PNGs. The EXRs stay as rendered."),
+        click.option("--denoise", is_flag=True, help=f"Denoise the {images}. The EXRs stay as rendered."),
         click.option(
             "--exposure",
             type=Stops(),
             metavar="STOPS|auto",
             default=Metering.NEEDED,
             show_default=False,
-            help="Brighten or darken the PNGs by this many stops. `auto` chooses one exposure for the whole job. "
-            "Default: 0, or auto if the PNGs would be white or black.",
+            help=f"Brighten or darken the {images} by this many stops. `auto` chooses one exposure for the whole job. "
+            f"Default: 0, or auto if the {images} would be white or black.",
         ),
         click.option(
             "--view",
             metavar="|".join(View),
             shell_complete=one_of(*View),
-            help=f"The view transform (tone mapping) for PNGs.  [default: {View.AGX.value}]",
+            help=f"The view transform (tone mapping) for {images}.  [default: {View.AGX.value}]",
         ),
     ):
         command = decorate(command)
@@ -85,7 +90,7 @@ def read_look(options: dict[str, Any]) -> Look:
     """Build a Look from the options above. A look that cannot be applied is refused now rather than at the first frame.
     Raises DenoiserMissing or WriterRefused."""
     view, config, display = options["view"], options["ocio"], options["display"]
-    denoise, depth = options["denoise"], Depth(options["exr_bits"])
+    denoise, depth = options["denoise"], Depth(options.get("exr_bits", Depth.HALF))
     asked = options["exposure"]
     exposure, metering = (0.0, asked) if isinstance(asked, Metering) else (asked, Metering.NEVER)
     if denoise and importlib.util.find_spec("pyoidn") is None:

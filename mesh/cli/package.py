@@ -15,7 +15,7 @@ import click
 
 from mesh.cli.common import telling
 from mesh.cli.completers import complete_jobs
-from mesh.cli.look import check_look, look_options
+from mesh.cli.look import check_look, view_options
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.package_options import SECTIONS, read_request
 from mesh.cli.solo import any_node
@@ -35,7 +35,7 @@ from mesh.system import processes
 class _PackageCommand(MeshCommand):
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         listed = {option for options in SECTIONS.values() for option in options}
-        others = [one for one in self.get_params(ctx) if one not in listed]
+        others = [one for one in self.get_params(ctx) if isinstance(one, click.Option) and one not in listed]
         for title, options in {
             **SECTIONS,
             "EXR folders and the built-in renderer": others[:-1],
@@ -47,7 +47,7 @@ class _PackageCommand(MeshCommand):
 
 @click.command(cls=_PackageCommand, params=[option for options in SECTIONS.values() for option in options])
 @click.argument("source", metavar="JOB|FOLDER|MOVIE", callback=translate_paths, shell_complete=complete_jobs)
-@look_options
+@view_options
 def package(source: str, **given: Any) -> None:
     """Make a DCP or an IMF package from a job, a folder of images or a movie.
 
@@ -122,6 +122,8 @@ class _Printer:
         content = f"{report.packaged_frames} of " * self._is_supplement + words.plural(report.frames, "frame")
         text = f"The package is verified and written to {self._output}: {content}, {words.size(report.size)}."
         self._print("written", text, **asdict(report) | {"output": str(report.output)})
+        if self._is_supplement and not report.packaged_frames:
+            click.echo("Note: no frame differs from the original, so the supplement holds none.", err=True)
         for warning in report.warnings:
             click.echo(f"Warning: {warning}", err=True)
 
