@@ -26,7 +26,7 @@ gallery: $(READY) ## every scene at hand as a picture, and a page to look at: ma
 reference: $(READY) ## regenerate the pages on commands, settings and the API in docs/reference
 	$(PYTHON) -m tools.reference
 
-screenshots: $(READY) ## take the manual's screenshots again; needs Debian's blender, xvfb and ffmpeg
+screenshots: $(READY) ## take the manual's screenshots again; needs Debian's blender, xvfb, ffmpeg and chromium
 	$(PYTHON) -m tools.screenshots
 
 test: $(READY)   ## the test suite, with a sample of its seeds

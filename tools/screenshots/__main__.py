@@ -1,4 +1,4 @@
-"""Start three nodes, let a Blender use them, and save pictures of the add-on and of the status view."""
+"""Start three nodes, let a Blender use them, and save pictures of the add-on, the status view and the web page."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from mesh.control.submission import submitter
 from mesh.model.status import MeshStatus
 from mesh.ui.status_view import render_status
 from tools.harness.processes import NodeProcess, running_mesh
+from tools.screenshots.page import save_page
 
 IMAGES = Path(__file__).parents[2] / "docs" / "images"
 _NODES = ("workstation", "render-1", "render-2")
@@ -61,6 +62,8 @@ def main() -> None:
             run_blender(nodes[_NODES[0]], folder)
             with nodes[_NODES[0]].connect() as client:
                 (IMAGES / "status.svg").write_text(status_svg(anonymous(client.status())), "utf-8")
+        with running_mesh(folder / "web", _NODES, options) as nodes:
+            save_page(nodes[_NODES[0]], IMAGES / "web.png")
         with Image.open(folder / "screen.png") as screen:
             screen.convert("RGB").save(IMAGES / "addon.jpg", quality=88, subsampling=0, optimize=True)
 

@@ -28,12 +28,12 @@ def save_page(node: NodeProcess, target: Path) -> None:
     with node.connect() as client, tempfile.TemporaryDirectory() as folder, chromium() as browser:
         scene = Path(folder) / "still life.glb"
         write_still_life(scene)
-        options = engine.options(samples=24, environment="sky")
-        wish = Wish(scene, options, tuple(range(1, 49)), (320, 180))
+        options = engine.options(samples=16, environment="sky")
+        wish = Wish(scene, options, tuple(range(1, 19)), (256, 144))
         job = submit(client, prepare(JobWish(engine, wish))).job.hex()
-        page = browser.new_page(viewport={"width": 1280, "height": 760}, color_scheme="dark")
+        page = browser.new_page(viewport={"width": 1280, "height": 620}, color_scheme="dark")
         page.goto(client.web_link().url)
         page.locator(f'a.job-summary[href$="{job}"]').click()
-        expect(page.locator(".tiles img").nth(11)).to_have_js_property("complete", True, timeout=_TIMEOUT_MS)
+        expect(page.locator(".tiles img").nth(13)).to_have_js_property("complete", True, timeout=_TIMEOUT_MS)
         page.evaluate(_RENAME, [submitter(), f"artist@{node.name}"])
         page.screenshot(path=target)
