@@ -10,7 +10,7 @@ from mesh.engines.bakes import CACHE_FILE
 from mesh.engines.blender.baking import archive
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.file_monitor import FileMonitor
-from mesh.engines.blender.frame_log import FrameLog
+from mesh.engines.blender.frame_log import LogSplitter
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.session import FrameFailed, HangWatch
 from mesh.engines.blender.settings import BakeOptions, Options
@@ -24,7 +24,7 @@ class BakeSession(Session):
     def __init__(self, scene: Scene[Options], bake: BakeOptions) -> None:
         self._scene = scene
         self._bake = bake
-        self._log = FrameLog()
+        self._log = LogSplitter()
         self._monitor = FileMonitor(scene.work)
         self._run: _Run | None = None
         self._failure: tuple[int, FailedHere] | None = None
@@ -53,7 +53,9 @@ class BakeSession(Session):
 class _Run:
     """One Blender's bake. It keeps all its files, so it can return any frame again."""
 
-    def __init__(self, scene: Scene[Options], bake: BakeOptions, monitor: FileMonitor, log: FrameLog) -> None:
+    def __init__(
+        self, scene: Scene[Options], bake: BakeOptions, monitor: FileMonitor, log: LogSplitter
+    ) -> None:
         self._scene, self._bake, self._monitor = scene, bake, monitor
         self._frames = FrameSet.of(scene.frames)
         self._view = monitor.open(scene)
