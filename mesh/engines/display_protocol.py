@@ -58,7 +58,8 @@ class ImageMade(Message):
 def has_images(manifest: Manifest) -> bool:
     """Return whether a job renders images, as opposed to movies, caches or text."""
     picture = manifest.picture
-    return manifest.inputs is None and (not picture.files or _extension(picture) in IMAGE_EXTENSIONS)
+    renders = manifest.inputs is None or manifest.inputs.dedicated  # such as a job behind a bake
+    return renders and (not picture.files or _extension(picture) in IMAGE_EXTENSIONS)
 
 
 def can_be_shown(picture: Picture) -> bool:

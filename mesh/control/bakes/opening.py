@@ -67,7 +67,9 @@ class BakeLinker:
             if earlier is None or not _covers(earlier, manifest):
                 continue
             view = self._views.job(job)
-            if view is not None and view.submitter == self._node.me and self._is_usable(view, policy):
+            if view is None or view.manifest.scene_root != manifest.scene_root:
+                continue  # it has read files that were added later, and those may have changed since
+            if view.submitter == self._node.me and self._is_usable(view, policy):
                 return job
         return None
 

@@ -61,6 +61,6 @@ def bake_request(request: SubmitRequest, engine: Engine[Any], bake: BakeJob) -> 
         options=pack(bake.options),
         traits=engine.traits(bake.options),
         needs=bake.needs,
-        terms=replace(request.terms, chunk=0, order=FrameOrder.FORWARD, destination=None),
+        terms=replace(request.terms, chunk=0, order=FrameOrder.FORWARD, destination=None, ticket=""),
         inputs=None,
     )

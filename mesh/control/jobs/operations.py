@@ -38,6 +38,18 @@ class JobIsNeeded(MeshError):
     kind = "JobIsNeeded"
 
 
+class BakeIsGone(MeshError):
+    """The bake that {name} reads was cancelled or is no longer kept. Bake and render it again with: mesh resubmit {job}"""
+
+    kind = "BakeIsGone"
+
+
+class BakeIsReused(MeshError):
+    """{name} was not resubmitted, because the farm reuses an identical bake. Bake it again with: mesh rerender {job} --frames all"""
+
+    kind = "BakeIsReused"
+
+
 class NodeJobOperations:
     def __init__(
         self, node: Node, service: MeshService, pending: PendingJobs, view: Callable[[JobId], JobView]
@@ -54,6 +66,8 @@ class NodeJobOperations:
     async def resubmit(self, job: JobId, request: ResubmitRequest) -> Resubmission:
         plan = await self._service.plan(job)
         new = (await self._service.submit(await self._successor(plan, request))).job
+        if new == job:
+            raise BakeIsReused(name=plan.manifest.name, job=short(job))
         await self._service.deliveries.inherit(new, job)
         old = self._view(job)
         self._exclude(new, old.excluded)
@@ -108,6 +122,8 @@ class NodeJobOperations:
         self._check_right(view, "rerender")
         if self._views.cancelled(job) and not view.waits.forgotten:
             raise JobHasEnded(name=view.manifest.name, state=JobState.CANCELLED, action="rerender")
+        if (inputs := view.manifest.inputs) and inputs.dedicated and self._views.cancelled(inputs.job):
+            raise BakeIsGone(name=view.manifest.name, job=short(job))
         text, chosen = frames_to_rerender(
             request.frames, view.manifest, short(job), self._views.rerenders(job)
         )
