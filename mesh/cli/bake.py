@@ -10,7 +10,7 @@ from typing import Any
 
 import click
 
-from mesh.blocks.marks import mark_of
+from mesh.blocks.marks import mark_from
 from mesh.cli.bake_progress import BakeReport, wait_for_bake
 from mesh.cli.common import connect, telling
 from mesh.cli.misuse import MeshCommand
@@ -112,7 +112,7 @@ def bake(file: Path, detach: bool, as_json: bool, **given: Any) -> None:
       mesh bake shot.blend -o shot_v2.blend --on render1,render2
     """
     target, report = _target(file, given), BakeReport(as_json=as_json)
-    mark = mark_of(file) if file.is_file() else ""
+    mark = mark_from(file.stat()) if file.is_file() else ""
     with telling(f"Scanning {file.name}."):
         prepared = prepare_bake(_request(file, given))
     for note in prepared.warnings:
@@ -202,7 +202,7 @@ def _write(
 ) -> None:
     """`mark` identifies the version of the scene file that was submitted."""
     scene = prepared.files[0].local
-    is_changed = not scene.is_file() or mark_of(scene) != mark
+    is_changed = not scene.is_file() or mark_from(scene.stat()) != mark
     try:
         if not target.is_scene:
             fetch_caches(client, prepared, jobs, target.path)
