@@ -71,6 +71,13 @@ def test_paths_start_at_the_job_file_and_the_command_line_wins(node, submit):
     assert "notes.txt" in [file.path for file in node.requests[0].files]
 
 
+def test_a_path_that_resembles_a_url_also_starts_at_the_job_file(submit):
+    Path("film").mkdir()
+    outcome = submit("file = '../triangle.gltf'\nformat = 'png'\noutput = 'ocio://a.#'", file="film/job.toml")
+    assert outcome.code == ExitCode.DONE, outcome.err
+    assert list(Path().rglob("*.png")) == [Path("film/ocio:/a.1.png")]
+
+
 def test_all_mistakes_are_reported_with_their_lines_and_nothing_is_submitted(node, submit):
     lines = [
         *(

@@ -89,7 +89,8 @@ def _words(name: str, key: JobKey, option: click.Option, folder: Path, context: 
     if _names_file(option):
         # Engines and --with look in the job file's folder by themselves, or in the checkout.
         start = "" if isinstance(option, EngineOption) or option.multiple or folder == Path() else folder
-        texts = [text if "://" in text else os.path.join(start, _path(text, key)) for text in texts]
+        if not (name == "ocio" and "".join(texts).startswith("ocio://")):
+            texts = [os.path.join(start, _path(text, key)) for text in texts]
     if not option.multiple and texts:
         if len(texts) > 1 and option.type is click.STRING and name != "frames":
             raise BadJobFile(key.place, f"{name} takes one value. Write a [[job]] for each.")
