@@ -29,6 +29,9 @@ class Bake(Errand):
         self.notes = []
         self.question = ""
         """Why the finished bake was not attached without asking."""
+        self.prefix = attach.new_prefix()
+        self.configured = []
+        """The simulations that an attempt to attach has marked as baked. They still need their files if it has failed."""
         self._words = words
         self._start = start
         self._progress = {}
@@ -90,13 +93,13 @@ def _attach(bake):
     if bpy.app.is_job_running("RENDER"):
         raise RuntimeError("Attach the bake when the render has finished")
     with open(os.path.join(bake.folder, "simulations.json"), encoding="utf-8") as record:
-        simulations, prefix = attach.unbaked_among(json.load(record)), attach.new_prefix()
-    attach.configure(simulations, prefix, baked=True)
+        simulations = bake.configured = bake.configured or attach.unbaked_among(json.load(record))
+    attach.configure(simulations, bake.prefix, baked=True)
     unused = _unused_data()
     _keep(unused, kept=True)
     try:
         bpy.ops.wm.save_mainfile()
-        attach.move_in(bake.folder, simulations, prefix)
+        attach.move_in(bake.folder, simulations, bake.prefix)
         bpy.ops.wm.revert_mainfile()
     finally:
         _keep(unused, kept=False)
@@ -108,7 +111,8 @@ def _attach(bake):
 def _unused_data():
     """Return the data-blocks that Blender would not save, as names of their collections and their own."""
     kinds = [one.identifier for one in bpy.data.bl_rna.properties if one.type == "COLLECTION"]
-    blocks = ((kind, block) for kind in kinds for block in getattr(bpy.data, kind))
+    # In `all_ids` of newer Blenders, a name could lead to a data-block of another type.
+    blocks = ((kind, block) for kind in kinds if kind != "all_ids" for block in getattr(bpy.data, kind))
     return [(kind, block.name) for kind, block in blocks if not (block.users or block.library)]
 
 
