@@ -196,3 +196,18 @@ def test_a_client_that_cannot_keep_up_is_dropped_without_delaying_others():
         assert slow.dropped and not quick.dropped
 
     play(1, scenario)
+
+
+def test_messages_do_not_pile_up_for_a_client_that_has_stopped_reading():
+    feed = StatusFeed(Source(1).open)
+
+    async def main():
+        async with trio.open_nursery() as nursery:
+            Follower(feed, nursery, pause=float("inf"))
+            reading = Follower(feed, nursery)
+            await trio.sleep(4 * MAX_QUEUED)
+            assert len(reading.messages) > MAX_QUEUED + 10
+            assert max(map(len, feed._session.queues.values())) == MAX_QUEUED
+            nursery.cancel_scope.cancel()
+
+    trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0))

@@ -136,7 +136,8 @@ class _Session:
             self._sent_at = now
             message = _encode(summary, tables, events, complete=self._complete)
             for queue in self.queues.values():
-                queue.append(message)
+                if len(queue) < MAX_QUEUED:  # otherwise its client is dropped as soon as its `send` returns
+                    queue.append(message)
 
 
 def _encode(
