@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from mesh.blocks.split import VOLUMES_FILE
 from mesh.config.web import WebPermission
 from mesh.control.handlers import Call
 from mesh.control.restrictions import allows_scripts, runs_template
@@ -12,6 +13,7 @@ from mesh.control.terms import HERE, JobTerms
 from mesh.control.web.bodies import WebRole
 from mesh.control.web.errors import WebRefusal
 from mesh.control.web.visitor import Visitor
+from mesh.engines.file_map import MAP_FILE
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
 
@@ -36,8 +38,14 @@ def needs(permission: WebPermission) -> WebCheck:
 
 
 def check_submission(call: Call, visitor: Visitor) -> None:
-    if call.body.source is not None:
+    """A list of volume files makes nodes read those paths. A tree with a file map may be one that the owner submitted, whose
+    missing files the node uploads from its disk. A `scene` can contain either."""
+    request = call.body
+    names_paths = any(file.path in (MAP_FILE, VOLUMES_FILE) for file in request.files)
+    if names_paths or request.scene is not None or request.source is not None:
         visitor.require(WebPermission.FILES)
+    if request.inputs is not None and request.inputs.dedicated:  # edits of the job also apply to that source
+        _own_jobs([request.inputs.job.hex()], call, visitor)
     _check_packed_job(call, visitor)
 
 
