@@ -16,7 +16,7 @@ from mesh.engines.blender import Blender, builds, discovery, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.builds import BuildLocation, version_name
-from mesh.engines.blender.program import BlenderFailed
+from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import (
     BlenderSession,
@@ -471,3 +471,16 @@ def test_a_module_may_read_the_python_that_its_environment_was_made_of(tmp_path:
     assert builds.folders_of(str(link)) == tuple(
         str(tmp_path / name) for name in ("bpy", "other/bin", "other/lib")
     )
+
+
+def test_the_log_leaves_out_that_the_sound_server_is_unreachable(tmp_path: Path) -> None:
+    program = tmp_path / "blender"
+    program.write_text("#!/bin/sh\necho 'socket(): Operation not permitted'\necho 'Out of memory'\n")
+    program.chmod(0o755)
+    lines: list[str] = []
+    with (
+        Program(str(program), "render", tmp_path, hear_log=lines.append) as blender,
+        pytest.raises(BlenderDied),
+    ):
+        blender.ask("open")
+    assert lines == ["Out of memory"]
