@@ -24,12 +24,12 @@ def test_what_an_earlier_life_left_on_the_disk_is_no_news() -> None:
     event_formatter.tell(MemberUp(ADA, Boot(1)))
 
     # then only that is told
-    assert [event.text for event in event_log.newest(10)] == ["ada is here"]
+    assert [event.text for event in event_log.newest(10)] == ["ada is online"]
 
 
 def test_what_happened_before_it_was_heard_of_stands_at_its_own_time() -> None:
     event_log = EventLog()
-    event_log.say("node-up", "ada is here")
+    event_log.say("node-up", "ada is online")
     event_log.say("mesh-admitted", "ada created the mesh", at_ms=1000)
     event_log.say("mesh-granted", "by a clock that is fast", at_ms=2**62)
     founded, here, fast = event_log.newest(10)

@@ -72,7 +72,7 @@ class EventFormatter:
             return
         match news:
             case gossip.MemberUp(node=node):
-                self._event_log.say("node-up", f"{self._node(node)} is here", node=node)
+                self._event_log.say("node-up", f"{self._node(node)} is online", node=node)
             case gossip.MemberDown(node=node, reason=reason):
                 self._event_log.say("node-down", f"{self._node(node)} {_HOW_DOWN[reason]}", node=node)
             case gossip.MemberQuarantined(node=node):
