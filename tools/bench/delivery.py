@@ -123,7 +123,7 @@ def _render_with_review_movie(studio: _Studio, frames: int) -> Case:
 def _movie(studio: _Studio, frames: int) -> Case:
     ours = studio.seconds("encode shot -o ours.mp4 --fps 24")
     source = "-framerate 24 -i renders/shot.%04d.png -vf scale=out_color_matrix=bt709:flags=bilinear"
-    encoder = "-pix_fmt yuv420p -c:v libx264 -preset superfast -mbtree 1 -crf 18 -g 24 -movflags +faststart"
+    encoder = "-pix_fmt yuv420p -c:v libx264 -preset superfast -mbtree 1 -rc-lookahead 10 -crf 18 -g 24 -movflags +faststart"
     began = time.perf_counter()
     subprocess.run(
         f"ffmpeg -nostdin -v error {source} {encoder} theirs.mp4".split(), cwd=studio.folder, check=True
