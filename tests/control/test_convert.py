@@ -18,6 +18,7 @@ from mesh.control.feed.messages import FEED_PATH
 from mesh.control.openapi import document
 from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, ROUTES
 from mesh.model.ids import Digest
+from mesh.model.inputs import Inputs
 from mesh.model.status import JobState, JobStatus
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture, Traits
@@ -76,7 +77,7 @@ def test_what_is_written_is_read_back(value: Outer) -> None:
 
 
 st.register_type_strategy(float, st.floats(allow_nan=False, allow_infinity=False))
-for record in (Picture, Traits, Tolerance):  # the fields of later releases have no JSON form
+for record in (Picture, Traits, Tolerance, Inputs):  # the fields of later releases have no JSON form
     st.register_type_strategy(record, instances(record))
 
 

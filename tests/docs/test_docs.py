@@ -81,7 +81,11 @@ def code_of(name: str) -> list[str]:
 
 
 @pytest.mark.parametrize("name", [name for name in MANUAL if name != RUN_ELSEWHERE])
-def test_example_commands_are_accepted_as_printed(name: str) -> None:
+def test_example_commands_are_accepted_as_printed(name: str, tmp_path, monkeypatch) -> None:
+    volumes = [block for block in page(name).blocks("toml") if "[[paths]]" in block]
+    if volumes:  # the page's commands may name its volume
+        (tmp_path / "mesh.toml").write_text(volumes[0])
+        monkeypatch.setenv("MESH_HOME", str(tmp_path))
     for block in page(name).blocks("sh"):
         subprocess.run(["sh", "-n"], input=block, text=True, check=True)
     for words in mesh_commands(page(name).commands()):

@@ -52,7 +52,11 @@ class DeskNode:
         self.local_member = SimpleNamespace(damage="")
         self.transport = SimpleNamespace(relay_to=lambda _node: None)
         self.rights = SimpleNamespace(steers=lambda _submitter: True)
-        self.disk = SimpleNamespace(store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)))
+        self.disk = SimpleNamespace(
+            store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)),
+            exchange=SimpleNamespace(received=0),
+            volumes=SimpleNamespace(copied=0),
+        )
         self.core = SimpleNamespace(
             scheduler=bench.machine,
             orders=SimpleNamespace(book=SimpleNamespace(profiles=tuple)),

@@ -24,6 +24,7 @@ from mesh.node.runtime import Node
 from mesh.node.status.report import mesh_status
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
+from mesh.sched.views import Views
 from mesh.wire.jobs import EditName
 
 _SHARED_EDITS = (
@@ -35,7 +36,10 @@ _SHARED_EDITS = (
 class BakeLinker:
     def __init__(self, node: Node) -> None:
         self._node = node
-        self._views = node.core.scheduler.views
+
+    @property
+    def _views(self) -> Views:
+        return self._node.core.scheduler.views
 
     async def open(
         self, request: SubmitRequest, open_one: Callable[[SubmitRequest], Awaitable[JobId]]
@@ -94,11 +98,15 @@ class BakeLinker:
         self._node.feed(event)
 
     def _unfinished_bake(self, job: JobId) -> JobId | None:
+        """Any member can name any job as an input, so a bake counts only if it has the job's own submitter."""
         manifest = self._views.manifest(job)
-        inputs = manifest and manifest.inputs
-        view = self._views.job(inputs.job) if inputs and inputs.dedicated else None
-        is_over = view is None or view.state in (JobState.DONE, JobState.CANCELLED)
-        return view.job if view and not is_over and self._node.rights.steers(view.submitter) else None
+        if manifest is None or manifest.inputs is None or not manifest.inputs.dedicated:
+            return None
+        reader, bake = self._views.job(job), self._views.job(manifest.inputs.job)
+        if reader is None or bake is None or bake.submitter != reader.submitter:
+            return None
+        is_over = bake.state in (JobState.DONE, JobState.CANCELLED)
+        return bake.job if not is_over and self._node.rights.steers(bake.submitter) else None
 
     def _readers(self, bake: JobId) -> Iterator[JobId]:
         for job in self._views.jobs():
