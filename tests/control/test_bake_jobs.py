@@ -23,6 +23,8 @@ from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
 from mesh.model.traits import Picture, Traits
+from mesh.sched.events import ActOnJob
+from mesh.wire.jobs import EditName
 from tools.sim.farm import job_id, manifest
 
 BAKE = replace(manifest("bake"), picture=BAKE_PICTURE, traits=Traits(in_order=True, chained=True))
@@ -73,3 +75,18 @@ def test_resubmitting_a_bake_does_not_cancel_it_in_favour_of_itself(monkeypatch)
     with pytest.raises(BakeIsReused, match="mesh rerender"):
         trio.run(NodeJobOperations(node, service, Mock(), Mock()).resubmit, job_id(BAKE), ResubmitRequest())
     node.feed.assert_not_called()
+
+
+@pytest.mark.parametrize(("submitter", "paused"), [(b"ada", [BAKE, SHOT]), (b"another member", [SHOT])])
+def test_pausing_a_job_pauses_its_bake_only_if_both_have_one_submitter(submitter, paused):
+    node = Mock()
+    views = node.core.scheduler.views
+    views.jobs.return_value, views.manifest.return_value = [job_id(SHOT)], SHOT
+    views.job = {
+        job_id(BAKE): Mock(job=job_id(BAKE), submitter=b"ada", state=JobState.RUNNING),
+        job_id(SHOT): Mock(submitter=submitter),
+    }.get
+
+    BakeLinker(node).feed(ActOnJob(job_id(SHOT), EditName.PAUSED, number=1))
+
+    assert [call.args[0].job for call in node.feed.call_args_list] == [job_id(one) for one in paused]
