@@ -248,6 +248,13 @@ class JobPlan:
     LEGACY_FIELDS = ("name", "entry", "frames", "engine", "engine_build")
     file_map: SceneFile | None = None
     """A further file that relates `files` to the submitter's disk. Include it to submit the scene again."""
+    generated: tuple[SceneFile, ...] = ()
+    """Further files that were made when the job was submitted, such as its view transform. Include them too."""
+
+    @property
+    def all_files(self) -> tuple[SceneFile, ...]:
+        """Everything in the job's scene. `files` has only what came from the submitter's disk."""
+        return (*self.files, *filter(None, [self.file_map]), *self.generated)
 
     @property
     def name(self) -> str:

@@ -7,10 +7,12 @@ from collections.abc import AsyncGenerator, AsyncIterator
 import trio
 
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt
+from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
 from mesh.blocks.tree import TreeEntry
 from mesh.control.bodies import JobPlan, SceneFile
 from mesh.control.frame_files import FrameNotRendered, FramesArePixels, file_in
 from mesh.engines.file_map import MAP_FILE
+from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.words import listed
@@ -19,6 +21,8 @@ from mesh.node.runtime import Node
 from mesh.node.status.report import reasons
 from mesh.sched.events import WantFrames
 from mesh.sched.view_types import JobView
+
+_GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE)
 
 
 class Payloads:
@@ -37,7 +41,8 @@ class Payloads:
             one.path: SceneFile(one.path, one.root, one.size) for one in await self._scene_files(manifest)
         }
         file_map = files.pop(MAP_FILE, None)
-        return JobPlan(view.job, manifest, tuple(files.values()), file_map=file_map)
+        generated = tuple(files.pop(name) for name in _GENERATED if name in files)
+        return JobPlan(view.job, manifest, tuple(files.values()), file_map=file_map, generated=generated)
 
     async def read(self, root: Digest, view: JobView, seconds: float) -> AsyncGenerator[bytes, None]:
         """The bytes of a result or a log, fetched from its holders first where not here, or of a scene's file after

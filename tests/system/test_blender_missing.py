@@ -183,7 +183,7 @@ def test_a_path_that_only_another_node_reports_is_uploaded_only_if_the_user_says
             ("grace",),
             MissingState.UNCONFIRMED,
         )
-        assert {file.path for file in client.plan(job.job).files} == {"shot.blend", ".mesh-playback"}
+        assert {file.path for file in client.plan(job.job).files} == {"shot.blend"}
     assert farm.run(*upload).returncode == 0
     farm.collect("script_on_one_node", job.job, tmp_path)
 

@@ -109,7 +109,7 @@ def test_the_farm_renders_that_frame_with_all_files_and_needs_no_new_release(
     assert (farm.reports(job.job), job.warnings) == ([], ())
     with farm.desk.connect() as client:
         plan = client.plan(job.job)
-    assert FRAMES_FILE in [file.path for file in plan.files]
+    assert FRAMES_FILE in [file.path for file in plan.generated]
     assert plan.manifest.features == 0
 
 

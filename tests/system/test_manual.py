@@ -158,7 +158,7 @@ def test_both_installations_write_the_addon(machines: Machines) -> None:
 def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> None:
     first, scripting = machines[0], page("docs/scripting.md")
     script, by_socket, by_port, _, _ = scripting.blocks("sh")  # test_web_uploads.py runs the others
-    (setting,), (_, client) = scripting.blocks("toml"), scripting.blocks("python")
+    (setting,), (_, client, previews) = scripting.blocks("toml"), scripting.blocks("python")
     home = Path(first.environment["HOME"])
     with (home / ".config/mesh/mesh.toml").open("a") as settings:
         settings.write(setting)
@@ -174,6 +174,10 @@ def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> No
         assert job in first.does(f"{request.strip()} --silent")
     python = (home / ".local/bin/mesh").resolve().with_name("python")
     assert "shot done 2/2" in first.does(f"{python} client.py")
+    (first.folder / "previews.py").write_text(previews.replace('"shot"', f'"{job}"'))
+    first.does(f"{python} previews.py")
+    with zipfile.ZipFile(first.folder / "shot.zip") as archive:
+        assert archive.namelist() == ["shot.0001.png", "shot.0002.png"]
 
 
 @only_in_soak

@@ -96,7 +96,7 @@ def write_archive(
                 with zipfile.ZipFile(stream, "w") as archive:
                     members = _Members(archive, progress)
                     members.add_text(DESCRIPTION, _description(described, detail))
-                    for one in (*plan.files, *filter(None, [plan.file_map])):
+                    for one in plan.all_files:
                         members.add(SCENE + one.path, client.get_blob(one.blob, job), one.size)
                     _add_frames(members, client, job, described, work)
                     _add_logs(members, client, job, detail)

@@ -28,7 +28,7 @@ def successor_request(
     return SubmitRequest(
         name=old.name,
         submitter=request.submitter or submitter(),
-        files=(*plan.files, plan.file_map) if plan.file_map else plan.files,
+        files=plan.all_files,
         entry=old.entry,
         frames=frames,
         picture=picture_for(renderer, options, old.picture, build),

@@ -88,7 +88,7 @@ class NodeMovies:
         plan = await trio.to_thread.run_sync(self._plan, service.job(job), source, request)
         build = choose_build(engine(ENGINE), plan.options, (), service.status())
         entry = SceneFile(ENTRY, *await service.put_blob(_chunks(ENTRY_TEXT), ENTRY))
-        tables = (file for file in source.files if file.path in plan.options.view.files)
+        tables = (file for file in source.all_files if file.path in plan.options.view.files)
         segments = (await service.submit(plan.encoding(build, (entry, *tables)))).job
         return MovieJobs(segments, (await service.submit(plan.joining(build, (entry,), segments))).job)
 

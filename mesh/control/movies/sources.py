@@ -85,7 +85,7 @@ def planned_frames(
         raise NoMovieFrames(name=status.name, reason=reason)
 
     def read(name: str) -> bytes | None:
-        blob = next((file.blob for file in plan.files if file.path == name), None)
+        blob = next((file.blob for file in plan.all_files if file.path == name), None)
         return None if blob is None else read_blob(blob)
 
     renderer = engine(manifest.engine)

@@ -38,7 +38,7 @@ def view_files(client: Client, source: FrameSource, folder: Path) -> tuple[Local
     if source.job is None or not source.view.files:
         return ()
     job = source.job.hex()
-    needed = [file for file in client.plan(job).files if file.path in source.view.files]
+    needed = [file for file in client.plan(job).all_files if file.path in source.view.files]
     return tuple(
         written_file(folder, file.path, b"".join(client.get_blob(file.blob, job))) for file in needed
     )
