@@ -14,7 +14,7 @@ def before(scene, *_):
         print("waiting for a licence", flush=True)
         threading.Event().wait()
     if scene.frame_current == 4:
-        hoard.append(b"x" * 1_200_000_000)
+        hoard.append(b"x" * 1_900_000_000)  # a process inherits the peak size of its parent, which is pytest here
 def after(scene, *_):
     if scene.frame_current == 3:
         os.remove(scene.render.frame_path(frame=3))
