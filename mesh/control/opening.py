@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import astuple, replace
-from functools import partial
 
 from mesh.blocks.tree import FILES_MAX_RELEASED, TreeEntry, check_limits
 from mesh.control.bakes.opening import BakeLinker
@@ -59,9 +58,9 @@ class Opening:
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
         """Returns once the job is on the disk, so that it outlives this node's process. The same request of the same
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
-        return await self.bakes.open(request, partial(self._open, submitted_ms))
+        return await self.bakes.open(request, submitted_ms, self._open)
 
-    async def _open(self, submitted_ms: int, request: SubmitRequest) -> JobId:
+    async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
         node = self._node
         policy = self.check(request)
         if request.inputs is not None:

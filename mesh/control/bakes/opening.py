@@ -42,27 +42,30 @@ class BakeLinker:
         return self._node.core.scheduler.views
 
     async def open(
-        self, request: SubmitRequest, open_one: Callable[[SubmitRequest], Awaitable[JobId]]
+        self,
+        request: SubmitRequest,
+        submitted_ms: int,
+        open_one: Callable[[SubmitRequest, int], Awaitable[JobId]],
     ) -> JobId:
         """Open a job, after the bake that its engine asks for, if any. Raises BadOptions and what `open_one` raises."""
         engine = next((one for one in engines() if one.name == request.engine), None)
         if engine is None:
-            return await open_one(request)
+            return await open_one(request, submitted_ms)
         options = unpack(engine.options, request.options, engine.name)
         if (bake := engine.bake_for(options, request.frames, request.needs)) is None:
-            return await open_one(request)
+            return await open_one(request, submitted_ms)
         mesh = mesh_status(self._node)
         if note := why_not_behind_bake(mesh, engine.name, request.build, request.needs, request.terms):
             options = engine.without_bake(options)
-            job = await open_one(
-                replace(request, options=pack(options), traits=engine.traits(options), inputs=None)
-            )
+            played = replace(request, options=pack(options), traits=engine.traits(options), inputs=None)
+            job = await open_one(played, submitted_ms)
             self._node.feed(sched.ReportWarning(job, note))
             return job
         baking = bake_request(request, engine, bake)
-        source = await open_one(replace(baking, terms=replace(baking.terms, unlisted=True)))
+        # The bake is dated earlier, so that the user's own job is the newest one.
+        source = await open_one(replace(baking, terms=replace(baking.terms, unlisted=True)), submitted_ms - 1)
         inputs = Inputs(source, bake.frames, BAKE_PICTURE, window=bake.window, dedicated=True)
-        return await open_one(replace(request, inputs=inputs))
+        return await open_one(replace(request, inputs=inputs), submitted_ms)
 
     def existing(self, manifest: Manifest, policy: JobPolicy) -> JobId | None:
         """Return a job of this node that has baked the same, or is baking it under the same conditions."""
