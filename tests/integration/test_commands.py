@@ -174,6 +174,7 @@ def test_frames_can_be_collected_from_another_node(
         ]
     ),
 )
+@only_in_soak
 def test_real_scenes_move_and_are_the_same_on_one_node_and_on_three(
     scene: str, frames: str, more: tuple[str, ...], tmp_path: Path
 ) -> None:

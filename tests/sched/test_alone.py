@@ -12,6 +12,7 @@ from mesh.wire.codec import job_id
 from mesh.wire.effects import BlobReady, Render
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobWanted
 from tests.support.sched_bench import ME, A, B, Bench, on_disk
+from tests.support.soak import only_in_soak
 from tools.sim.farm import manifest
 
 OF = manifest(frames=3, buckets=4)
@@ -56,7 +57,9 @@ def test_its_own_jobs_go_on_at_once() -> None:
     assert not bench.machine.views.leaves_to_others()
 
 
-@pytest.mark.parametrize("keepers", [(A, ME), (A, B)], ids=["kept here", "kept elsewhere"])
+@pytest.mark.parametrize(
+    "keepers", [(A, ME), pytest.param((A, B), marks=only_in_soak)], ids=["kept here", "kept elsewhere"]
+)
 def test_others_jobs_wait_until_people_say_otherwise(keepers: tuple[NodeId, ...]) -> None:
     bench = reborn(A, *keepers)
     bench.wait(LONG)

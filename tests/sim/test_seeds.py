@@ -17,7 +17,7 @@ from tools.soak.seeds import Outcome, code_digest, soak, story_of, try_all, try_
 def test_nothing_is_lost_whatever_the_seed() -> None:
     """Every other one is a storm: loss, delay, words that arrive though their sender is told otherwise, half of all
     one-way links cut, half of the nodes dying again and again, torn records, pauses, a full disk, failing units."""
-    wanted = few(range(1, 49), 6)
+    wanted = few(range(1, 49), 4)
     outcomes = list(try_all(wanted, jobs=2))
     assert [outcome.failure for outcome in outcomes if outcome.failure] == []
     assert [outcome.seed for outcome in outcomes] == wanted

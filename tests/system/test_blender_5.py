@@ -51,6 +51,7 @@ def test_eevee_is_tried_by_the_name_that_it_has_again(blender: Path) -> None:
     test_blender_devices.test_a_card_on_which_only_workbench_works_offers_no_eevee(blender)
 
 
+@only_in_soak
 def test_the_button_brings_the_passes_of_f12(blender: Path, tmp_path: Path) -> None:
     test_addon.test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(tmp_path, blender)
 

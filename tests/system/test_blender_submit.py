@@ -14,7 +14,7 @@ from mesh.engines.blender.session import NoDevice
 from mesh.engines.blender.settings import Device, Options
 from tests.integration.test_commands import mesh_command
 from tests.support.shared_scenes import shared_scene
-from tests.support.soak import few
+from tests.support.soak import few, only_in_soak
 from tests.system.test_blender import opened, pixels, render, same
 
 GRADED = ("--view", "filmic", "--look", "high-contrast", "--exposure", "-1.5")
@@ -77,6 +77,7 @@ def test_every_pass_that_is_proposed_is_added_to_the_view_layer_asked_for(
     assert "--exposure do not affect them" in notes
 
 
+@only_in_soak
 def test_eevee_renders_without_a_display(node: Path, scenes: Path, tmp_path: Path) -> None:
     submit(node, scenes / "plain.blend", tmp_path, "--renderer", "eevee", "--samples", "1")
 
