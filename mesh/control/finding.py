@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 from pathlib import PurePosixPath
 
@@ -13,6 +14,7 @@ from mesh.model.status import ENDED, JobState
 from mesh.node.errors import AmbiguousJob, AmbiguousNode, JobWasDeleted, UnknownJob, UnknownNode
 from mesh.node.runtime import Node
 
+_FULL_ID = re.compile("[0-9a-f]{64}")
 _SHORT_ID = 8
 """Hex digits."""
 
@@ -49,6 +51,8 @@ def find_member(node: Node, text: str, removed: Collection[NodeId] = ()) -> Node
 
 def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
     """By short id, hex prefix, exact name, or the id that a migrated job used to have. Raises UnknownJob, AmbiguousJob."""
+    if _FULL_ID.fullmatch(text) and node.core.scheduler.views.manifest(job := JobId(bytes.fromhex(text))):
+        return _current_id(node, pending.become(job))  # the web page asks this way, many times a second
     jobs, waiting = node.core.scheduler.views.jobs(), pending.ids()
     matches = (pending.become(job) for job in (*jobs, *waiting) if _begins(job, text))
     found = list(dict.fromkeys(_current_id(node, job) for job in matches))

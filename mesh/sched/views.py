@@ -63,9 +63,10 @@ class Views:
             self._queue = Queue(self._core)
         return self._queue.before(job)
 
-    def jobs(self) -> tuple[JobId, ...]:
-        """Newest first."""
-        jobs = sorted(self._core.jobs.values(), key=lambda job: (-job.manifest.submitted_ms, job.id))
+    def jobs(self, engine: str = "") -> tuple[JobId, ...]:
+        """All jobs, or those of one engine, newest first."""
+        chosen = (job for job in self._core.jobs.values() if engine in ("", job.manifest.engine))
+        jobs = sorted(chosen, key=lambda job: (-job.manifest.submitted_ms, job.id))
         return tuple(job.id for job in jobs)
 
     def open_scenes(self) -> set[Digest]:

@@ -52,7 +52,7 @@ class MovieNotReady(MeshError):
 
 def playable_movie(views: Views, job: JobId) -> JobId | None:
     """Return the newest finished movie that browsers can play, if it is this job or is made of its frames."""
-    for candidate in views.jobs():
+    for candidate in views.jobs(ENGINE):
         manifest = views.manifest(candidate)
         if manifest is None or manifest.inputs is None:
             continue

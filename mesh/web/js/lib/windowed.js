@@ -9,10 +9,11 @@ export class RowWindow {
   width = 0;
   /** The distance from the top of the document to the list. */
   #top = 0;
+  #isOutdated = () => false;
 
   /** @param {AbortSignal} signal */
   constructor(signal) {
-    addEventListener("scroll", redraw, { signal, passive: true });
+    addEventListener("scroll", () => this.#isOutdated() && redraw(), { signal, passive: true });
     addEventListener("resize", redraw, { signal });
   }
 
@@ -34,6 +35,19 @@ export class RowWindow {
    * @param {number} rowHeight
    */
   visible(rows, rowHeight) {
+    const drawn = this.#near(rows, rowHeight);
+    this.#isOutdated = () => {
+      const { first, end } = this.#near(rows, rowHeight);
+      return first !== drawn.first || end !== drawn.end;
+    };
+    return drawn;
+  }
+
+  /**
+   * @param {number} rows
+   * @param {number} rowHeight
+   */
+  #near(rows, rowHeight) {
     const offset = scrollY - this.#top;
     const end = Math.min(rows, Math.max(1, Math.ceil((offset + innerHeight + MARGIN) / rowHeight)));
     const first = Math.max(0, Math.min(end - 1, Math.floor((offset - MARGIN) / rowHeight)));
