@@ -5,7 +5,8 @@ Import an area and call it, without knowing the platform:
     from mesh.system import files
     files.sync(folder)
 
-**Areas.** `interface.py` specifies each one as a protocol, and `linux/` implements each one as a module:
+**Areas.** `interface.py` specifies each one as a protocol. `linux/`, `macos/` and `windows/` implement each one as a
+module, and `posix/` has what the first two share.
 
     clocks       a clock that counts during suspend
     commands     the shell, and the commands that `mesh doctor` proposes
@@ -24,8 +25,7 @@ Import an area and call it, without knowing the platform:
     sockets      the local control socket, and TCP and UDP options
     user_input   the time since the last keyboard or mouse input
 
-An area is loaded when it is first imported, so a command pays only for the areas that it uses. To support another
-platform, add a package beside `linux/` with the same modules, and select it in `_PLATFORM`.
+An area is loaded when it is first imported, so a command pays only for the areas that it uses.
 
 This package imports nothing else from `mesh`. `tests/test_layers.py` checks that other packages use only the interface
 and make no platform-specific calls. Code that runs inside Blender cannot import this package.
@@ -33,6 +33,7 @@ and make no platform-specific calls. Code that runs inside Blender cannot import
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
 
@@ -55,47 +56,40 @@ __all__ = [
     "user_input",
 ]
 
-_PLATFORM = "linux"
+_PLATFORM = {"win32": "windows", "darwin": "macos"}.get(sys.platform, "linux")
+_SAME_ON_POSIX = ("keyboard", "locks", "pipes")
 
 if TYPE_CHECKING:
-    # These assignments make mypy check each Linux module against its protocol.
-    import mesh.system.linux.clocks
-    import mesh.system.linux.commands
-    import mesh.system.linux.file_access
-    import mesh.system.linux.files
-    import mesh.system.linux.forking
-    import mesh.system.linux.keyboard
-    import mesh.system.linux.locations
-    import mesh.system.linux.locks
-    import mesh.system.linux.pipes
-    import mesh.system.linux.power
-    import mesh.system.linux.processes
-    import mesh.system.linux.resources
-    import mesh.system.linux.sandbox
-    import mesh.system.linux.services
-    import mesh.system.linux.sockets
-    import mesh.system.linux.user_input
     from mesh.system import interface
 
-    clocks: interface.Clocks = mesh.system.linux.clocks
-    commands: interface.Commands = mesh.system.linux.commands
-    file_access: interface.FileAccess = mesh.system.linux.file_access
-    files: interface.FileSystem = mesh.system.linux.files
-    forking: interface.Forking = mesh.system.linux.forking
-    keyboard: interface.Keyboard = mesh.system.linux.keyboard
-    locations: interface.Locations = mesh.system.linux.locations
-    locks: interface.Locks = mesh.system.linux.locks
-    pipes: interface.Pipes = mesh.system.linux.pipes
-    power: interface.Power = mesh.system.linux.power
-    processes: interface.Processes = mesh.system.linux.processes
-    resources: interface.Resources = mesh.system.linux.resources
-    sandbox: interface.Sandbox = mesh.system.linux.sandbox
-    services: interface.Services = mesh.system.linux.services
-    sockets: interface.Sockets = mesh.system.linux.sockets
-    user_input: interface.UserInput = mesh.system.linux.user_input
+    if sys.platform == "win32":
+        from mesh.system import windows as platform
+    elif sys.platform == "darwin":
+        from mesh.system import macos as platform
+    else:
+        from mesh.system import linux as platform
+
+    # These assignments make mypy check each module against its protocol.
+    clocks: interface.Clocks = platform.clocks
+    commands: interface.Commands = platform.commands
+    file_access: interface.FileAccess = platform.file_access
+    files: interface.FileSystem = platform.files
+    forking: interface.Forking = platform.forking
+    keyboard: interface.Keyboard = platform.keyboard
+    locations: interface.Locations = platform.locations
+    locks: interface.Locks = platform.locks
+    pipes: interface.Pipes = platform.pipes
+    power: interface.Power = platform.power
+    processes: interface.Processes = platform.processes
+    resources: interface.Resources = platform.resources
+    sandbox: interface.Sandbox = platform.sandbox
+    services: interface.Services = platform.services
+    sockets: interface.Sockets = platform.sockets
+    user_input: interface.UserInput = platform.user_input
 else:
 
     def __getattr__(name: str) -> object:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return import_module(f"{__name__}.{_PLATFORM}.{name}")
+        package = "posix" if _PLATFORM != "windows" and name in _SAME_ON_POSIX else _PLATFORM
+        return import_module(f"{__name__}.{package}.{name}")
