@@ -17,6 +17,7 @@ import mesh
 from mesh.cli.misuse import misuse, sentences
 from mesh.cli.pipes import drop_output
 from mesh.errors import ExitCode, MeshError
+from mesh.system import console
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -42,7 +43,11 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "Replace the mesh key, which encrypts gossip between nodes.",
     ),
     "leave": ("mesh.cli.members", "leave", "Stop this machine's node and hand its work to other nodes."),
-    "service": ("mesh.cli.service", "service", "Start this machine's node at boot, as a systemd service."),
+    "service": (
+        "mesh.cli.service",
+        "service",
+        "Start this machine's node automatically, at boot or at login.",
+    ),
     "status": ("mesh.cli.status", "status", "Show a live view of nodes, jobs and events."),
     "web": ("mesh.cli.web", "web", "Open the farm's web page in your browser, or share it."),
     "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show the details of one."),
@@ -110,7 +115,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "completion": (
         "mesh.cli.completion",
         "completion",
-        "Print the tab completion script for bash, zsh or fish.",
+        "Print the tab completion script for bash, zsh, fish or PowerShell.",
     ),
 }
 
@@ -259,11 +264,12 @@ class NoRoomToWrite(MeshError):
 
 def run() -> NoReturn:
     """Run the command in `sys.argv`, print one line for each error, and exit."""
+    console.prepare()
     _open_what_is_closed()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")  # replace characters that the terminal cannot encode
-    arguments = sys.argv[1:]
+    arguments = console.expand_home(sys.argv[1:])
     try:
         sys.exit(program.main(arguments, prog_name="mesh", standalone_mode=False) or ExitCode.DONE)
     except click.exceptions.NoArgsIsHelpError as error:

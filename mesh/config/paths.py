@@ -28,7 +28,10 @@ class Paths:
             return cls(config=Path(home).absolute(), home=Path(home).absolute())
         import platformdirs  # not needed where MESH_HOME is set, and slow to load
 
-        return cls(platformdirs.user_config_path("mesh"), platformdirs.user_data_path("mesh"))
+        return cls(
+            platformdirs.user_config_path("mesh", appauthor=False),
+            platformdirs.user_data_path("mesh", appauthor=False),
+        )
 
     @property
     def config_file(self) -> Path:

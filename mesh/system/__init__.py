@@ -9,13 +9,15 @@ Import an area and call it, without knowing the platform:
 module, and `posix/` has what the first two share.
 
     clocks       a clock that counts during suspend
-    commands     the shell, and the commands that `mesh doctor` proposes
+    commands     the shell, quoting, and the commands that `mesh doctor` proposes
+    console      the standard streams, and arguments that the shell does not expand
     file_access  noticing the files that a child program looks for
     files        private files and folders, syncing, unbuffered reads and writes
     forking      the fork server that starts renderer processes
     keyboard     single key presses on a terminal
     locations    where programs and shared files are installed
     locks        file locks that end with their process
+    paths        the portable form of paths, names that the system refuses, links
     pipes        waiting for data on a pipe
     power        keeping the machine awake
     processes    starting and killing processes, process groups, signals
@@ -40,12 +42,14 @@ from typing import TYPE_CHECKING
 __all__ = [
     "clocks",
     "commands",
+    "console",
     "file_access",
     "files",
     "forking",
     "keyboard",
     "locations",
     "locks",
+    "paths",
     "pipes",
     "power",
     "processes",
@@ -57,7 +61,7 @@ __all__ = [
 ]
 
 _PLATFORM = {"win32": "windows", "darwin": "macos"}.get(sys.platform, "linux")
-_SAME_ON_POSIX = ("keyboard", "locks", "pipes")
+_SAME_ON_POSIX = ("console", "keyboard", "locks", "paths", "pipes")
 
 if TYPE_CHECKING:
     from mesh.system import interface
@@ -72,12 +76,14 @@ if TYPE_CHECKING:
     # These assignments make mypy check each module against its protocol.
     clocks: interface.Clocks = platform.clocks
     commands: interface.Commands = platform.commands
+    console: interface.Console = platform.console
     file_access: interface.FileAccess = platform.file_access
     files: interface.FileSystem = platform.files
     forking: interface.Forking = platform.forking
     keyboard: interface.Keyboard = platform.keyboard
     locations: interface.Locations = platform.locations
     locks: interface.Locks = platform.locks
+    paths: interface.PathRules = platform.paths
     pipes: interface.Pipes = platform.pipes
     power: interface.Power = platform.power
     processes: interface.Processes = platform.processes

@@ -34,12 +34,40 @@ class Commands(Protocol):
 
     SYNC_CLOCK: str
     """The command with which a user makes the clock follow a time server."""
+    HAS_UNIX_TOOLS: bool
+    """Whether a proposed command may use patterns, `sort` and `xargs`."""
+    SANDBOX_ADVICE: str
+    """A sentence on what to do if this machine cannot sandbox renderers."""
+    TRACER_ADVICE: str
+    """A sentence on how to find out which access the sandbox has refused."""
+
+    def quote(self, word: str, /) -> str:
+        """Quote one argument of a printed command for the user's shell."""
+
+    def join(self, words: Iterable[str], /) -> str:
+        """Return a command that the user can paste into a shell."""
+
+    def runnable(self, command: Sequence[str]) -> tuple[str, ...]:
+        """Return a user's command in the form that starts its program. Refuses arguments that a shell would interpret."""
 
     def in_shell(self, line: str) -> tuple[str, ...]:
         """Return the program and arguments that run `line` in the system's shell."""
 
     def open_port(self, protocol: str, port: int) -> str:
         """Return the command with which a user opens a `tcp` or `udp` port in this machine's firewall. This may block."""
+
+
+class Console(Protocol):
+    """Makes up for what a system's shells and terminals do not do for a program."""
+
+    def prepare(self) -> None:
+        """Make the standard streams carry any text, show colours, and raise BrokenPipeError if their reader is gone."""
+
+    def expand_home(self, arguments: Sequence[str]) -> list[str]:
+        """Replace a leading `~` in this program's arguments, unless the shell does that."""
+
+    def expand_wildcards(self, path: str) -> list[str]:
+        """Return the files that an argument matches, unless the shell does that. Without a match, return the argument."""
 
 
 class FileObserver(Protocol):
@@ -171,14 +199,21 @@ class Keyboard(Protocol):
 class Locations(Protocol):
     SYSTEM: str
     """The key of this system in `[[paths]]`: `linux`, `macos` or `windows`."""
+    PROGRAM_SUFFIX: str
+    """The file extension of executables, if they have one."""
     BLENDERS: tuple[str, ...]
     """Glob patterns for the usual places of a Blender executable."""
+    BLENDER_PLACES: str
+    """Where a user should install Blender, such as `in PATH or under /opt`."""
     FLATPAKS: tuple[str, ...]
     """The folders of Flatpak installations."""
     STEAMS: tuple[str, ...]
     """The folders in which Steam may be installed."""
     SHARED_FOLDERS: tuple[str, ...]
     """Folders with fonts and with the files of installed programs."""
+
+    def registered_blenders(self) -> tuple[Path, ...]:
+        """Return the executables of the Blenders in the system's list of installed programs. They may be gone."""
 
     def python_of(self, environment: Path) -> Path:
         """Return the interpreter of a virtual environment."""
@@ -212,6 +247,33 @@ class Locks(Protocol):
 
     def read_note(self, lock: int, size: int) -> bytes:
         """Return the first `size` bytes of the lock file."""
+
+
+class PathRules(Protocol):
+    """Names, path lengths and links."""
+
+    HAS_SYMLINKS: bool
+    """Whether `link` makes symbolic links, which can lead to any disk and cost nothing."""
+    ALLOW_LONG_PATHS: str
+    """The command with which a user lifts `max_length`."""
+
+    def portable(self, path: str) -> str:
+        """Return an absolute path in the form in which other nodes get it: below one root, with forward slashes."""
+
+    def native(self, path: str) -> str:
+        """Return the path of this machine for a result of `portable`."""
+
+    def max_length(self) -> int | None:
+        """Return the length of the longest path, if that limit is low enough to matter."""
+
+    def problem(self, path: str) -> str:
+        """Return why this system cannot have a file at `path` although others can, or an empty string."""
+
+    def link(self, target: str, place: str) -> None:
+        """Make a file or folder appear at `place` too. A relative `target` starts in the folder of `place`."""
+
+    def is_link(self, path: str) -> bool:
+        """Return whether `path` only leads to another path, so that `os.unlink` removes nothing but the link."""
 
 
 class Pipes(Protocol):
@@ -348,6 +410,9 @@ class Sandbox(Protocol):
 
 class Services(Protocol):
     """Background services that run as the current user. The text of an OSError is the service manager's message."""
+
+    BOOT_ADVICE: str
+    """What a user must know before installing a service with `system`. It is empty or begins with a space."""
 
     def available(self) -> bool:
         """Return whether a supported service manager is running."""

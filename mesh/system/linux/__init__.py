@@ -22,4 +22,4 @@ if TYPE_CHECKING:
         sockets,
         user_input,
     )
-    from mesh.system.posix import keyboard, locks, pipes
+    from mesh.system.posix import console, keyboard, locks, paths, pipes
