@@ -20,6 +20,7 @@ from enum import StrEnum
 from typing import IO, Annotated, Any, BinaryIO
 
 from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages
+from mesh.engines.work import SampleWork
 from mesh.model.bounds import AtMost, Range
 from mesh.model.lineage import Lineage
 from mesh.model.look import Look, Remark
@@ -77,6 +78,8 @@ class RenderUnit(Message):
     unit: Unit
     target: Text
     pieces: Annotated[tuple[Text, ...], AtMost(MAX_PIECES)] = ()
+    work: SampleWork | None = None
+    """What to do instead of rendering buckets."""
 
 
 @dataclass(frozen=True, slots=True)
