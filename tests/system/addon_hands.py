@@ -61,6 +61,12 @@ def key(name: str, window: int = 0) -> Steps:
         yield
 
 
+def go_to(frame: int) -> Steps:
+    """Directly, because nothing confirms that Blender has acted on a simulated arrow key."""
+    bpy.context.scene.frame_current = frame
+    yield
+
+
 def keep(name: str) -> None:
     """The render result, with all that it has."""
     scene = bpy.context.scene

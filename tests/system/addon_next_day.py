@@ -8,7 +8,7 @@ from unittest.mock import patch
 import bpy
 
 sys.path.append(os.path.dirname(__file__))
-from addon_hands import FOLDER, Steps, button, install, is_idle, key, play, until
+from addon_hands import FOLDER, Steps, button, go_to, install, is_idle, key, play, until
 
 facts: dict[str, object] = {}
 FILE = str(FOLDER / "shot.blend")
@@ -47,9 +47,10 @@ def steps() -> Steps:
     mesh.sent.clear()
     shutil.rmtree(FOLDER / "out")
     yield from open_anew()
-    for when in ("first frame", "second frame", "beyond the end"):
+    for frame, when in enumerate(("first frame", "second frame", "beyond the end"), 1):
+        yield from go_to(frame)
         yield from f12(when)
-        yield from key("RIGHT_ARROW")
+        assert bpy.context.scene.frame_current == frame
     yield from open_anew()
     bpy.data.objects["Cube"].location.z += 1
     yield from f12("something moved")
