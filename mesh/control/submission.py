@@ -45,6 +45,7 @@ from mesh.model.traits import Picture
 from mesh.scenes.errors import NoEnvironmentFile  # noqa: F401 - public in b57ee70
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.scenes.pack import SceneNames, gather
+from mesh.system import paths as system_paths
 
 
 class BadJobName(MeshError):
@@ -219,9 +220,8 @@ def prepare(job: JobWish) -> Prepared:
         return Prepared(name, job.engine, plan, files, notes, terms)
     written = as_file(plan.file_map)
     files = (*files, LocalFile(MAP_FILE, written, written.stat().st_size))
-    return Prepared(
-        name, job.engine, plan, files, notes, terms, Source(plan.file_map.project, job.allow_outside)
-    )
+    source = Source(system_paths.native(plan.file_map.project), job.allow_outside)
+    return Prepared(name, job.engine, plan, files, notes, terms, source)
 
 
 def _generated_files(job: JobWish, plan: Plan[Any], own: Sequence[LocalFile]) -> list[LocalFile]:

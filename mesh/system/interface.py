@@ -266,8 +266,8 @@ class PathRules(Protocol):
     def max_length(self) -> int | None:
         """Return the length of the longest path, if that limit is low enough to matter."""
 
-    def problem(self, path: str) -> str:
-        """Return why this system cannot have a file at `path` although others can, or an empty string."""
+    def problem(self, folder: str | Path, name: str) -> str:
+        """Return why this system cannot have a file that others can, or an empty string. `name` has forward slashes."""
 
     def link(self, target: str, place: str) -> None:
         """Make a file or folder appear at `place` too. A relative `target` starts in the folder of `place`."""

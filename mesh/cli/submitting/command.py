@@ -16,7 +16,13 @@ import click
 from mesh.cli.common import Sectioned
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
 from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
-from mesh.cli.submitting.words import ARCHIVE, files_of_type, split_job_files, with_guessed_url
+from mesh.cli.submitting.words import (
+    ARCHIVE,
+    files_of_type,
+    split_job_files,
+    with_guessed_url,
+    with_wildcards_expanded,
+)
 from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
@@ -104,6 +110,7 @@ class SubmitCommand(Sectioned):
         try:
             if ctx.obj is FROM_JOB_FILE:  # its renderer is chosen already
                 return super().parse_args(ctx, args)
+            args = with_wildcards_expanded(args, self.params)
             choose_renderer(ctx, args)
             args = with_guessed_url(args, self.get_params(ctx))
             if not ctx.resilient_parsing:

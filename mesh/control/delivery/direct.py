@@ -28,6 +28,7 @@ from mesh.model.ids import Digest, JobId
 from mesh.node.runtime import Node
 from mesh.node.storage.volumes.mounts import resolve_inside
 from mesh.system import files as system_files
+from mesh.system import paths
 from mesh.wire.effects import RenderDone
 
 _MAX_WAITING = 1000
@@ -93,10 +94,15 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
     """Write a frame unless another node has claimed it, or one of its files exists. Raises OSError and MeshError."""
     folder = resolve_inside(mount, frame.folder)
     name = OutputPattern(Path(), frame.stem, ()).name(frame.frame)
-    if name.name != str(name) or name.name.startswith(".") or not (name.name and name.name.isprintable()):
+    if (
+        name.name != str(name)
+        or paths.problem("", name.name)
+        or name.name.startswith(".")
+        or not (name.name and name.name.isprintable())
+    ):
         raise OSError(None, "the file name is not valid")
     receipts = Receipts(folder, frame.job)
-    resolve_inside(folder, receipts.folder)
+    resolve_inside(folder, receipts.folder.relative_to(folder).as_posix())
     with (
         tempfile.TemporaryDirectory(dir=receipts.folder) as staging,
         tempfile.TemporaryDirectory(dir=scratch) as local,

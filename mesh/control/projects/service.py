@@ -35,6 +35,7 @@ from mesh.node.errors import MayNotSubmit
 from mesh.node.runtime import Node
 from mesh.scenes.pack import listed
 from mesh.system import files, sandbox
+from mesh.system import paths as system_paths
 
 if TYPE_CHECKING:
     from mesh.control.node_service import NodeService
@@ -92,6 +93,8 @@ class ProjectUploads:
             raise BadRequest(
                 reason="`name` must be the name of the file, such as shot.blend, without a folder"
             )
+        if reason := system_paths.problem("", name):
+            raise BadProject(name=name, reason=f"{reason}. Rename it, or upload it to another node")
         if len(self._projects) >= MAX_PROJECTS:
             raise NoRoomForUpload(
                 reason=f"{MAX_PROJECTS} uploads are waiting. Submit or discard one, or wait an hour"
@@ -247,7 +250,7 @@ def _chosen_scene(project: _Project, scene: str) -> str:
         return project.scenes[0]
     if (
         scene
-        and not os.path.isabs(scene)
+        and not Path(scene).anchor
         and ".." not in Path(scene).parts
         and os.path.isfile(project.files / scene)
     ):

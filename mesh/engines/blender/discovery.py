@@ -14,8 +14,8 @@ from pathlib import Path
 from mesh.config.paths import Paths
 from mesh.system import locations
 
-_STEAM_LIBRARY = re.compile(r'^\s*"path"\s+"(/.*)"', re.MULTILINE)
-_IN_STEAM = "steamapps/common/Blender/blender"
+_STEAM_LIBRARY = re.compile(r'^\s*"path"\s+"((?:/|[A-Za-z]:).*)"', re.MULTILINE)
+_IN_STEAM = f"steamapps/common/Blender/blender{locations.PROGRAM_SUFFIX}"
 _IN_FLATPAK = "app/org.blender.Blender/current/active/files/blender/blender"
 
 
@@ -34,6 +34,7 @@ def programs(configured: tuple[str, ...]) -> Iterator[str]:
     found = [Path(on_path)] if on_path else []
     found += (program for pattern in locations.BLENDERS for program in _matching(pattern))
     found += (program for root in locations.FLATPAKS for program in _matching(f"{root}/{_IN_FLATPAK}"))
+    found += filter(_is_file, locations.registered_blenders())
     found += (library / _IN_STEAM for library in _steam_libraries() if _is_file(library / _IN_STEAM))
     yield from dict.fromkeys(str(_resolved(_behind_launcher(program))) for program in found)
 
@@ -58,7 +59,7 @@ def _steam_libraries() -> Iterator[Path]:
             listing = (root / "steamapps" / "libraryfolders.vdf").read_text("utf-8", "surrogateescape")
         except OSError:
             continue
-        yield from map(Path, _STEAM_LIBRARY.findall(listing))
+        yield from (Path(path.replace("\\\\", "\\")) for path in _STEAM_LIBRARY.findall(listing))
 
 
 def _behind_launcher(program: Path) -> Path:

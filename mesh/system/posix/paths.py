@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from pathlib import Path
 
 HAS_SYMLINKS: bool = True
 ALLOW_LONG_PATHS: str = ""
@@ -20,7 +21,7 @@ def max_length() -> int | None:
     return None
 
 
-def problem(path: str) -> str:  # noqa: ARG001 - every name is allowed
+def problem(folder: str | Path, name: str) -> str:  # noqa: ARG001 - every name is allowed
     return ""
 
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 import ntpath
 import re
 
-_FORBIDDEN = re.compile(r'[<>:"|?*\x00-\x1f]')
+_FORBIDDEN = re.compile(r'[<>:"\\|?*\x00-\x1f]')
 _DEVICE = re.compile(r"(CON|PRN|AUX|NUL|CONIN\$|CONOUT\$|(COM|LPT)[1-9¹²³]) *(\..*)?", re.IGNORECASE)
 _SHARES = "/UNC$"
 _PORTABLE = re.compile(rf"/([A-Z])\$(/.*)?|{re.escape(_SHARES)}/([^/]+/[^/]+.*)", re.DOTALL)
 
 
 def name_problem(path: str) -> str:
-    """Return why Windows would refuse a name in this path, or take it for something else. A drive is allowed."""
-    for name in re.split(r"[\\/]", path.removeprefix(ntpath.splitdrive(path)[0] * ntpath.isabs(path))):
+    """Return why Windows would refuse a name in a relative path with forward slashes, or take it for something else."""
+    for name in path.split("/"):
         if found := _FORBIDDEN.search(name):
             return f"Windows does not allow {found[0]!r} in a name"
         if found := _DEVICE.fullmatch(name):

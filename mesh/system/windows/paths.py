@@ -7,6 +7,7 @@ import os
 import shutil
 from contextlib import suppress
 from functools import cache
+from pathlib import Path
 
 from mesh.system.windows import path_rules, registry
 from mesh.system.windows.commands import as_administrator
@@ -29,10 +30,10 @@ def max_length() -> int | None:
     return None if registry.value(registry.MACHINE, _FILE_SYSTEM, "LongPathsEnabled") else _MAX_PATH
 
 
-def problem(path: str) -> str:
-    if (limit := max_length()) and len(path) > limit:
+def problem(folder: str | Path, name: str) -> str:
+    if (limit := max_length()) and len(os.path.join(folder, name)) > limit:
         return f"Windows allows only {limit} characters in a path until you turn on long paths, as `mesh doctor` shows"
-    return path_rules.name_problem(path)
+    return path_rules.name_problem(name)
 
 
 def link(target: str, place: str) -> None:
