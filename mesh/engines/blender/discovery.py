@@ -11,6 +11,7 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
+from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
 from mesh.system import locations
 
@@ -25,11 +26,12 @@ def environments() -> Path:
 
 
 def programs(configured: tuple[str, ...]) -> Iterator[str]:
-    """Yield the programs of mesh.toml, those that mesh installed, and those in PATH and the usual places."""
+    """Yield the programs of mesh.toml, those that mesh installed or that have its extension, and those in the usual places."""
     for program in configured:
         yield str(_behind_launcher(Path(program).expanduser()))
     # These are links to one Python, so they must not be resolved.
     yield from map(str, map(locations.python_of, sorted(environments().glob("*.*[0-9]"))))
+    yield from registered_blenders(Paths.locate())
     on_path = shutil.which("blender")
     found = [Path(on_path)] if on_path else []
     found += (program for pattern in locations.BLENDERS for program in _matching(pattern))
