@@ -103,6 +103,8 @@ class Wish(Generic[Options]):
     progressive: bool = field(default=False, kw_only=True)
     """Plan a progressive still, and refuse by name whatever cannot be summed. `Picture.planes` must then have at least
     as many planes as the sums. Only set if the engine `sums_samples`."""
+    live: bool = field(default=False, kw_only=True)
+    """Plan a live view, which needs no camera and writes no files. Only set if the engine `renders_live`."""
 
 
 @dataclass(frozen=True, slots=True)
