@@ -12,6 +12,7 @@ from enum import IntEnum, StrEnum
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
 from mesh.model.previews import LatestFrame
+from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
 from mesh.model.words import duration
@@ -287,6 +288,8 @@ class JobStatus:
     """The revision that the scene was checked out from, if any."""
     ticket: str = ""
     """The text by which the submitting program recognises the job."""
+    progressive: ProgressiveStatus | None = None
+    """Set for a progressive still. Its `shares` and activities then count samples instead of buckets."""
 
     @property
     def hidden(self) -> bool:

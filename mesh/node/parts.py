@@ -182,7 +182,7 @@ class NodeParts(ABC):
             node_name=self.directory.node_name,
             author=self.directory.author,
             job_name=self.directory.job_name,
-            buckets=self.directory.buckets,
+            manifest=self.core.scheduler.views.manifest,
         )
 
     def _create_rendering(self, resources: ExitStack) -> None:

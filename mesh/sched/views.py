@@ -15,6 +15,7 @@ from mesh.sched.frame_views import frame_views
 from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
+from mesh.sched.progressive.figures import with_figures
 from mesh.sched.state.constraints import (
     may_have,
     memory_of,
@@ -96,7 +97,10 @@ class Views:
     def job(self, job_id: JobId, *, shares: bool = True) -> JobView | None:
         """Without `shares`, the view leaves out each node's share, which is most of its cost on a large farm."""
         job = self._core.jobs.get(job_id)
-        return None if job is None else self._view(job, shares)
+        if job is None:
+            return None
+        view = self._view(job, shares)
+        return view if job.sums is None else with_figures(view, job, job.sums)
 
     def manifest(self, job_id: JobId) -> Manifest | None:
         """What was submitted: one look, where a whole view counts everything."""
@@ -175,7 +179,10 @@ class Views:
         if job is None:
             return after, ()
         until = min(len(job.facts.results), after + most)
-        counted = (index for index in range(after, until) if job.facts.counts(index))
+        pixels = (
+            index for index in range(after, until) if not job.layout.is_sum(job.facts.results[index][1].unit)
+        )
+        counted = filter(job.facts.counts, pixels)
         return max(after, until), tuple(map(job.facts.result, counted))
 
     def edits(self, job_id: JobId) -> tuple[Edit, ...]:
@@ -459,7 +466,7 @@ class Views:
         return any(job.stored.scene is SceneState.FETCHING for job in self._core.jobs.values())
 
     def _activities(self, job: Job) -> list[ActivityView]:
-        core, size = self._core, job.manifest.grid.count
+        core, size = self._core, job.manifest.divisions
         here = [
             ActivityView(job.id, core.me, job.layout.unit(run.start, run.stop), size, run.fraction)
             for run in job.work.runs.values()

@@ -14,7 +14,7 @@ def test_what_an_earlier_life_left_on_the_disk_is_no_news() -> None:
     # given a node that starts again
     event_log = EventLog()
     event_formatter = EventFormatter(
-        event_log, lambda _node: "ada", lambda _said: "ada", lambda _job: "film", lambda _job: 1
+        event_log, lambda _node: "ada", lambda _said: "ada", lambda _job: "film", lambda _job: None
     )
 
     # when it reads what it knew, and then hears of something

@@ -78,7 +78,7 @@ def _demand(job: JobView) -> JobDemand:
     if job.limit:
         left = min(left, per_frame * sum(map(len, parse_ranges(job.limit))))
     rendered = sum(share.buckets for share in job.shares)
-    if rendered:
+    if rendered and job.still is None:
         seconds: float | None = left * sum(share.seconds for share in job.shares) / rendered
     else:
         seconds = None if job.eta is None else job.eta * len({one.node for one in job.activities})

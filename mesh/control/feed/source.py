@@ -189,7 +189,7 @@ class NodeSource:
                 one.job,
                 node,
                 Unit(one.frame, one.start, one.stop),
-                self._node.directory.buckets(one.job),
+                manifest.divisions if (manifest := self._views.manifest(one.job)) else 1,
                 one.fraction / 255,
             )
             for one in meta.doing

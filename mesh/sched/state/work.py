@@ -70,6 +70,8 @@ class Run:
     """The engine is done with it, and the disk is not."""
     queued: bool = False
     """The engine has it, and renders another unit before it."""
+    is_ending: bool = False
+    """The engine was asked to return after the sample in hand."""
 
 
 @dataclass(frozen=True, slots=True)
