@@ -17,7 +17,7 @@ import threading
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache
-from importlib.metadata import version
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from mesh.config.paths import Paths
@@ -100,6 +100,18 @@ class Installation:
             return PINS | {stage: str(measured[stage]) for stage in self._stages}
         except (ValueError, TypeError, KeyError):
             return None
+
+
+@cache
+def missing_libraries() -> tuple[str, ...]:
+    """Return the libraries of this renderer that are not installed. The Blender extension leaves out the largest."""
+    missing = []
+    for name in sorted(VERIFIED.keys() - {"python"}):
+        try:
+            version(name)
+        except PackageNotFoundError:
+            missing.append(name)
+    return tuple(missing)
 
 
 def installed_libraries() -> dict[str, str]:
