@@ -64,8 +64,9 @@ def test_the_command_writes_an_add_on_that_knows_where_the_mesh_is(tmp_path: Pat
     done = mesh_command(home, "addon", "-o", str(tmp_path / "addon.zip"))
     assert done.returncode == 0, done.stderr
     with zipfile.ZipFile(tmp_path / "addon.zip") as archive:
-        names = {Path(name).name for name in archive.namelist()}
-        assert names == {path.name for path in ADDON.iterdir() if path.is_file()} | {
+        names = {name.removeprefix("render_mesh/") for name in archive.namelist()}
+        assert names == {path.relative_to(ADDON).as_posix() for path in ADDON.rglob("*.py")} | {
+            "LICENSE",
             "installed.json",
             "attach.py",
         }

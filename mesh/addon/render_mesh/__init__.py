@@ -24,7 +24,9 @@ def _parts():
         baking,
         busy_switch,
         caption,
+        consent,
         edits,
+        joining,
         missing_files,
         operators,
         panel,
@@ -44,6 +46,8 @@ def _parts():
         baking,
         autostart_switch,
         busy_switch,
+        joining,
+        consent,
         missing_files,
         web_page,
         panel,
@@ -51,6 +55,12 @@ def _parts():
 
 
 def register():
+    import bpy
+
+    if hasattr(bpy.types.Scene, "render_mesh"):
+        raise RuntimeError(
+            "Another Render mesh add-on is enabled. Disable it in Preferences > Add-ons, then enable this one"
+        )
     for part in _parts():
         part.register()
 

@@ -11,11 +11,12 @@ import bpy
 
 from . import caption, edits, window
 from .animation import Animation
-from .errands import Asking, Finding, Having, Sending, Starting
+from .errands import Asking, Finding, Having, Sending, Upgrading
 from .farm import Farm
 from .frames import is_windows_path
 from .history import History
-from .program import Installation
+from .program import BundledInstallation, Installation
+from .runtime import is_extension
 from .words import unforeseen
 
 INTERVAL = 0.25
@@ -173,10 +174,6 @@ class Session:
         """Begin an errand that shows its own error, and call `do` when it has ended in any way."""
         self._followed_up.append((errand.begin(), do))
 
-    def start_node(self):
-        self.word = "Starting the farm on this machine."
-        self.wait_for(Starting(self.farm, "start"))
-
     def cancel(self, sending):
         if sending.job:
             self.ask(sending.name, f"/v1/jobs/{sending.job}/cancel")
@@ -277,8 +274,14 @@ def begin():
     global session  # noqa: PLW0603 - one Blender has one
     leave()
     said = bpy.context.preferences.addons[__package__].preferences.program
-    session = Session(Installation(said, bpy.app.binary_path))
+    blender = bpy.app.binary_path
+    installation = (
+        BundledInstallation(blender) if is_extension() and not said else Installation(said, blender)
+    )
+    session = Session(installation)
     session.farm.watch()
+    if installation.runtimes and installation.runtimes.installed():  # the first use installs it
+        session.wait_for(Upgrading(session.farm, "upgrade"))
 
 
 def leave():

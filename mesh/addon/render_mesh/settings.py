@@ -24,7 +24,7 @@ class RenderMeshPreferences(bpy.types.AddonPreferences):
 
     program: bpy.props.StringProperty(
         name="Program",
-        description="Path of the `mesh` program. Leave it empty to use the one that created this add-on",
+        description="Path of the `mesh` program. Leave it empty to use the one that this add-on came with",
         subtype="FILE_PATH",
         update=lambda _self, _context: session.begin(),
     )
