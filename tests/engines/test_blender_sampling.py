@@ -54,7 +54,7 @@ def settled_band(fixed, per_pixel):
     sizer = BandSizer()
     for _ in range(30):
         samples = sizer.samples(960, 540, 1000)
-        work = 960 * samples * min(270, sizer.rows(960, samples))
+        work = 960 * samples * min(sizer.max_rows(960, 540, samples), sizer.rows(960, samples))
         sizer.record(work, seconds := fixed + work * per_pixel)
     return seconds, samples
 

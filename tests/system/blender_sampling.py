@@ -121,6 +121,8 @@ def live():
     camera.data.shift_x, camera.data.shift_y = 0.1, -0.05
     camera.data.dof.use_dof, camera.data.dof.aperture_fstop = True, 0.2
     camera.data.dof.focus_object = monkey
+    bpy.ops.object.camera_add()
+    bpy.context.object.name, bpy.context.object.data.type = "Dome", "PANO"
     save("live")
 
     monkey.hide_render, smooth.render_levels = False, 0

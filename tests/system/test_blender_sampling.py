@@ -13,7 +13,7 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.builds import BuildLocation
-from mesh.engines.blender.sampling.live import NOT_APPLIED
+from mesh.engines.blender.sampling.live import NOT_APPLIED, PanoramicView
 from mesh.engines.blender.settings import Options, RenderEngine
 from mesh.engines.contract import Build, GivenUp, Scene, Wish
 from mesh.engines.playback_files import VIEW_TABLE
@@ -196,6 +196,11 @@ def test_a_view_shows_what_is_visible_in_the_viewport(live, folder, name):
     view = replace(view_of(folder, name), camera="Camera" if name == "camera" else "")
 
     assert_shows(rendered(live, view), folder / f"{name}.exr")
+
+
+def test_a_panoramic_camera_is_refused(live, folder):
+    with pytest.raises(PanoramicView, match="panoramic camera 'Dome'"):
+        rendered(live, replace(view_of(folder, "camera"), camera="Dome"))
 
 
 def test_the_outline_has_the_bounds_the_camera_and_the_viewport_settings(live, folder):

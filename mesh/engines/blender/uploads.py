@@ -73,7 +73,7 @@ def uploads(
         needs_file_map=bool(tree.stored or scan["aliases"] or scan["needs_file_map"]),
     )
     ranges = {file: read for file, read in by_frame.ranges().items() if file in names and file not in missing}
-    is_split = not wish.to_bake and any(
+    is_split = not (wish.to_bake or wish.live) and any(
         size >= MIN_SPLIT_BYTES for size in accumulate(map(os.path.getsize, ranges))
     )
     return ChosenFiles(

@@ -51,7 +51,11 @@ def load(
         scene.frame_set(frame)
     scene.render.threads_mode, scene.render.threads = "FIXED", threads
     _viewport = _Viewport(scene, live_scene.viewed_layer(scene, wishes["view_layers"]), tuple(saved_by))
-    return {"devices": used, "files": [], "layers": 1, "denoiser": live_scene.denoiser_settings(scene)}
+    return {
+        "devices": used,
+        "denoiser": live_scene.denoiser_settings(scene),
+        "panoramas": live_scene.panoramas(),
+    }
 
 
 def describe() -> dict[str, object]:
@@ -105,7 +109,7 @@ class _Viewport:
         live_stage.show(self._stage, **stage)
         # After a render, Blender evaluates the animation of the context's scene, which would undo edits.
         with bpy.context.temp_override(scene=self._stage, view_layer=self._stage.view_layers[0]):
-            if not run_in_render(bpy.ops.render.render, work, update=lambda *_: None):
+            if not run_in_render(bpy.ops.render.render, work, update=lambda *_: None, abort=False):
                 raise RuntimeError(NOT_RUN)
 
     def _render_band(self, engine: Any, stage_depsgraph: Any, view: dict[str, Any], given: Any) -> None:
@@ -114,23 +118,14 @@ class _Viewport:
         if given["deltas"]:
             self._edit(engine, given["deltas"])
         camera = self._stage.camera.evaluated_get(stage_depsgraph).data
-        live_stage.focus(camera, view, self._camera(view["camera"]))
+        source = self._cameras.get(view["camera"])  # an unknown one may be in a copy that is still on its way
+        live_stage.focus(camera, view, source and source.evaluated_get(self.depsgraph))
         select_samples(self.depsgraph, given["first"], given["count"])
         self.depsgraph.update()  # unseen by Cycles, which would otherwise check every object
         aim(engine, self._stage, (0, given["bottom"], view["width"], given["top"]))
         CYCLES["update"](engine, bpy.data, self.depsgraph)
         trace(engine, self.depsgraph)
         write_passes(engine, given["passes"], (view["width"], given["top"] - given["bottom"]), given["file"])
-
-    def _camera(self, name: str) -> Any | None:
-        """Return the evaluated camera of a camera view. An unknown one may be in a copy that is still on its way."""
-        camera = self._cameras.get(name)
-        if camera is not None and camera.data.type not in ("PERSP", "ORTHO"):
-            raise RuntimeError(
-                f"The live view cannot look through {name!r}, which is neither perspective nor orthographic. "
-                "Leave the camera view, or render a progressive still."
-            )
-        return camera and camera.evaluated_get(self.depsgraph)
 
     def _restart_cycles(self, engine: Any, total: int) -> None:
         """Cycles would keep the sampling pattern of the previous total."""

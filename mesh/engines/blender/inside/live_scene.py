@@ -26,6 +26,7 @@ _VIEWPORT_SETTINGS = {
     "volume_step_rate": "volume_preview_step_rate",
 }
 """Settings that Cycles reads in a render, each with its counterpart for the viewport. Not every version has all."""
+_FLAT_CAMERAS = ("PERSP", "ORTHO")
 _MAX_TWINNED_INSTANCES = 1000
 _MAX_MEASURED = 20_000
 """The bounds are those of this many objects and instances."""
@@ -116,7 +117,7 @@ def describe(depsgraph: Any) -> dict[str, object]:
         for corner in one.object.bound_box
     ]
     finite = [corner for corner in corners if math.isfinite(corner.length)] or [(-1, -1, -1), (1, 1, 1)]
-    has_camera = scene.camera and getattr(scene.camera.data, "type", "") in ("PERSP", "ORTHO")
+    has_camera = scene.camera and getattr(scene.camera.data, "type", "") in _FLAT_CAMERAS
     return {
         "low": [min(corner[axis] for corner in finite) for axis in range(3)],
         "high": [max(corner[axis] for corner in finite) for axis in range(3)],
@@ -132,6 +133,12 @@ def denoiser_settings(scene: Any) -> dict[str, str]:
         name: getattr(scene.cycles, f"preview_{name}")
         for name in ("denoising_input_passes", "denoising_prefilter")
     }
+
+
+def panoramas() -> list[str]:
+    """Return the cameras that are neither perspective nor orthographic."""
+    cameras = (thing for thing in bpy.data.objects if thing.type == "CAMERA")
+    return [thing.name_full for thing in cameras if thing.data.type not in _FLAT_CAMERAS]
 
 
 def _describe_camera(scene: Any) -> dict[str, object]:

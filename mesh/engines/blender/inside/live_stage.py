@@ -13,7 +13,6 @@ from mathutils import Matrix
 
 from .open_render import assign
 
-_SENSOR = 36.0
 _MIN_CLIP = 1e-3
 _PERCENT = 25
 """Blender's resolution is at least 4, so smaller pictures need a percentage."""
@@ -31,7 +30,7 @@ def new_stage(layer_name: str) -> Any:
             (stage.render, render | {"use_border": True, "use_crop_to_border": True}),
             (stage.render, {"use_compositing": False, "use_sequencer": False}),
             (stage.cycles, {"use_denoising": False}),
-            (stage.camera.data, {"sensor_fit": "HORIZONTAL", "sensor_width": _SENSOR}),
+            (stage.camera.data, {"sensor_fit": "HORIZONTAL"}),
         ]
     )
     return stage
@@ -55,7 +54,8 @@ def show(stage: Any, view: dict[str, Any], rows: int, guides: bool) -> None:
         (matrix[0:4], matrix[4:8], matrix[8:12], (0, 0, 0, 1))
     ) @ Matrix.Translation((0, 0, back))
     camera.type = "ORTHO" if is_orthographic else "PERSP"
-    camera.ortho_scale, camera.lens = 2 * half_width, _SENSOR / 2 / half_width
+    camera.ortho_scale, camera.lens = 2 * half_width, max(1, 18 / half_width)
+    camera.sensor_width = 2 * half_width * camera.lens
     camera.shift_x, camera.shift_y = view["shift_x"] / half_width / 2, view["shift_y"] / half_width / 2
     camera.clip_start, camera.clip_end = view["clip_start"] + back, view["clip_end"] + back
 

@@ -40,10 +40,15 @@ def cycles_with(render: Callable[..., None], update: Callable[..., None] | None 
 
 
 def run_in_render(
-    start: Callable[[], object], work: Callable[[Any, Any], None], update: Callable[..., None] | None = None
+    start: Callable[[], object],
+    work: Callable[[Any, Any], None],
+    update: Callable[..., None] | None = None,
+    *,
+    abort: bool = True,
 ) -> bool:
-    """Call `work(engine, depsgraph)` once within the render that `start` begins, and then abort that render, so that it
-    writes no file. Returns False if Blender never called Cycles. Raises what `work` raises, which Blender would only print.
+    """Call `work(engine, depsgraph)` once within the render that `start` begins. Then `abort` it, so that it writes no file.
+
+    Returns False if Blender never called Cycles. Raises what `work` raises, which Blender would only print.
     """
     outcome: list[Exception | None] = []
 
@@ -54,7 +59,8 @@ def run_in_render(
                 outcome.append(None)
             except Exception as error:  # noqa: BLE001 - raised again below
                 outcome.append(error)
-        engine.report({"ERROR"}, _CLOSED)
+        if abort:
+            engine.report({"ERROR"}, _CLOSED)
 
     try:
         with cycles_with(render, update):

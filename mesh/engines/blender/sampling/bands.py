@@ -11,14 +11,8 @@ import math
 BAND_SECONDS = 0.06
 _MIN_WORK = 8192
 """Pixels times samples. The coarsest picture of a 960 x 540 view fits into one band."""
-_MAX_PIXELS = 1 << 18
-"""Every band costs a copy of a buffer of this size."""
 _MIN_ROWS = 16
 """A slice gets several samples only if its bands are still this high."""
-
-
-def max_rows(width: int, height: int) -> int:
-    return min(height, _MAX_PIXELS // width)
 
 
 class BandSizer:
@@ -32,6 +26,10 @@ class BandSizer:
 
     def rows(self, width: int, samples: int) -> int:
         return max(1, int(self._work / (width * samples)))
+
+    def max_rows(self, width: int, height: int, samples: int) -> int:
+        """Return the height of a slice's buffer, which every band copies. It changes rarely, because that costs time too."""
+        return min(height, 2 << self.rows(width, samples).bit_length())
 
     def record(self, work: int, seconds: float) -> None:
         """Learn from a band of `work` pixels times samples."""

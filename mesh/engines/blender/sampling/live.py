@@ -14,11 +14,12 @@ from mesh.engines.blender.denoise import denoise
 from mesh.engines.blender.inside.pass_rules import ALBEDO, COMBINED, NORMAL, SAMPLE_COUNT
 from mesh.engines.blender.pass_files import read_passes, stacked, unstacked
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
-from mesh.engines.blender.sampling.bands import BandSizer, max_rows
+from mesh.engines.blender.sampling.bands import BandSizer
 from mesh.engines.blender.session import BlenderSession, FrameFailed
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, GivenUp, Scene
 from mesh.engines.sampling import GUIDES, LiveSession, LiveShot
+from mesh.errors import MeshError
 from mesh.model.live_view import MAX_VIEW_SIDE, Deltas, LiveView, Projection, SceneOutline, deltas_since
 from mesh.sums.sums import RGBA, BadSums, Sums
 
@@ -33,6 +34,10 @@ _HALF_WIDTH = 0.36
 """Of a 50 mm lens."""
 
 
+class PanoramicView(MeshError):
+    """The live view cannot look through the panoramic camera {name!r}. Leave the camera view, or render a progressive still."""
+
+
 class LiveCyclesSession(BlenderSession, LiveSession):
     _module = "live"
 
@@ -41,6 +46,7 @@ class LiveCyclesSession(BlenderSession, LiveSession):
         self._bands = BandSizer()
         self._denoiser: Program | None = None
         self._denoiser_settings: dict[str, str] = {}
+        self._panoramas: list[str] = []
         super().__init__(scene)
 
     def _load_arguments(self) -> dict[str, object]:
@@ -48,6 +54,7 @@ class LiveCyclesSession(BlenderSession, LiveSession):
 
     def _note(self, opened: Any) -> None:
         self._applied, self._denoiser_settings = (), opened["denoiser"]
+        self._panoramas = opened["panoramas"]
 
     def outline(self, frame: int) -> SceneOutline:  # noqa: ARG002 - the file is opened at the job's frame
         about = self._ask("describe")
@@ -63,9 +70,11 @@ class LiveCyclesSession(BlenderSession, LiveSession):
 
     def render_view(self, shot: LiveShot, start: int, stop: int, control: Control) -> Sums:
         view, file = shot.view, self._scene.work / "pixels"
+        if view.camera in self._panoramas:
+            raise PanoramicView(name=view.camera)
         passes, planes = (_WITH_GUIDES, RGBA + GUIDES) if shot.guides else (_PICTURE, RGBA)
         count = self._bands.samples(view.width, view.height, stop - start)
-        rows = max_rows(view.width, view.height)
+        rows = self._bands.max_rows(view.width, view.height, count)
         request: dict[str, Any] = {
             "stage": {"view": asdict(view), "rows": rows, "guides": shot.guides},
             "first": start,
