@@ -13,7 +13,7 @@ module, and `posix/` has what the first two share.
     console      the standard streams, and arguments that the shell does not expand
     file_access  noticing the files that a child program looks for
     files        private files and folders, syncing, unbuffered reads and writes
-    forking      the fork server that starts renderer processes
+    forking      the fork server that starts renderer processes, or None where they are started directly
     keyboard     single key presses on a terminal
     locations    where programs and shared files are installed
     locks        file locks that end with their process
@@ -79,7 +79,7 @@ if TYPE_CHECKING:
     console: interface.Console = platform.console
     file_access: interface.FileAccess = platform.file_access
     files: interface.FileSystem = platform.files
-    forking: interface.Forking = platform.forking
+    forking: interface.Forking | None = platform.forking
     keyboard: interface.Keyboard = platform.keyboard
     locations: interface.Locations = platform.locations
     locks: interface.Locks = platform.locks
@@ -97,5 +97,7 @@ else:
     def __getattr__(name: str) -> object:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        if name == "forking" and _PLATFORM == "windows":
+            return None
         package = "posix" if _PLATFORM != "windows" and name in _SAME_ON_POSIX else _PLATFORM
         return import_module(f"{__name__}.{package}.{name}")

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 
 _SIGNALS_SCOPED = 6
 """The first Landlock version that restricts signals."""
+_RESTRICTED = 1
+"""The byte for `restricted`. Older nodes read it as "not confined", because it has no Landlock version."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,14 +19,18 @@ class Confined:
     seccomp: bool
     wrapped: bool = False
     """Whether renderers that can run programs are also wrapped in bubblewrap."""
+    restricted: bool = False
+    """Whether renderers have the reduced rights that Windows offers, which are less than a sandbox."""
 
     @classmethod
     def from_byte(cls, byte: int) -> Confined:
+        if byte == _RESTRICTED:
+            return cls(0, seccomp=False, restricted=True)
         return cls(byte >> 1, seccomp=byte > 1, wrapped=bool(byte & 1))
 
     def to_byte(self) -> int:
         """Encode the protections for the node's gossip metadata."""
-        return min(self.landlock, 127) << 1 | self.wrapped if self.whole else 0
+        return min(self.landlock, 127) << 1 | self.wrapped if self.whole else _RESTRICTED * self.restricted
 
     @property
     def whole(self) -> bool:
@@ -38,6 +44,8 @@ class Confined:
 
     def __str__(self) -> str:
         """Return a phrase that completes `renderers are ...`."""
+        if self.restricted:
+            return "not confined, because Windows can only reduce their rights"
         if not self.whole:
             return "not confined, because that needs Landlock and seccomp (Linux 5.13 on x86-64)"
         words = "confined to their scene"

@@ -115,8 +115,17 @@ class FileSystem(Protocol):
     def create_private(self, path: Path) -> BinaryIO:
         """Create a file that only its owner can use, and open it for writing. The file must not exist."""
 
-    def exposed_mode(self, path: Path) -> int | None:
-        """Return the mode of `path` if other users have any access to it, or else None."""
+    def exposure(self, path: Path) -> tuple[str, str] | None:
+        """If other users have any access to `path`, return a description of its rights and a command that corrects them."""
+
+    def replace(self, source: Path, target: Path) -> None:
+        """Rename a file over another in one step. Raises IsADirectoryError if `target` is a folder.
+
+        On a system that cannot replace open files, this waits briefly for them to be closed.
+        """
+
+    def remove(self, path: Path) -> None:
+        """Delete a file if it exists. This waits and raises as `replace` does."""
 
     def sync(self, path: Path) -> None:
         """Make a file's content, or a folder's entries, survive a power cut."""
@@ -228,6 +237,9 @@ class Locations(Protocol):
 class Locks(Protocol):
     """Advisory locks on file descriptors. Closing the descriptor, or the end of the process, releases the lock."""
 
+    INHERITED: bool
+    """Whether a child process that inherits the descriptor also holds the lock."""
+
     def open_lock(self, path: Path, *, private: bool = True) -> int:
         """Open a lock file, creating it if needed."""
 
@@ -283,11 +295,17 @@ class Pipes(Protocol):
     def close(self, stream: trio.abc.Stream) -> None:
         """Close a stream that `stream` returned, without waiting."""
 
+    def number_in_child(self, pipe: int) -> int:
+        """Return the number by which a child knows a pipe that it inherits: a descriptor, or on Windows a handle."""
+
     def read_within(self, pipe: int, size: int, seconds: float) -> bytes | None:
         """Read up to `size` bytes. Returns None on timeout, and no bytes at the end of the stream."""
 
-    async def wait_for_end_of_input(self) -> None:
+    def discard_input(self) -> None:
         """Discard standard input until it is closed."""
+
+    async def wait_for_end_of_input(self) -> None:
+        """Like `discard_input`, under trio."""
 
 
 class Power(Protocol):
@@ -298,9 +316,20 @@ class Power(Protocol):
         """Prevent sleep within the block. If the system refuses, `refused` gets its error message."""
 
 
+class RendererProcess(Protocol):
+    pid: int
+
+    def wait(self) -> int:
+        """Wait for the process to end, and return its exit status."""
+
+
 class Processes(Protocol):
     STOP_SIGNALS: tuple[signal.Signals, ...]
     """The signals that ask a program to stop."""
+    SYSTEM_VARIABLES: tuple[str, ...]
+    """The environment variables without which programs do not work. They hold no secrets."""
+    HOME_VARIABLES: tuple[str, ...]
+    """The environment variables that decide where programs write their temporary files and settings."""
 
     def start(
         self,
@@ -317,6 +346,14 @@ class Processes(Protocol):
         """Start a child process that inherits the descriptors in `inherit`.
 
         A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it.
+        """
+
+    def start_renderer(
+        self, command: Sequence[str], streams: Sequence[int], env: Mapping[str, str], cwd: Path, niceness: int
+    ) -> RendererProcess:
+        """Start a renderer with these three standard streams, at low priority, as the leader of a process group.
+
+        This is used where there is no `forking`. Keep the result for as long as the group may run.
         """
 
     def kill(self, process: subprocess.Popen[bytes]) -> None:
@@ -378,7 +415,13 @@ class Sandbox(Protocol):
         """Return the protections that `confine` would apply on this machine."""
 
     def confine(
-        self, read: Iterable[Path], write: Iterable[Path], *, programs: bool = False, gpu: bool = False
+        self,
+        read: Iterable[Path],
+        write: Iterable[Path],
+        *,
+        programs: bool = False,
+        gpu: bool = False,
+        writes_code: bool = False,
     ) -> Confined:
         """Restrict this process and its descendants to these paths and the usual system files, without a network.
 
@@ -386,7 +429,8 @@ class Sandbox(Protocol):
 
         Set `programs` if scenes are opened only by programs that `processes.start` starts, never by this process.
         Each of those programs can then inspect itself, for example to read its own memory map. `gpu` adds the access
-        that graphics drivers need.
+        that graphics drivers need. Set `writes_code` if other processes execute what this one writes, so that other
+        confined processes must not gain access to `write`.
         """
 
     def can_wrap(self) -> bool:
@@ -436,10 +480,13 @@ class Sockets(Protocol):
     LOOPBACK_INTERFACE: str
 
     def listen_local(self, path: Path) -> AbstractContextManager[socket.socket]:
-        """Listen for local clients at `path`, without blocking. Only users who can enter its folder can connect.
+        """Listen for local clients at `path`, without blocking. Pass each connection to `admit_local`.
 
         A file at `path` is replaced. It exists while the block runs, and stays only if the process dies.
         """
+
+    async def admit_local(self, path: Path, stream: trio.SocketStream) -> bool:
+        """Return whether a new connection to the listener at `path` comes from a user who can enter its folder."""
 
     def connect_local(self, path: Path, timeout: float) -> socket.socket:
         """Connect to the listener at `path`."""
@@ -449,6 +496,9 @@ class Sockets(Protocol):
 
     def share_port(self, datagrams: trio.socket.SocketType) -> None:
         """Let several processes bind one UDP port and all receive its multicast and broadcast datagrams."""
+
+    def interface_index(self, name: str) -> int:
+        """Return the number of the network interface that psutil lists under `name`."""
 
     def keep_alive(self, stream: trio.SocketStream, idle: int, interval: int, probes: int) -> None:
         """Enable TCP keepalive: probe after `idle` seconds, then every `interval`, and give up after `probes`."""

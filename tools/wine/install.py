@@ -76,9 +76,8 @@ def mesh_environment() -> Path:
     """Return a virtual environment with the project's libraries. It imports `mesh` from drive M."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     declared = map(Requirement, (*project["dependencies"], *project["optional-dependencies"]["movie"]))
-    wanted = [
-        f"{one.name}{one.specifier}" for one in declared if not one.marker or one.marker.evaluate(_MARKERS)
-    ]
+    # constraints.txt decides the versions.
+    wanted = [one.name for one in declared if not one.marker or one.marker.evaluate(_MARKERS)]
     constraints = ROOT / "constraints.txt"
 
     def build(folder: Path) -> None:

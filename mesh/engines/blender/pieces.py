@@ -47,9 +47,9 @@ class PieceRenderer:
             def tell(fraction: float, done: float = done, size: float = size) -> None:
                 control.progress(done + fraction * size)
 
-            began = time.monotonic()
+            began = time.perf_counter()
             buckets += self._cut.buckets(at, stop, self._run(unit.frame, at, stop, tell))
-            self._seconds = (time.monotonic() - began) / (stop - at)
+            self._seconds = (time.perf_counter() - began) / (stop - at)
             at = stop
         covered = Unit(unit.frame, unit.start, min(at, control.limit()))
         if covered.size <= 0:

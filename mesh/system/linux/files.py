@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import mmap
 import os
+import shlex
 import shutil
 import stat
 from collections.abc import Sequence
@@ -23,9 +24,12 @@ def create_private(path: Path) -> BinaryIO:
     return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, PRIVATE_FILE), "wb")
 
 
-def exposed_mode(path: Path) -> int | None:
-    mode = stat.S_IMODE(path.stat().st_mode)
-    return mode if mode & 0o077 else None
+def exposure(path: Path) -> tuple[str, str] | None:
+    status = path.stat()
+    if not status.st_mode & 0o077:
+        return None
+    wanted = PRIVATE_FOLDER if stat.S_ISDIR(status.st_mode) else PRIVATE_FILE
+    return f"mode {stat.S_IMODE(status.st_mode):04o}", f"chmod {wanted:o} {shlex.quote(str(path))}"
 
 
 def sync(path: Path) -> None:
@@ -84,6 +88,14 @@ def write_at(path: str, pieces: Sequence[tuple[int, bytes]]) -> tuple[os.stat_re
         return before, os.fstat(handle)
     finally:
         os.close(handle)
+
+
+def replace(source: Path, target: Path) -> None:
+    os.replace(source, target)
+
+
+def remove(path: Path) -> None:
+    path.unlink(missing_ok=True)
 
 
 def sync_volume(folder: Path) -> bool:

@@ -9,17 +9,19 @@ import sys
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Redirect, RendererProcess
     from mesh.system.linux.launcher import Launcher
 
 STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGTERM)
+SYSTEM_VARIABLES: tuple[str, ...] = ()
+HOME_VARIABLES: tuple[str, ...] = ("HOME", "TMPDIR")
 
 _launchers: list[Launcher] = []
 """The launcher of this process, once it is sandboxed with one."""
@@ -59,6 +61,16 @@ def start(
         start_new_session=detached,
     )
     return _launchers[-1].start(popen, inherit) if _launchers else popen(pass_fds=inherit)
+
+
+def start_renderer(
+    command: Sequence[str], streams: Sequence[int], env: Mapping[str, str], cwd: Path, niceness: int
+) -> RendererProcess:
+    stdin, stdout, stderr = streams
+    process = start(command, stdin=stdin, stdout=stdout, stderr=stderr, env=env, cwd=cwd, detached=True)
+    with suppress(ProcessLookupError):
+        os.setpriority(os.PRIO_PGRP, process.pid, max(niceness, os.nice(0)))  # only root may raise a priority
+    return process
 
 
 def kill(process: subprocess.Popen[bytes]) -> None:

@@ -34,6 +34,10 @@ def listen_local(path: Path) -> Iterator[socket.socket]:
             path.unlink(missing_ok=True)
 
 
+async def admit_local(path: Path, stream: trio.SocketStream) -> bool:  # noqa: ARG001 - the folder's mode has decided
+    return True
+
+
 def connect_local(path: Path, timeout: float) -> socket.socket:
     connection = socket.socket(socket.AF_UNIX)
     try:
@@ -62,6 +66,10 @@ def allow_rebind(listener: socket.socket) -> None:
 
 def share_port(datagrams: trio.socket.SocketType) -> None:
     datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+
+
+def interface_index(name: str) -> int:
+    return socket.if_nametoindex(name)
 
 
 def keep_alive(stream: trio.SocketStream, idle: int, interval: int, probes: int) -> None:

@@ -22,7 +22,7 @@ _ESCAPE_SEQUENCES = 0x1 | 0x4
 _kernel32 = ctypes.WinDLL("kernel32")
 
 
-class _Redirected(io.FileIO):
+class Redirected(io.FileIO):
     """A standard stream that is not a console."""
 
     def isatty(self) -> bool:
@@ -40,7 +40,7 @@ class _Redirected(io.FileIO):
 
 def prepare() -> None:
     if sys.stdin is sys.__stdin__ and sys.stdin and _console_mode(sys.stdin) is None:
-        reader = io.BufferedReader(_Redirected(sys.stdin.fileno(), closefd=False))
+        reader = io.BufferedReader(Redirected(sys.stdin.fileno(), closefd=False))
         sys.stdin = io.TextIOWrapper(reader, "utf-8-sig", "surrogateescape")  # PowerShell may send a mark
     if sys.stdout is sys.__stdout__ and sys.stdout:
         sys.stdout = _prepare_output(sys.stdout, line_buffering=False)
@@ -55,7 +55,7 @@ def _prepare_output(stream: TextIO, *, line_buffering: bool) -> TextIO:
         return stream
     # Python would use the ANSI code page, which lacks most characters.
     encoding = stream.encoding if "PYTHONIOENCODING" in os.environ else "utf-8"
-    writer = io.BufferedWriter(_Redirected(stream.fileno(), "w", closefd=False))
+    writer = io.BufferedWriter(Redirected(stream.fileno(), "w", closefd=False))
     return io.TextIOWrapper(writer, encoding, "replace", line_buffering=line_buffering)
 
 
