@@ -10,8 +10,9 @@ from typing import Any
 
 import bpy
 
+from .rpc import ABORTED
+
 NOT_RUN = "Blender finished this frame without running Cycles."
-_CLOSED = "The render was ended before its output, as intended."
 _SAMPLES = re.compile(r"Sample (\d+)/")
 
 CYCLES: dict[str, Callable[..., None]] = {}
@@ -60,13 +61,13 @@ def run_in_render(
             except Exception as error:  # noqa: BLE001 - raised again below
                 outcome.append(error)
         if abort:
-            engine.report({"ERROR"}, _CLOSED)
+            engine.report({"ERROR"}, ABORTED)
 
     try:
         with cycles_with(render, update):
             start()
     except RuntimeError as error:
-        if _CLOSED not in str(error):
+        if ABORTED not in str(error):
             raise
     if outcome and outcome[0]:
         raise outcome[0]

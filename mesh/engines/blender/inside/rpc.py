@@ -28,6 +28,8 @@ from importlib import import_module
 from typing import Any, NoReturn, TextIO
 
 END_OF_LOG = "<end of the request's log>"
+ABORTED = "The render was ended before its output, as intended."
+"""The error with which `open_render.py` aborts a render. It is left out of the log."""
 
 _answers: TextIO
 _saying = threading.Lock()
