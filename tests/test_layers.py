@@ -218,9 +218,8 @@ MAY_USE_THE_OS = (
     # These run in Blender's Python, which cannot import mesh.
     "mesh.addon",
     "mesh.engines.blender.inside",
-    # The path tracer maps and syncs its own files.
+    # The path tracer maps very large frames to a file on Linux.
     "mesh.render.output",
-    "mesh.render.cachekey",
 )
 
 
