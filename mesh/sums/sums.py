@@ -38,7 +38,7 @@ class Sums:
     planes: tuple[str, ...]
     """Channel names. The first four are `RGBA`: linear light with premultiplied alpha."""
     values: NDArray[Any]
-    """(planes, height, width), top row first. Either float64, or int64 in fixed point, which merges exactly."""
+    """(planes, height, width), top row first. Either floating point, or int64 in fixed point, which merges exactly."""
     exposure: float | None = None
     """The metered exposure in stops, if the engine meters."""
     control: NDArray[np.float32] | None = None

@@ -18,7 +18,7 @@ from mesh.engines.builtin.errors import BadView
 from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.light import gather_lights, white_level
 from mesh.engines.builtin.materials import with_factors
-from mesh.engines.builtin.tracing import Run, trace
+from mesh.engines.builtin.tracing import SampleRun, trace
 from mesh.engines.contract import Control
 from mesh.engines.sampling import GUIDES, LiveShot
 from mesh.model.live_view import MAX_VIEW_SIDE, Deltas, LiveView, Projection, SceneOutline
@@ -70,7 +70,7 @@ class LiveRenderer:
             limits=world.limits._replace(samples=shot.total),
         )
         planes, size = (*RGBA, *GUIDES) if shot.guides else RGBA, (view.width, view.height)
-        runs = [Run(world, unit.start, unit.stop)]
+        runs = [SampleRun(world, unit.start, unit.stop)]
         values = trace(self._renderer, runs, size, planes, progress, lambda: control.limit() > unit.start)
         samples = SampleSet.of(unit.start, unit.stop)
         return Sums(shot.frame, shot.total, samples, planes, values / FIXED_ONE, self._renderer.exposure)

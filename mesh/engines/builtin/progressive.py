@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.shutter import Moment, moments
-from mesh.engines.builtin.tracing import ID_PLANES, Run, summed_planes, tally_of, trace
+from mesh.engines.builtin.tracing import ID_PLANES, SampleRun, summed_planes, tally_of, trace
 from mesh.engines.contract import Control
 from mesh.model.samples import SampleSet
 from mesh.model.units import Unit
@@ -82,18 +82,18 @@ class ProgressiveStill:
         samples = SampleSet.of(unit.start, unit.stop)
         return Sums(unit.frame, settings.samples, samples, self._planes, values, self._renderer.exposure)
 
-    def _runs(self, frame: int, first: int, stop: int) -> list[Run]:
+    def _runs(self, frame: int, first: int, stop: int) -> list[SampleRun]:
         """Return the samples from the beginning of block `first` to `stop`, with consecutive blocks joined."""
         worlds, last = self._renderer.shot(frame).worlds, bisect_right(self._starts, stop - 1) - 1
         blocks = self._blocks[first : last + 1]
         blocks[-1] = blocks[-1]._replace(stop=blocks[-1].start + stop - self._starts[last])
-        runs: list[Run] = []
+        runs: list[SampleRun] = []
         for moment, start, end in sorted(blocks):
             world = worlds[moment][1]
             if runs and runs[-1].world is world and runs[-1].stop == start:
                 runs[-1] = runs[-1]._replace(stop=end)
             else:
-                runs.append(Run(world, start, end))
+                runs.append(SampleRun(world, start, end))
         return runs
 
     def finish(self, sums: Sums) -> Payload:

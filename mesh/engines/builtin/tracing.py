@@ -25,7 +25,7 @@ _STRIP_SAMPLES = 8192
 """A thread checks whether to continue after this many samples, which take about ten milliseconds."""
 
 
-class Run(NamedTuple):
+class SampleRun(NamedTuple):
     world: World
     start: int
     stop: int
@@ -38,7 +38,7 @@ def summed_planes(layers: tuple[Layer, ...]) -> tuple[str, ...]:
 
 def trace(
     renderer: BuiltinRenderer,
-    runs: Sequence[Run],
+    runs: Sequence[SampleRun],
     size: tuple[int, int],
     planes: tuple[str, ...],
     progress: Callable[[float], None],
