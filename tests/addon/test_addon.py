@@ -81,7 +81,7 @@ def test_a_file_that_cannot_be_written_is_named(tmp_path: Path) -> None:
     assert "nowhere/addon.zip: No such file" in done.stderr
 
 
-@pytest.mark.parametrize("path", sorted(ADDON.glob("*.py")), ids=lambda path: path.name)
+@pytest.mark.parametrize("path", sorted(ADDON.rglob("*.py")), ids=lambda path: path.name)
 def test_it_is_the_python_of_the_oldest_blender_that_it_is_for(path: Path) -> None:
     ast.parse(path.read_text(), feature_version=(3, 10))
     assert path.read_text().startswith("# SPDX-License-Identifier: GPL-3.0-or-later\n")

@@ -30,11 +30,13 @@ def _parts():
         missing_files,
         operators,
         panel,
+        progressive,
         session,
         settings,
         web_page,
         window,
     )
+    from .live import controls
 
     return (
         edits,
@@ -51,6 +53,8 @@ def _parts():
         missing_files,
         web_page,
         panel,
+        progressive,
+        controls,
     )
 
 

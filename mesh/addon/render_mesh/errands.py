@@ -193,7 +193,7 @@ class Sending(Errand):
                 return ""
             if job["state"] == "failed":
                 return " ".join(job["failures"]) or "The job failed."
-            if self.watched and job["buckets_total"] > 1:
+            if self.watched and job["buckets_total"] > 1 and not job.get("progressive"):
                 before, planes = planes, planes_of(self.shown_pass, self.content["picture"]["planes"])
                 if planes != before:
                     seen, due = 0, []

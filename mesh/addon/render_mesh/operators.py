@@ -109,6 +109,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
     def send(self, scene, words, start):
         words += ["--frames", str(scene.frame_current), "--file-format", "exr-layers"]
+        words += scene.render_mesh.progressive_words()
         session.session.send_frame(file_name(), words, scene, **start)
 
 

@@ -17,6 +17,7 @@ from .frames import is_windows_path
 from .history import History
 from .program import BundledInstallation, Installation
 from .runtime import is_extension
+from .stills import Continuing, ProgressiveSending
 from .words import unforeseen
 
 INTERVAL = 0.25
@@ -46,12 +47,9 @@ class Session:
 
     def send_frame(self, name, words, scene, **start):
         """Have the mesh render the current frame, and show it where that is wanted. Raises RuntimeError where Blender refuses."""
-        self.word = ""
-        as_result = scene.render_mesh.wait and window.holds_passes(scene)
-        if as_result:
-            window.check_free()
+        kind = ProgressiveSending if "--progressive" in words else Sending
         picture = self._new_file("exr")
-        sending = Sending(
+        sending = kind(
             self.farm,
             name,
             words,
@@ -60,7 +58,20 @@ class Session:
             history=_history(scene),
             earlier=self.sent[:],
             **start,
-        ).begin()
+        )
+        self._begin_frame(sending, scene)
+
+    def continue_still(self, earlier, limits, scene):
+        """Add samples to a progressive still that has stopped. Raises RuntimeError if Blender refuses."""
+        self._begin_frame(Continuing(self.farm, earlier, self._new_file("exr"), limits), scene)
+        self.sent.remove(earlier)
+
+    def _begin_frame(self, sending, scene):
+        self.word = ""
+        as_result = scene.render_mesh.wait and window.holds_passes(scene)
+        if as_result:
+            window.check_free()
+        sending.begin()
         self._remember(sending, scene)
         if as_result:
             try:
