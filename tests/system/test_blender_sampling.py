@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 from dataclasses import replace
 from pathlib import Path
@@ -300,3 +301,32 @@ def test_merged_sums_are_denoised(live, folder):
     assert denoised.samples == noisy.samples
     after, before = (np.square(one.mean() - clean).mean() for one in (denoised, noisy))
     assert after < 0.8 * before
+
+
+@pytest.mark.needs("blender")
+def test_an_artist_with_an_older_blender_is_served_by_a_newer_one(blender, tmp_path):
+    old, scene, control = shutil.which("blender"), tmp_path / "shot.blend", Watcher()
+    script = SCRIPT.with_name("blender_live_old.py")
+    command = [old, "-b", "--factory-startup", "--python-exit-code", "1", "-P", script, "--", scene]
+    subprocess.run(command, check=True, capture_output=True)
+    plan = planned(old, scene, Options(scene="Shot", allow_scripts=True), live=True)
+    if plan.options.saved_by >= (4, 0):
+        pytest.skip("this system's Blender is too new for its files to be converted")
+    live = opened(blender, scene, plan, tmp_path)
+    view = live.outline(1).view
+
+    def shown(*deltas):
+        return rendered(live, view, deltas, control, total=2).mean()
+
+    saved, same_power = shown(), delta("lights", "Light", "energy", 500)
+    assert saved[16, 24, 0] != pytest.approx(saved[0, 0, 0]) == saved[-1, -1, 0], "the cube is framed"
+    assert abs(shown(same_power) - saved).max() < 1e-5
+    later = (same_power, delta("scene", "", "frame", 3))
+    view = replace(view, clip_end=99)  # this starts another render of the stage, at its own frame
+    assert shown(*later)[0, 0, 0] == pytest.approx(3 * saved[0, 0, 0], rel=1e-4)
+    assert not control.warnings
+    view = replace(view, clip_end=98)
+    detail = delta("materials", "Material", "inputs.Detail", 3, node="Musgrave")
+    assert shown(*later, detail)[0, 0, 0] == pytest.approx(3 * saved[0, 0, 0], rel=1e-4)
+    assert "missing or different" in control.warnings[0]
+    live.close()

@@ -119,7 +119,7 @@ class LiveCyclesSession(BlenderSession, LiveSession):
                 raise GivenUp
 
         def run(noisy: Path, denoised: Path) -> None:
-            files = {"noisy": str(noisy), "denoised": str(denoised)}
+            files: dict[str, Any] = {"noisy": str(noisy), "denoised": str(denoised)}
             denoiser, self._denoiser = self._denoiser or self._start_denoiser(), None
             try:
                 denoiser.ask("denoise", look=check_wanted, settings=self._denoiser_settings, **files)
