@@ -10,6 +10,7 @@ from mesh.engines.blender.settings import Device, FileFormat, Options, SamplingM
 from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, Session, Wish
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Traits
+from mesh.system import locations
 
 if TYPE_CHECKING:
     from mesh.engines.bakes import BakeJob
@@ -122,7 +123,7 @@ class Blender(Engine[Options]):
         if FLOWS in needs:
             return (
                 "`mesh engines` lists what each node supports. "
-                "Smoke and liquids need a Blender from blender.org, in PATH or /opt."
+                f"Smoke and liquids need a Blender from blender.org, {locations.BLENDER_PLACES}."
             )
         if any(device.value in needs for device in Device):
             return "Run `mesh engines test` on a machine with a graphics card to see why Blender cannot use it. To render on CPUs, use --device cpu."

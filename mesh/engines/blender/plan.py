@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -37,6 +36,7 @@ from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import project_of
+from mesh.system import commands
 
 ABOVE = 2
 """Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
@@ -169,18 +169,21 @@ def _bucket_side(about: Any, pixels: int) -> int:
 
 
 def movie_note(job: str, rate: float, numbers: Sequence[int], *, has_sound: bool) -> str:
-    """Explain how to encode the images of a file that asks for a movie. `numbers` includes the lowest and highest frame."""
-    name = shlex.quote(f"{job}.mp4")
+    """Explain how to encode the images of a file that asks for a movie. `numbers` ends with the lowest and highest frame."""
+    name = commands.quote(f"{job}.mp4")
     # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
     frames = re.sub(r"[^\w.+-]+", "?", job) + ".*.png"
-    if all(0 <= number <= 9999 for number in numbers):
-        reading = f"ffmpeg -framerate {rate:g} -pattern_type glob -i {shlex.quote(frames)}"
+    if not commands.HAS_UNIX_TOOLS:  # its ffmpeg has no patterns either
+        numbered = commands.quote(re.sub(r"[^\w.+-]+", "_", job).strip(".") + ".%04d.png")
+        reading = f"ffmpeg -framerate {rate:g} -start_number {min(numbers[-2:])} -i {numbered}"
+    elif all(0 <= number <= 9999 for number in numbers):
+        reading = f"ffmpeg -framerate {rate:g} -pattern_type glob -i {commands.quote(frames)}"
     else:  # ffmpeg sorts names alphabetically
         field = frames.count(".")
         ordered = f"printf '%s\\n' {frames} | sort -t. -k{field},{field}n | xargs cat --"
         reading = f"{ordered} | ffmpeg -framerate {rate:g} -f image2pipe -i -"
     # Most players want even sides and this way of storing colours.
-    even = "-vf 'pad=ceil(iw/2)*2:ceil(ih/2)*2' -pix_fmt yuv420p"
+    even = commands.join(("-vf", "pad=ceil(iw/2)*2:ceil(ih/2)*2", "-pix_fmt", "yuv420p"))
     silent = (
         " The images have no sound. "
         "Export it with Render > Render Audio in Blender and pass it to ffmpeg with a second -i."
