@@ -19,7 +19,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import IO, Annotated, Any, BinaryIO
 
-from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages
+from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages, ReadViewTable
 from mesh.engines.work import SampleWork
 from mesh.model.bounds import AtMost, Range
 from mesh.model.lineage import Lineage
@@ -345,6 +345,7 @@ _TYPES: tuple[type[Message], ...] = (
     MakeImage,
     MergeImages,
     ImageMade,
+    ReadViewTable,
 )
 _NUMBERS = {cls: number for number, cls in enumerate(_TYPES)}
 

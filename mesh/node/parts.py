@@ -319,6 +319,10 @@ class NodeParts(ABC):
         return self.credentials.identity
 
     @property
+    def announcer(self) -> Announcer:
+        return self._announcer
+
+    @property
     def transport(self) -> Transport:
         return self._transport
 

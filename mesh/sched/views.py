@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.live_status import LiveNotice
 from mesh.model.manifest import Manifest
+from mesh.model.policy import JobPolicy
 from mesh.model.rerenders import Rerender
+from mesh.sched.events import PeerInfo
+from mesh.sched.fairness.lending import LiveShare, live_share
 from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_ledger import FrameLedger
@@ -452,6 +456,14 @@ class Views:
         return any(
             core.site_of(job.submitter) != core.capacity.site and core.i_can_render(job) for job in jobs
         )
+
+    def myself(self) -> PeerInfo:
+        return self._core.myself()
+
+    def live_share(
+        self, manifest: Manifest, policy: JobPolicy, lent: Collection[NodeId], rivals: Sequence[LiveNotice]
+    ) -> LiveShare:
+        return live_share(self._core, manifest, policy, lent, rivals)
 
     def renders(self) -> bool:
         """Return whether the engine has any unit."""

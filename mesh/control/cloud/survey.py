@@ -38,7 +38,7 @@ def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
 
 
 def is_working(member: Member) -> bool:
-    return bool(member.meta.doing) or member.meta.stage in _PREPARING
+    return bool(member.meta.doing) or member.meta.stage in _PREPARING or bool(member.meta.lent_to)
 
 
 def _is_present(member: Member) -> bool:

@@ -30,7 +30,8 @@ from mesh.engines.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.series import scene_folder
 from mesh.engines.work import FinishSums, SumSamples
 from mesh.errors import MeshError
-from mesh.model.ids import Digest, JobId
+from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.manifest import Manifest
 from mesh.model.previews import UnitPhases
 from mesh.model.samples import max_sums_bytes
 from mesh.model.scene_parts import ALL_PARTS
@@ -117,6 +118,11 @@ class RenderExecutor:
         self._builds: dict[tuple[str, str], Build] = {}
         self.offer(engines)
         self.host = EngineHosts(self._pixels, threads, self._hear_all, environment, self._builds)
+        self.new_host = partial(EngineHosts, threads=threads, environment=environment, builds=self._builds)
+        """Creates a host for a live session."""
+        self.live_folders: Callable[[], set[Path]] = set
+        """Returns the scene folders that live sessions use."""
+        self.is_lent = False
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """Replace the set of available engine builds."""
@@ -165,7 +171,14 @@ class RenderExecutor:
         return self.host.stage
 
     def is_working(self) -> bool:
-        return bool(self._running)
+        return bool(self._running) or self.is_lent
+
+    def folder_of(self, manifest: Manifest, submitter: NodeId) -> Path:
+        return scene_folder(self._scenes, manifest, submitter)
+
+    async def unpack(self, root: Digest, folder: Path) -> None:
+        """Unpack all parts of a scene. Raises the errors of `BlockStore.materialise`."""
+        await self._unpacked.unpack(root, folder)
 
     def stop(self, effect: StopRender) -> None:
         running = self._running.pop(effect.attempt, None)
@@ -183,7 +196,8 @@ class RenderExecutor:
     def keep_scenes(self, needed: set[Digest]) -> None:
         """Remove unpacked scenes, except those in `needed` and those that renderers are using or about to
         use."""
-        self._unpacked.keep(needed | {running.scene for running in self._running.values()}, self.host.folders)
+        roots = needed | {running.scene for running in self._running.values()}
+        self._unpacked.keep(roots, self.host.folders | self.live_folders())
 
     def _start(self, task: Callable[..., object], *args: object) -> None:
         assert self._nursery is not None
