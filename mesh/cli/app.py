@@ -89,6 +89,12 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "resubmit",
         "Submit a job again with the current version of its renderer.",
     ),
+    "finish": ("mesh.cli.progressive", "finish", "Stop a progressive still and keep its picture."),
+    "continue": (
+        "mesh.cli.progressive",
+        "continue_still",
+        "Add samples to a progressive still that has stopped.",
+    ),
     "rerender": ("mesh.cli.resubmit", "rerender", "Render some frames of a job again, in place."),
     "delete": (
         "mesh.cli.resubmit",
@@ -143,6 +149,8 @@ _SECTIONS = {
         "resume",
         "cancel",
         "retry",
+        "finish",
+        "continue",
         "rerender",
         "resubmit",
         "delete",

@@ -12,6 +12,7 @@ from mesh.cli.collect import output_options
 from mesh.cli.completers import complete_engines
 from mesh.cli.misuse import slips
 from mesh.cli.movies import movie_options
+from mesh.cli.progressive import progressive_options
 from mesh.cli.submitting.command import Resolution, SubmitCommand
 from mesh.cli.submitting.flags import read_flags
 from mesh.cli.submitting.planning import check_together, plan_jobs
@@ -104,6 +105,7 @@ from mesh.cli.volume_paths import VolumePath
     help="Also encode the frames as this movie, such as shot.mp4. This machine's node writes it, also with --detach.",
 )
 @movie_options
+@progressive_options
 @terms_options
 @output_options
 def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **given: Any) -> None:

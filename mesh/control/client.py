@@ -61,6 +61,7 @@ from mesh.control.monitoring.client import MonitoringClient
 from mesh.control.movies.client import MovieClient
 from mesh.control.previews.client import PreviewClient
 from mesh.control.scripting import ScriptingClient
+from mesh.control.stills.client import StillsClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
 from mesh.control.web.client import WebClient
@@ -76,6 +77,7 @@ __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released 
 class Client(
     MissingFilesClient,
     MonitoringClient,
+    StillsClient,
     PreviewClient,
     MovieClient,
     DeliveryClient,

@@ -44,6 +44,7 @@ from mesh.control.plain_pixels import plain
 from mesh.control.previews.service import NodePreviews
 from mesh.control.projects.service import ProjectUploads
 from mesh.control.steering import Steering
+from mesh.control.stills.service import NodeStills
 from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
 from mesh.control.uploads.service import Uploads
@@ -111,6 +112,7 @@ class NodeService:
         )
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
+        self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
         self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
         self.projects: ProjectUploads = ProjectUploads(node, self)
         self.web: WebService = WebService(WebHost.of(node), self)

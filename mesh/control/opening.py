@@ -11,6 +11,7 @@ from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.delivery.service import Deliveries
 from mesh.control.missing.bodies import Source
 from mesh.control.steering import BadTerms, Steering
+from mesh.control.stills import planning as stills
 from mesh.control.terms import JobTerms
 from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
@@ -21,6 +22,7 @@ from mesh.model.ids import Digest, JobId, short
 from mesh.model.inputs import Inputs
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.progressive import Progressive
 from mesh.model.provenance import MAX_SOURCE_TEXT
 from mesh.model.traits import Picture
 from mesh.node.errors import SceneNotKept, TooMuchSubmitted, UnknownJob
@@ -53,6 +55,8 @@ class Opening:
             raise BadTerms(
                 reason=f"its source and ticket must be printable texts of at most {MAX_SOURCE_TEXT} bytes"
             )
+        if request.terms.progressive is not None:
+            stills.check_limits(request.terms.progressive)
         return self._steering.policy(request.terms)
 
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
@@ -96,6 +100,7 @@ class Opening:
             traits=request.traits,
             needs=request.needs,
             inputs=request.inputs,
+            progressive=_progressive(request),
         )
         many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
         manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
@@ -152,9 +157,26 @@ def _options(request: SubmitRequest) -> object:
     return unpack(renderer.options, request.options, renderer.name)
 
 
+def _progressive(request: SubmitRequest) -> Progressive | None:
+    """Raises BadProgressive."""
+    limits = request.terms.progressive
+    if limits is None:
+        return None
+    renderer = next((one for one in engines() if one.name == request.engine), None)
+    if renderer is not None:
+        stills.check_engine(renderer)
+        limits = replace(limits, step=renderer.sample_step)
+    stills.check_single_frame(request.frames)
+    if request.inputs is not None or not request.traits.samples:
+        raise stills.BadProgressive(
+            reason="it needs a number of samples, and cannot read the results of another job"
+        )
+    return limits
+
+
 def _picture(request: SubmitRequest) -> Picture:
     """Negative frames are rendered whole, because the header of a piece has an unsigned frame number."""
     picture = request.picture
-    if picture.has_last_step and min(request.frames, default=0) < 0:
+    if picture.has_last_step and min(request.frames, default=0) < 0 and request.terms.progressive is None:
         return Picture(picture.width, picture.height, files=picture.files)
     return picture

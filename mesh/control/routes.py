@@ -46,6 +46,7 @@ from mesh.control.movies.routes import MOVIE_ROUTES
 from mesh.control.previews.routes import PREVIEW_ROUTES
 from mesh.control.projects.routes import PROJECT_ROUTES
 from mesh.control.route import BYTES, Query, Route, Web
+from mesh.control.stills.routes import STILL_ROUTES
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES
 from mesh.control.web.checks import check_blob, check_pending_submission, check_submission, needs
@@ -238,6 +239,7 @@ ROUTES: tuple[Route, ...] = (
         web=Web.ARTIST,
     ),
     *JOB_ROUTES,
+    *STILL_ROUTES,
     *MOVIE_ROUTES,
     *DELIVERY_ROUTES,
     *MISSING_FILE_ROUTES,

@@ -39,6 +39,7 @@ from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
 from mesh.control.monitoring.interface import Monitoring
 from mesh.control.movies.interface import Movies
 from mesh.control.previews.interface import Previews
+from mesh.control.stills.interface import Stills
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
@@ -117,6 +118,9 @@ class JobOperations(Protocol):
 class MeshService(Protocol):
     @property
     def previews(self) -> Previews: ...
+
+    @property
+    def stills(self) -> Stills: ...
 
     @property
     def movies(self) -> Movies: ...

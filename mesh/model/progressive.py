@@ -14,6 +14,8 @@ DEFAULT_SAMPLES = 4096
 """The total of a still that has a time or noise limit, unless the user specifies one."""
 MAX_TIME_LIMIT = 30 * 86_400.0
 MIN_SYNC_INTERVAL, MAX_SYNC_INTERVAL = 0.1, 3600.0
+SAMPLE_COLUMNS = ("node", "samples", "share", "render time")
+"""The headings for `JobStatus.sample_rows`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
-from mesh.model.words import duration
+from mesh.model.words import duration, percent
 
 
 class NodeState(StrEnum):
@@ -290,6 +290,24 @@ class JobStatus:
     """The text by which the submitting program recognises the job."""
     progressive: ProgressiveStatus | None = None
     """Set for a progressive still. Its `shares` and activities then count samples instead of buckets."""
+
+    @property
+    def sample_rows(self) -> list[tuple[str, ...]]:
+        """For a table of a progressive still: each node's name, samples, share and render time."""
+        still, seconds = self.progressive, {share.node: share.seconds for share in self.shares}
+        return (
+            [
+                (
+                    one.name,
+                    str(one.samples),
+                    percent(one.samples / still.samples),
+                    duration(seconds.get(one.node)),
+                )
+                for one in still.shares
+            ]
+            if still
+            else []
+        )
 
     @property
     def hidden(self) -> bool:

@@ -65,6 +65,7 @@ def render_status(
     nodes = _by_interest(status.nodes)
     sites = _sites(status.nodes, width)
     jobs, events = _listed_jobs(status), list(status.events)
+    stills = _stills(jobs)
     reasons = _reasons(jobs, width, None if height is None else max(_REASONS, height // 8))
     key_trouble = [node.key_trouble for node in nodes if node.key_trouble][
         : None if height is None else _EXPIRING
@@ -82,6 +83,7 @@ def render_status(
             - len(alone)
             - len(sites)
             - len(reasons)
+            - len(stills)
             - (3 if jobs else 1)
             - min(len(events), _EVENTS)
         )
@@ -105,6 +107,7 @@ def render_status(
     if jobs:
         parts += [
             jobs_table(jobs, width, hidden=len(_listed_jobs(status)) - len(jobs), selected=selected),
+            *(Text(f" {line}", no_wrap=True, overflow="ellipsis") for line in stills),
             *(Text(f" {line}", "yellow", no_wrap=True, overflow="ellipsis") for line in reasons),
             Text(),
         ]
@@ -123,6 +126,15 @@ def rows_of(status: MeshStatus) -> list[NodeStatus | JobStatus]:
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
     jobs = (job for job in status.jobs if not job.hidden)
     return sorted(jobs, key=lambda job: job.state in ENDED and job.delivery not in UNDER_WAY)
+
+
+def _stills(jobs: Sequence[JobStatus]) -> list[str]:
+    """The figures of the first progressive stills that are being refined."""
+    return [
+        f"{job.name}: {still.summary}; by {still.shares_text()}"
+        for job in jobs
+        if (still := job.progressive) and still.samples and job.state not in ENDED
+    ][:_REASONS]
 
 
 def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[str]:

@@ -76,6 +76,11 @@ def prepare_archived(target: SceneTarget, flags: SubmitFlags) -> Prepared:
         needs=job.needs,
     )
     terms = replace(flags.terms, source=job.source, memory_bytes=flags.terms.memory_bytes or job.memory_bytes)
+    if terms.progressive and not job.progressive:
+        raise click.UsageError(
+            f"The job in {file} is not progressive. To change that, unpack it and submit its scene."
+        )
+    terms = replace(terms, progressive=terms.progressive or job.progressive)
     words = harmless(commands.join(_as_words(options)))
     return Prepared(name, renderer, plan, files, (f"{file.name} sets {words}",) if words else (), terms)
 

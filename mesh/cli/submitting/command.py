@@ -15,6 +15,7 @@ import click
 
 from mesh.cli.common import Sectioned
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
+from mesh.cli.progressive import PROGRESSIVE_OPTIONS
 from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
 from mesh.cli.submitting.words import (
     ARCHIVE,
@@ -82,7 +83,16 @@ class Resolution(click.ParamType[tuple[int, int]]):
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
 _MOVIE = ("movie_file", "movie_preset", "movie_fps", "movie_sound", "movie_burn_in")
-_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output", "snapshot", *REPOSITORY_OPTIONS)
+_YIELDING = (
+    *_MOVIE,
+    "extra",
+    "deliver",
+    "unlisted",
+    "scene_output",
+    "snapshot",
+    *REPOSITORY_OPTIONS,
+    *PROGRESSIVE_OPTIONS,
+)
 """Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 
@@ -101,6 +111,7 @@ class SubmitCommand(Sectioned):
         "frames": "What to render",
         "name": "Job",
         "movie_file": "Movie",
+        "progressive": "Progressive still",
         "priority": "Scheduling",
         "output": "Output",
         "overwrite": "Existing files and scripting",

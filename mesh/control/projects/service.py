@@ -21,6 +21,7 @@ from mesh.control.projects.bodies import ProjectJob, ProjectJobRequest, Uploaded
 from mesh.control.projects.errors import BadProject, NoRoomForUpload, UnknownProject
 from mesh.control.projects.tasks import checked_files, run_task, without_folder
 from mesh.control.projects.worker import PlanTask, UnpackTask, WorkerTask
+from mesh.control.stills.planning import with_default_total
 from mesh.control.submission import Prepared, choose_build, submitter
 from mesh.control.web.checks import check_job
 from mesh.control.web.errors import UploadTooLarge
@@ -183,7 +184,11 @@ class ProjectUploads:
     ) -> Prepared:
         config, scene = self._node.config, _chosen_scene(project, request.scene)
         renderer = engine(request.engine) if request.engine else engine_for(Path(scene))
-        options = options_from(renderer, request.options)
+        options = with_default_total(
+            options_from(renderer, request.options),
+            request.terms.progressive,
+            has_samples="samples" in request.options,
+        )
         if visitor is not None:
             check_job(renderer.name, options, request.terms, visitor)
         if renderer.internal:
@@ -210,6 +215,7 @@ class ProjectUploads:
             settings=settings,
             builds=await trio.to_thread.run_sync(renderer.builds, settings),
             libraries=libraries,
+            progressive=request.terms.progressive,
         )
         environment = node_environment(self._node.paths, config.engines)
         async with self._workers:

@@ -320,7 +320,7 @@ def job_status(
         missing=missing_paths(view)[:SHOWN_MISSING],
         has_added_files=view.has_added_files,
         warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
-        progressive=view.still and still_status(view.still, manifest.divisions, node.directory.node_name),
+        progressive=still_status(view, node.directory.node_name),
     )
 
 

@@ -6,10 +6,14 @@ from collections.abc import Callable
 
 from mesh.model.ids import NodeId
 from mesh.model.progressive import ProgressiveStatus, SampleShare, StillStage
-from mesh.sched.view_types import StillView
+from mesh.sched.view_types import JobView
 
 
-def still_status(still: StillView, total: int, node_name: Callable[[NodeId], str]) -> ProgressiveStatus:
+def still_status(view: JobView, node_name: Callable[[NodeId], str]) -> ProgressiveStatus | None:
+    """Return None for any other job."""
+    still, total = view.still, view.manifest.divisions
+    if still is None:
+        return None
     return ProgressiveStatus(
         stage=still.stage,
         samples=still.samples,

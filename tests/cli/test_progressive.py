@@ -1,0 +1,76 @@
+"""The flags of a progressive still, and its figures in the terminal."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+import click
+import pytest
+
+from mesh.cli.progressive import TimeSpan
+from mesh.engines.builtin import Builtin
+from mesh.errors import ExitCode
+from mesh.model.progressive import Progressive, ProgressiveStatus, SampleShare, StillStage, StopReason
+from mesh.model.status import JobState
+from mesh.ui.progress_view import render_progress
+from mesh.ui.status_view import render_status
+from tests.support.statuses import job_status, mesh_status
+from tests.support.terminal_text import text
+
+pytest_plugins = ("tests.support.cli_fixtures",)
+SUBMIT = ("submit", "triangle.gltf", "--detach")
+
+
+@pytest.mark.parametrize(
+    ("typed", "seconds"), [("600", 600), ("90s", 90), ("10 min", 600), ("1h30m", 5400), ("1.5H", 5400)]
+)
+def test_times(typed: str, seconds: int) -> None:
+    assert TimeSpan(6000, "100 minutes").convert(typed, None, None) == seconds
+
+
+@pytest.mark.parametrize("typed", ["", "0", "-5", "nan", "1h30", "10ms", "2h"])
+def test_bad_times(typed: str) -> None:
+    with pytest.raises(click.BadParameter, match="such as 90s"):
+        TimeSpan(6000, "100 minutes").convert(typed, None, None)
+
+
+def test_a_limit_raises_the_total_unless_samples_are_specified(mesh, node) -> None:
+    Path("job.toml").write_text(
+        'file = "triangle.gltf"\nprogressive = true\nnoise-limit = 0.01\nsamples = 64\n'
+    )
+    for arguments in (
+        (*SUBMIT, "--progressive"),
+        (*SUBMIT, "--progressive", "--time-limit", "10m"),
+        ("submit", "job.toml", "--detach"),
+    ):
+        assert mesh(*arguments).code == 0
+    assert [(one.terms.progressive, one.traits.samples) for one in node.requests] == [
+        (Progressive(), 64),
+        (Progressive(time_limit=600), 4096),
+        (Progressive(noise_limit=0.01), 64),
+    ]
+
+
+def test_what_cannot_be_progressive_is_refused(mesh, node, monkeypatch) -> None:
+    def refusal(*flags):
+        outcome = mesh(*SUBMIT, *flags)
+        assert outcome.code == ExitCode.USAGE
+        return outcome.err
+
+    assert "--time-limit needs --progressive" in refusal("--time-limit", "1m")
+    assert "--frames=3" in refusal("--progressive", "--frames", "3-4")
+    monkeypatch.setattr(Builtin, "sums_samples", False)
+    assert "the renderer builtin does not support that" in refusal("--progressive")
+    assert not node.requests
+
+
+def test_the_views_show_samples_noise_and_shares() -> None:
+    shares = SampleShare("a", "ada", 140), SampleShare("g", "grace", 72)
+    still = ProgressiveStatus(
+        StillStage.SAMPLING, 212, 4096, 0.0131, 80, 600, 0, 10, StopReason.NONE, False, "1", shares
+    )
+    job = replace(job_status(), state=JobState.RUNNING, progressive=still)
+    status, figures = replace(mesh_status(), jobs=(job,)), "212 of 4096 samples, noise 0.013, 1:20 of 10:00"
+    assert f" {figures}" in text(render_progress(job, status, (), 0, "renders", 120), 120)
+    assert f" {job.name}: {figures}; by ada 140 and grace 72" in text(render_status(status, 120), 120)
