@@ -7,8 +7,10 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from mesh.config.paths import Paths
+if TYPE_CHECKING:
+    from mesh.config.paths import Paths
 
 FULL_INSTALLATION = "Use a machine on which mesh was installed with pipx."
 """The remedy for everything that the extension leaves out."""

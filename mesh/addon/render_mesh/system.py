@@ -19,9 +19,7 @@ _MAX_SOCKET_PATH = 100
 def data_folder():
     """Return the node's default data folder. The node asks the library platformdirs for it."""
     if WINDOWS:
-        return os.path.join(
-            os.environ.get("LOCALAPPDATA") or os.path.expanduser(r"~\AppData\Local"), "mesh", "mesh"
-        )
+        return os.path.join(os.environ.get("LOCALAPPDATA") or os.path.expanduser(r"~\AppData\Local"), "mesh")
     usual = "~/Library/Application Support" if sys.platform == "darwin" else "~/.local/share"
     return os.path.join(os.environ.get("XDG_DATA_HOME", "").strip() or os.path.expanduser(usual), "mesh")
 
