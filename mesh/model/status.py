@@ -131,6 +131,8 @@ class NodeStatus:
     """The memory that it offers to renderers."""
     transfer: TransferStatus | None = None
     """The scene that it is storing, fetching or unpacking, if that takes more than a moment."""
+    system: str = ""
+    """Its operating system: `Linux`, `Windows` or `macOS`."""
 
     @property
     def builds(self) -> tuple[tuple[str, str, frozenset[str]], ...]:

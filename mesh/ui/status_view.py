@@ -226,11 +226,14 @@ def nodes_table(
     """The table of nodes and what each is rendering."""
     wide, narrow = width >= WIDE, width < _NARROW
     with_sites = wide or (not narrow and len({node.site for node in nodes}) > 1)
+    with_systems = not narrow and len({node.system for node in nodes}) > 1
     table = _table(width)
     table.add_column("", no_wrap=True)
     if with_sites:
         table.add_column("site", no_wrap=True, max_width=20 if wide else 12)
     table.add_column("node", no_wrap=True, max_width=30 if wide else 18)
+    if with_systems:
+        table.add_column("system", no_wrap=True)
     if wide:
         table.add_column("engine", no_wrap=True, max_width=20)
         table.add_column("ping", justify="right", no_wrap=True)
@@ -249,7 +252,7 @@ def nodes_table(
         if with_sites:  # name each site only in its first row
             cells.append("" if node.site == before else Text(node.site))
             before = node.site
-        cells.append(name)
+        cells += [name, node.system] if with_systems else [name]
         if wide:
             ping = "" if node.rtt_ms is None else f"{node.rtt_ms:.1f} ms"
             cells += [Text(engine_words(node.engines)), ping]

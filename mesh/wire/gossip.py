@@ -148,6 +148,8 @@ class Meta:
     """The live sessions that it views."""
     lent_to: Annotated[tuple[SessionNumber, ...], AtMost(MAX_SESSIONS)] = added(())
     """The live sessions that it renders for."""
+    system: Byte = added(0)
+    """Its operating system (`mesh/model/systems.py`)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -193,7 +193,7 @@ class ProjectUploads:
             check_job(renderer.name, options, request.terms, visitor)
         if renderer.internal:
             raise BadProject(name=scene, reason=f"the engine {renderer.name} renders no scenes")
-        if renderer.runs_programs and not (sandbox.confinement().whole or config.unconfined):
+        if renderer.runs_programs and not (sandbox.confinement().whole or self._node.permission.answer):
             raise BadProject(
                 name=scene, reason="this node has no sandbox to open it in. Upload it to another node"
             )

@@ -16,13 +16,14 @@ from mesh.live.events import LivePresence
 from mesh.model.features import SUPPORTED
 from mesh.model.machines import Hold
 from mesh.model.status import Stage
+from mesh.model.systems import system_number
 from mesh.node.presence.relay_fitness import RelayFitness
 from mesh.node.rendering.installed import Installed
 from mesh.orders.events import HoldChanged
 from mesh.sched import events as sched
 from mesh.sched.view_types import ActivityView
 from mesh.sites.events import NOWHERE, ReachChanged
-from mesh.system import resources, sandbox
+from mesh.system import locations, resources, sandbox
 from mesh.wire.gossip import Activity, Meta, Transfer, handle_of
 
 MAX_ACTIVITIES = 4
@@ -161,4 +162,5 @@ class NodeMetadata:
             relay_traffic=self.relay_traffic,
             live=self.live.sessions,
             lent_to=self.live.lent_to,
+            system=system_number(locations.SYSTEM),
         )

@@ -27,6 +27,7 @@ from mesh.model.status import (
     ShareStatus,
     Stage,
 )
+from mesh.model.systems import system_name
 from mesh.model.transfer import STORING, TransferStatus
 from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
@@ -142,6 +143,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         hold_text=node.directory.hold(member.node),
         hold_until_ms=meta.hold_until_ms,
         memory_bytes=meta.memory << 20,
+        system=system_name(meta.system),
     )
 
 
