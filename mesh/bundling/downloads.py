@@ -129,4 +129,4 @@ def _run(target: WheelTarget, *command: str) -> None:
 def _requirements_of(wheel: Path) -> list[str]:
     with zipfile.ZipFile(wheel) as archive:
         (folder,) = (one for one in zipfile.Path(archive).iterdir() if one.name.endswith(".dist-info"))
-        return metadata.PathDistribution(folder).requires or []  # type: ignore[arg-type]
+        return metadata.PathDistribution(folder).requires or []

@@ -54,6 +54,7 @@ from mesh.control.bodies import (
 from mesh.control.choosing import EVERY_JOB, JobChoice
 from mesh.control.convert import Json
 from mesh.control.delivery.client import DeliveryClient
+from mesh.control.extension.client import ExtensionClient
 from mesh.control.jobs.client import JobsClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.missing.client import MissingFilesClient
@@ -78,6 +79,7 @@ class Client(
     MissingFilesClient,
     MonitoringClient,
     StillsClient,
+    ExtensionClient,
     PreviewClient,
     MovieClient,
     DeliveryClient,

@@ -11,6 +11,7 @@ from pathlib import Path
 import trio
 
 from mesh import __version__
+from mesh.config.extension import builds_folder
 from mesh.config.names import composed
 from mesh.control.administration import Administration
 from mesh.control.bodies import (
@@ -28,6 +29,7 @@ from mesh.control.bodies import (
 from mesh.control.delivery.host import DeliveryHost
 from mesh.control.delivery.place import check_destination
 from mesh.control.delivery.service import Deliveries
+from mesh.control.extension.service import ExtensionBuilds
 from mesh.control.feed.hub import StatusFeed
 from mesh.control.feed.source import NodeSource
 from mesh.control.finding import find_job, find_member, find_node
@@ -113,6 +115,7 @@ class NodeService:
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
         self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
+        self.extensions = ExtensionBuilds(builds_folder(node.paths))
         self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
         self.projects: ProjectUploads = ProjectUploads(node, self)
         self.web: WebService = WebService(WebHost.of(node), self)

@@ -37,6 +37,7 @@ from mesh.control.bodies import (
     Withdrawn,
 )
 from mesh.control.delivery.routes import DELIVERY_ROUTES
+from mesh.control.extension.routes import EXTENSION_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.control.machines.routes import MACHINE_ROUTES
@@ -386,6 +387,7 @@ ROUTES: tuple[Route, ...] = (
     *MONITORING_ROUTES,
     *PREVIEW_ROUTES,
     *WEB_ROUTES,
+    *EXTENSION_ROUTES,
     Route(
         "leave",
         "POST",

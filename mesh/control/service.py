@@ -26,6 +26,7 @@ from mesh.control.bodies import (
     SubmitRequest,
 )
 from mesh.control.delivery.interface import DeliveryControl
+from mesh.control.extension.service import ExtensionBuilds
 from mesh.control.feed.hub import StatusFeed
 from mesh.control.jobs.bodies import (
     DeletedJobs,
@@ -121,6 +122,9 @@ class MeshService(Protocol):
 
     @property
     def stills(self) -> Stills: ...
+
+    @property
+    def extensions(self) -> ExtensionBuilds: ...
 
     @property
     def movies(self) -> Movies: ...
