@@ -23,10 +23,13 @@ from mesh.config.paths import Paths
 from tools import wheelhouse
 from tools.harness.system_blender import BETWEEN, NEWEST, USUAL, NoPythonForBlender, set_up
 from tools.releases.install import install_all
+from tools.wine.install import NoWine
+from tools.wine.machine import prepare as prepare_windows
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
 SLOWEST = (
+    "windows",
     "test_sites",
     "test_addon",
     "test_manual",
@@ -120,9 +123,14 @@ def prepare_system() -> None:
             with suppress(NoPythonForBlender):  # its tests are skipped, and report why
                 set_up(version)
 
+    def install_windows() -> None:
+        with suppress(NoWine):  # as above
+            prepare_windows()
+
     with ThreadPoolExecutor() as pool:
         steps = [
-            pool.submit(step) for step in (install_blenders, install_all, wheelhouse.prepare, compile_kernels)
+            pool.submit(step)
+            for step in (install_blenders, install_all, wheelhouse.prepare, compile_kernels, install_windows)
         ]
     for step in steps:
         step.result()

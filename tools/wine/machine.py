@@ -14,11 +14,13 @@ import shlex
 import shutil
 import subprocess
 import sysconfig
+import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path, PureWindowsPath
 
+from mesh.render.cachekey import cache_folder
 from tools.wine import install
 from tools.wine.install import on_drive_t
 
@@ -100,12 +102,30 @@ def prepare() -> None:
     install.template_prefix()
     install.mesh_environment()
     install.blender_environment()
+    compile_kernels()
+
+
+def compile_kernels() -> None:
+    """Compile the built-in renderer for Windows, unless a checkout with the same sources has done so."""
+    kernels = install.CACHE / "var" / "mesh-kernels"
+    stamp = kernels / f"{cache_folder(kernels, {}).name}.{install.mesh_environment().name}"
+    if stamp.exists():
+        return
+    print("compiling the built-in renderer for Windows", flush=True)
+    with tempfile.TemporaryDirectory() as folder, windows_machine(Path(folder, "windows")) as machine:
+        command = (machine.python, "-m", "mesh.engines.builtin.self_check", machine.path(kernels), "frames")
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check:
+            if (
+                check.wait() == 0
+            ):  # before its input is closed, which would end it. The tests report a failure.
+                stamp.touch()
 
 
 def _copy_prefix(machine: WindowsMachine) -> None:
     """Copy the template, except for the large system folder, and add the drives and the project's metadata."""
     template = install.template_prefix()
     shutil.copytree(template, machine.prefix, symlinks=True, ignore=shutil.ignore_patterns("windows"))
+    subprocess.run(("chmod", "-R", "go=", machine.drive_c), check=True)  # see the launcher's umask
     (machine.drive_c / "windows").symlink_to(template / "drive_c/windows")
     (machine.prefix / "dosdevices/m:").symlink_to(install.ROOT)
     (machine.prefix / "dosdevices/t:").symlink_to(install.CACHE)
@@ -122,6 +142,8 @@ def _write_launchers(machine: WindowsMachine) -> None:
         "[ -f /dev/stdin ] && exec < <(cat)",
         "[ -f /dev/stdout ] && exec > >(cat)",
         "[ -f /dev/stderr ] && exec 2> >(cat >&2)",
+        # Wine derives access lists from Linux modes, and always lets a folder inherit its parent's.
+        'umask 077; [ -d "$MESH_HOME" ] && chmod 700 "$MESH_HOME"',
         "unset DISPLAY NUMBA_CACHE_DIR PYTHONDONTWRITEBYTECODE VIRTUAL_ENV",
         shlex.join(("export", "LC_ALL=C.UTF-8", *(f"{name}={value}" for name, value in settings.items()))),
         f'case "$MESH_HOME" in /*) MESH_HOME=$(echo "$MESH_HOME" | sed "s|^{machine.drive_c}|C:|; s|^/|Z:/|");; esac',
