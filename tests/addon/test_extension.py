@@ -3,6 +3,7 @@
 import json
 import os
 import socket
+import subprocess
 import sys
 import threading
 from pathlib import Path
@@ -15,6 +16,7 @@ from mesh.addon.render_mesh import system
 from mesh.addon.render_mesh.program import BundledInstallation, Output
 from mesh.addon.render_mesh.runtime import CannotInstall, Runtimes
 from mesh.addon.render_mesh.words import for_blender, with_commands
+from mesh.cli import handover
 from mesh.cli.admission import CodeNeeded
 from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
@@ -150,3 +152,34 @@ def test_an_error_is_reported_without_the_progress_before_it():
         output.writer.write(b"Listening.\r\nmesh: The code has expired.\r\nAsk for another.\r\n")
 
         assert output.error() == "The code has expired. Ask for another."
+
+
+@pytest.mark.parametrize(
+    ("running", "has_service", "expected"),
+    [
+        ("0.1.0-old", False, ["restart"]),
+        ("0.1.0-old", True, ["install"]),
+        (None, True, ["install --no-start"]),
+        (None, False, []),
+        ("", True, []),
+        ("0.2.0-new", True, []),
+    ],
+)
+def test_a_handover_replaces_only_an_older_extensions_node_and_service(
+    monkeypatch, running, has_service, expected
+):
+    done = []
+
+    def service(*words):
+        if words[0] != "status":
+            done.append(" ".join(words))
+        return subprocess.CompletedProcess(words, 0, json.dumps({"installed": has_service}), "")
+
+    monkeypatch.setattr(handover, "runtime_name", lambda: "0.2.0-new")
+    monkeypatch.setattr(handover, "_running", lambda _: running)
+    monkeypatch.setattr(handover, "_service", service)
+    monkeypatch.setattr(handover, "_restart", lambda _: done.append("restart"))
+
+    handover.hand_over(Paths(Path(), Path()))
+
+    assert done == expected

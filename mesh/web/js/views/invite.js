@@ -120,6 +120,7 @@ function drawSteps(code) {
           "If the machine is on another network and does not find the farm, name an address that it can reach:",
         ),
         copyable("address", address),
+        h("p", {}, "In a terminal:"),
         copyable("command with the address", `mesh join --code --at ${address}`),
       ),
   );
