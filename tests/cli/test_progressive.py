@@ -8,7 +8,9 @@ from pathlib import Path
 import click
 import pytest
 
+from mesh.cli import follow
 from mesh.cli.progressive import TimeSpan
+from mesh.control.client import Client
 from mesh.engines.builtin import Builtin
 from mesh.errors import ExitCode
 from mesh.model.progressive import Progressive, ProgressiveStatus, SampleShare, StillStage, StopReason
@@ -20,6 +22,10 @@ from tests.support.terminal_text import text
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 SUBMIT = ("submit", "triangle.gltf", "--detach")
+SHARES = SampleShare("a", "ada", 140), SampleShare("g", "grace", 72)
+STILL = ProgressiveStatus(
+    StillStage.SAMPLING, 212, 4096, 0.0131, 80, 600, 0, 10, StopReason.NONE, False, "1", SHARES
+)
 
 
 @pytest.mark.parametrize(
@@ -65,12 +71,28 @@ def test_what_cannot_be_progressive_is_refused(mesh, node, monkeypatch) -> None:
     assert not node.requests
 
 
+def test_after_ctrl_c_a_still_can_be_finished(mesh, node, monkeypatch) -> None:
+    def interrupt_once(*arguments):
+        monkeypatch.setattr(follow, "_run", run)
+        raise KeyboardInterrupt
+
+    def refining(job):
+        detail = describe(job)
+        return replace(detail, status=replace(detail.status, state=JobState.RUNNING, progressive=STILL))
+
+    run, describe, finished = follow._run, node.job, []
+    monkeypatch.setattr(follow, "_run", interrupt_once)
+    monkeypatch.setattr(follow, "_can_ask", lambda: True)
+    monkeypatch.setattr(click, "prompt", lambda *_, **__: "f")
+    monkeypatch.setattr(node, "job", refining)
+    monkeypatch.setattr(Client, "finish", lambda _self, job: finished.append(job))
+    outcome = mesh("submit", "triangle.gltf", "--progressive")
+    assert (outcome.code, finished) == (0, [job.hex() for job in node.details])
+    assert "[f]inish it" in outcome.out
+
+
 def test_the_views_show_samples_noise_and_shares() -> None:
-    shares = SampleShare("a", "ada", 140), SampleShare("g", "grace", 72)
-    still = ProgressiveStatus(
-        StillStage.SAMPLING, 212, 4096, 0.0131, 80, 600, 0, 10, StopReason.NONE, False, "1", shares
-    )
-    job = replace(job_status(), state=JobState.RUNNING, progressive=still)
+    job = replace(job_status(), state=JobState.RUNNING, progressive=STILL)
     status, figures = replace(mesh_status(), jobs=(job,)), "212 of 4096 samples, noise 0.013, 1:20 of 10:00"
     assert f" {figures}" in text(render_progress(job, status, (), 0, "renders", 120), 120)
     assert f" {job.name}: {figures}; by ada 140 and grace 72" in text(render_status(status, 120), 120)

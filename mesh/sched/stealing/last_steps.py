@@ -130,7 +130,7 @@ class LastSteps:
         """Results that have the whole frame between them, in order; None where some are out of reach for now."""
         facts = job.facts
         if job.sums is not None:
-            sums = sums_to_finish(job.sums, job.sampling, self._core.here)[: MAX_PIECES + 1]
+            sums = sums_to_finish(job.sums, job.sampling, self._core.here)
             return tuple(facts.result(one.index) for one in sums) if 0 < len(sums) <= MAX_PIECES else None
         results = [facts.result(index) for index in facts.results_of(place) if facts.counts(index)]
         results = [one for one in results if any(map(self._core.here, one.holders))]
