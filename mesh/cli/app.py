@@ -65,6 +65,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "List the renderers on every node, install one, or test this machine's devices.",
     ),
     "submit": ("mesh.cli.submit", "submit", "Render a scene on the mesh and save the frames here."),
+    "live": ("mesh.cli.live", "live", "Orbit a scene in your browser while the farm renders it."),
     "jobs": ("mesh.cli.listing", "jobs", "List jobs, optionally filtered."),
     "show": ("mesh.cli.jobs", "show", "Show a job's progress, nodes and failures."),
     "collect": ("mesh.cli.collect", "collect", "Download a job's frames to this machine."),
@@ -130,6 +131,7 @@ _SECTIONS = {
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
     "Rendering": (
         "submit",
+        "live",
         "bake",
         "collect",
         "encode",

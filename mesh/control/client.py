@@ -56,6 +56,7 @@ from mesh.control.convert import Json
 from mesh.control.delivery.client import DeliveryClient
 from mesh.control.extension.client import ExtensionClient
 from mesh.control.jobs.client import JobsClient
+from mesh.control.live.client import LiveClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.missing.client import MissingFilesClient
 from mesh.control.monitoring.client import MonitoringClient
@@ -81,6 +82,7 @@ class Client(
     StillsClient,
     ExtensionClient,
     PreviewClient,
+    LiveClient,
     MovieClient,
     DeliveryClient,
     MachineClient,

@@ -35,6 +35,7 @@ from mesh.control.feed.source import NodeSource
 from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
+from mesh.control.live.service import NodeLive
 from mesh.control.machines.service import MachineService
 from mesh.control.missing.supplier import Supplier
 from mesh.control.monitoring.service import NodeMonitoring
@@ -116,6 +117,7 @@ class NodeService:
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
         self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
         self.extensions = ExtensionBuilds(builds_folder(node.paths))
+        self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
         self.projects: ProjectUploads = ProjectUploads(node, self)
         self.web: WebService = WebService(WebHost.of(node), self)
@@ -126,7 +128,8 @@ class NodeService:
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
         jobs = (*self.pending.statuses(), *map(self._describe, status.jobs))
-        return replace(status, jobs=tuple(sorted(jobs, key=lambda job: -job.submitted_ms)))
+        jobs = tuple(sorted(jobs, key=lambda job: -job.submitted_ms))
+        return replace(status, jobs=jobs, live=self.live.sessions())
 
     def _describe(self, status: JobStatus) -> JobStatus:
         return self.previews.describe(self.deliveries.describe(status))

@@ -24,6 +24,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.progressive import Progressive
 from mesh.model.provenance import MAX_SOURCE_TEXT
+from mesh.model.scene_parts import SceneParts
 from mesh.model.traits import Picture
 from mesh.node.errors import SceneNotKept, TooMuchSubmitted, UnknownJob
 from mesh.node.runtime import Node
@@ -64,9 +65,11 @@ class Opening:
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         return await self.bakes.open(request, submitted_ms, self._open)
 
-    async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+    async def manifest_of(
+        self, request: SubmitRequest, policy: JobPolicy, submitted_ms: int
+    ) -> tuple[Manifest, SceneParts | None]:
+        """Check that the scene is stored here, and return the manifest and the scene's parts. Raises as `open` does."""
         node = self._node
-        policy = self.check(request)
         if request.inputs is not None:
             self._check_inputs(request, request.inputs)
         scene_root = request.scene
@@ -104,6 +107,12 @@ class Opening:
         )
         many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
         manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
+        return manifest, stored.parts
+
+    async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+        node = self._node
+        policy = self.check(request)
+        manifest, parts = await self.manifest_of(request, policy, submitted_ms)
         if (baked := self.bakes.existing(manifest, policy)) is not None:
             return baked
         try:
@@ -114,9 +123,9 @@ class Opening:
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         async with self._deliveries.opening(job, manifest, request.terms.destination):
             if request.source is not None:
-                self._remember(scene_root, request.source)
+                self._remember(manifest.scene_root, request.source)
             signature = node.rights.sign_job(job, policy)
-            node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, stored.parts))
+            node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
             for name, words in _provenance(request.terms).items():

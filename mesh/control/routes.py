@@ -40,6 +40,7 @@ from mesh.control.delivery.routes import DELIVERY_ROUTES
 from mesh.control.extension.routes import EXTENSION_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
+from mesh.control.live.routes import LIVE_ROUTES
 from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
 from mesh.control.monitoring.routes import MONITORING_ROUTES
@@ -386,6 +387,7 @@ ROUTES: tuple[Route, ...] = (
     *MACHINE_ROUTES,
     *MONITORING_ROUTES,
     *PREVIEW_ROUTES,
+    *LIVE_ROUTES,
     *WEB_ROUTES,
     *EXTENSION_ROUTES,
     Route(

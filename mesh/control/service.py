@@ -35,6 +35,7 @@ from mesh.control.jobs.bodies import (
     Resubmission,
     ResubmitRequest,
 )
+from mesh.control.live.bodies import LiveControl
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
 from mesh.control.monitoring.interface import Monitoring
@@ -125,6 +126,9 @@ class MeshService(Protocol):
 
     @property
     def extensions(self) -> ExtensionBuilds: ...
+
+    @property
+    def live(self) -> LiveControl: ...
 
     @property
     def movies(self) -> Movies: ...

@@ -16,7 +16,7 @@ from pathlib import Path, PurePosixPath
 import numpy as np
 
 from mesh.engines import writer
-from mesh.engines.display_protocol import IMAGE_FILE, ImageMade, MakeImage, MergeImages
+from mesh.engines.display_protocol import IMAGE_FILE, ImageMade, MakeImage, MergeImages, ReadViewTable
 from mesh.engines.finished import Packed, copy_bytes, read_table
 from mesh.engines.launch import at_home
 from mesh.engines.protocol import WriteFailed, answers_out, frame, read_message
@@ -48,6 +48,12 @@ def answer(request: Message, folder: Path) -> Message:
     try:
         if isinstance(request, MergeImages):
             return _save(display.merged([folder / name for name in request.files]), MAX_SIDE, folder)
+        if (
+            isinstance(request, ReadViewTable)
+            and (table := read_view_table(request.view, folder)) is not None
+        ):
+            (folder / IMAGE_FILE).write_bytes(table.astype("<f4").tobytes())
+            return request
         if isinstance(request, MakeImage):
             show = _show_files if request.picture.files else _show_pixels
             show = _show_sums if _holds_sums(folder / request.files[0]) else show

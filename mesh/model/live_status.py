@@ -88,6 +88,8 @@ class LiveStatus:
     samples: int = 0
     """The full-size samples of this epoch so far."""
     total: int = 0
+    rendered_by: tuple[str, ...] = ()
+    """The machines that have rendered some of them."""
     width: int = 0
     height: int = 0
     frame: int = 0

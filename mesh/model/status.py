@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
@@ -372,6 +373,8 @@ class MeshStatus:
     """The uncompressed size of the scene files and results that this node has fetched from others since it started."""
     volume_bytes: int = 0
     """The size of the files that it has read from shared volumes instead."""
+    live: tuple[LiveStatus, ...] = ()
+    """The live sessions of the farm, this node's first."""
 
 
 @dataclass(frozen=True, slots=True)

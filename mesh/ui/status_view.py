@@ -25,6 +25,7 @@ from mesh.model.status import (
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
 from mesh.ui.delivered import STYLES, delivered_cell
+from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
     ACCENT,
     JOB_STYLES,
@@ -64,6 +65,7 @@ def render_status(
     busiest nodes and newest jobs first. Without, everything is shown. `selected` is the id of the highlighted row."""
     nodes = _by_interest(status.nodes)
     sites = _sites(status.nodes, width)
+    live = live_lines(status.live, None if height is None else _REASONS)
     jobs, events = _listed_jobs(status), list(status.events)
     stills = _stills(jobs)
     reasons = _reasons(jobs, width, None if height is None else max(_REASONS, height // 8))
@@ -82,6 +84,7 @@ def render_status(
             - 2 * (sum(len(node.distrusted) for node in nodes) + len(key_trouble))
             - len(alone)
             - len(sites)
+            - len(live)
             - len(reasons)
             - len(stills)
             - (3 if jobs else 1)
@@ -103,6 +106,7 @@ def render_status(
         *(Text(f" {sentence}.", "yellow") for sentence in key_trouble),
         *(Text(f" {line}", "yellow") for line in alone),
         Text(),
+        *live,
     ]
     if jobs:
         parts += [

@@ -66,6 +66,7 @@ class NodePreviews:
         self._previews = PreviewService(node)
         self._rendering: dict[JobId, tuple[float, tuple[RenderingFrame, ...]]] = {}
         self.images = self._previews.images
+        self.decoder = self._previews.decoder
         self.run, self.describe = self._previews.run, self._previews.describe
 
     def flagged(self, job: JobId) -> str:

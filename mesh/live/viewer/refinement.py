@@ -64,6 +64,8 @@ class Refinement:
         self._ranges: list[_Range] = []
         self.denoising = Denoising(context, sender, loans, session, target, deltas)
         self.merged: Sums | None = None
+        self.rendered_by: dict[NodeId, str] = {}
+        """The names of the machines that have rendered a range."""
 
     @property
     def samples(self) -> SampleSet:
@@ -118,7 +120,7 @@ class Refinement:
         if rendered.start >= rendered.stop:
             return
         loan.pixel_seconds = max(1e-12, rendered.seconds / (rendered.stop - rendered.start) / self._pixels)
-        loan.is_timed = True
+        loan.is_timed, self.rendered_by[loan.node] = True, loan.lender.name
         for one in self._ranges:
             if one.loan is loan and one.start == rendered.start and rendered.stop <= one.stop:
                 if rendered.stop < one.stop:

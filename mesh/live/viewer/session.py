@@ -261,6 +261,7 @@ class ViewerSession:
             shown_epoch=self._shown_epoch,
             samples=refinement.samples.count if refinement else 0,
             total=target.total if target else 0,
+            rendered_by=tuple(sorted(refinement.rendered_by.values())) if refinement else (),
             frame=current_frame(self.deltas, manifest.frames[0]),
             start=self.outline,
             warnings=tuple(self._warnings),

@@ -33,6 +33,7 @@ from mesh.wire.codec import BadMessage, decode_record
 from mesh.wire.effects import Attempt
 from mesh.wire.live import LiveId
 
+NOT_APPLIED = "An edit was not applied"
 _REQUEST_SECONDS = 4.0
 """A range that takes longer than planned ends early after this long."""
 _STOP_SECONDS = 120.0
@@ -151,11 +152,15 @@ class LiveRenderer:
             request = self._requests.get(one.attempt)
             match one:
                 case EngineWarned():
-                    self._answer(ev.LiveWarned(self._session, one.sentence, one.of_unit))
+                    self._answer(
+                        ev.LiveWarned(self._session, one.sentence, one.sentence.startswith(NOT_APPLIED))
+                    )
                 case EngineFailed():
                     if one.missing and isinstance(request, ev.RenderLive) and request.deltas:
                         # Another frame needs other files, which only a new copy of the scene brings.
-                        self._answer(ev.LiveWarned(self._session, one.reason, about_delta=True))
+                        self._answer(
+                            ev.LiveWarned(self._session, f"{NOT_APPLIED}: {one.reason}", about_delta=True)
+                        )
                     self._finish(ev.LiveFailed(self._session, one.attempt, one.reason))
                 case EngineDone() if request is not None:
                     self._start.send_nowait((request, partial(self._read, request, one)))
