@@ -102,7 +102,7 @@ def test_two_nodes_refine_a_view_follow_its_changes_and_are_given_back(nodes, ad
     wait_for(ada, lambda status: not status.live and not any(node.hold for node in status.nodes))
     with pytest.raises(MeshError, match="has no live session") as refusal:
         ada.live_picture(watcher.session)
-    assert refusal.value.kind == "UnknownSession"
+    assert refusal.value.details["kind"] == "UnknownSession"
 
 
 def test_a_drained_machine_leaves_the_session_and_gets_all_deltas_when_it_returns(nodes, ada, scene):
