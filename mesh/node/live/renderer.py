@@ -16,7 +16,7 @@ import numpy as np
 import trio
 
 from mesh.engines.events import EngineDone, EngineEvent, EngineFailed, EngineWarned
-from mesh.engines.sampling import GUIDES
+from mesh.engines.sampling import GUIDES, NOT_APPLIED
 from mesh.engines.work import DenoiseView, DescribeScene, SampleView, SampleWork
 from mesh.errors import MeshError
 from mesh.live import events as ev
@@ -33,7 +33,6 @@ from mesh.wire.codec import BadMessage, decode_record
 from mesh.wire.effects import Attempt
 from mesh.wire.live import LiveId
 
-NOT_APPLIED = "An edit was not applied"
 _REQUEST_SECONDS = 4.0
 """A range that takes longer than planned ends early after this long."""
 _STOP_SECONDS = 120.0
