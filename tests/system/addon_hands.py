@@ -17,7 +17,7 @@ import bpy
 
 ARCHIVE = Path(sys.argv[-1])
 FOLDER = ARCHIVE.parent
-PATIENCE = 120
+PATIENCE = float(os.environ.get("MESH_TEST_PATIENCE", "120"))
 Steps = Iterator[None]
 
 

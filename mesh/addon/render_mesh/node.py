@@ -59,9 +59,9 @@ class Node:
 
     def read(self, path, wait=0.0, **query):
         """Return the answer's bytes. Raises NoNode, Refused."""
-        return self._exchange(
-            "GET", _target(path, {**query, "wait": wait}), None, wait, lambda answer: answer.read()
-        )
+        if wait:
+            query["wait"] = wait
+        return self._exchange("GET", _target(path, query), None, wait, lambda answer: answer.read())
 
     def _exchange(self, method, target, data, wait, read):
         connection = _Connection(self._folder, ANSWERS + wait)

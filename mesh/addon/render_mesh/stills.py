@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from .errands import Sending
 from .frames import buckets_of
-from .node import Refused
+from .node import NoNode, Refused
 from .words import at_words, duration
 
 MAX_SHARES_IN_LINE = 4
@@ -28,7 +28,7 @@ class ProgressiveSending(Sending):
         self.fraction, self.stage = job["fraction"], stage_words(job)
         # A picture that the window has not drawn yet is not followed by another one.
         if self.watched and still["version"] not in ("", self._version) and self.buckets.empty():
-            with suppress(Refused):  # Newer sums have replaced it, or it is still on its way.
+            with suppress(NoNode, Refused):  # Newer sums have replaced it, or it is slow to arrive.
                 for rectangle in buckets_of(self._farm.node.read(f"/v1/jobs/{self.job}/still/pixels")):
                     self.buckets.put(rectangle)
                 self._version = still["version"]
