@@ -22,6 +22,8 @@ if TYPE_CHECKING:  # these load numpy
 
 GUIDES = ("albedo.R", "albedo.G", "albedo.B", "normal.X", "normal.Y", "normal.Z")
 """The planes that a denoiser needs."""
+NOT_APPLIED = "An edit was not applied"
+"""Begin the warning about a refused delta with this. The viewer then sends a new copy of the scene."""
 
 
 class SummingSession(Session):
@@ -66,7 +68,7 @@ class LiveSession(Session):
 
     @abstractmethod
     def render_view(self, shot: LiveShot, start: int, stop: int, control: Control) -> Sums:
-        """Like `SummingSession.render_samples`. Report each delta that you cannot apply with `control.warn`."""
+        """Like `SummingSession.render_samples`. Report each delta that you cannot apply with `control.warn`: see `NOT_APPLIED`."""
 
     def denoise_view(self, shot: LiveShot, sums: Sums, control: Control) -> Sums:  # noqa: ARG002 - it has no denoiser
         """Returns sums of the same samples whose average is the denoised picture. Only RGBA is used."""

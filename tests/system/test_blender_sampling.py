@@ -14,11 +14,11 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.builds import BuildLocation
-from mesh.engines.blender.sampling.live import NOT_APPLIED, PanoramicView
+from mesh.engines.blender.sampling.live import PanoramicView
 from mesh.engines.blender.settings import Options, RenderEngine
 from mesh.engines.contract import Build, GivenUp, Scene, Wish
 from mesh.engines.playback_files import VIEW_TABLE
-from mesh.engines.sampling import GUIDES, LiveShot
+from mesh.engines.sampling import GUIDES, NOT_APPLIED, LiveShot
 from mesh.model.live_view import DeltaKind, LiveView, Projection, SceneDelta, SceneOutline, with_deltas
 from mesh.sums.codec import decode_sums, encode_sums
 from mesh.sums.sums import RGBA, merge
@@ -229,6 +229,8 @@ def test_deltas_give_the_picture_of_the_edited_file_in_steps_or_at_once(live, fo
         delta("objects", "Suzanne", "location", -1, 0.5, 1),
         delta("objects", "Suzanne", "scale", 1.2, 1.2, 1.2),
         delta("objects", "Plane", "matrix_world", 1, 0, 0, 0, 0, 1, 0, 0, 0, 0, 1, -0.25, 0, 0, 0, 1),
+        delta("objects", "Cube.001", "matrix_world", 1, 0, 0, 9, 0, 1, 0, 0, 0, 0, 1, 0, 0, 0, 0, 1),
+        delta("objects", "Cube.001", "location", 0, -2, 1),
         delta("objects", "Cube.001", "visible", 1),
         delta("lights", "Area", "color", 1, 0.5, 0.25),
         delta("lights", "Area", "energy", 300),

@@ -9,6 +9,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 import numpy as np
 
+from mesh.engines.sampling import NOT_APPLIED
 from mesh.model.live_view import DeltaKind, Deltas, SceneDelta
 from mesh.scenes.description import Instance, Light, Material, Snapshot
 from mesh.scenes.matrices import determinant3
@@ -49,7 +50,7 @@ class EditedScene:
             try:
                 self._apply(delta)
             except _Refused as reason:
-                self.refusals.append(f"An edit was not applied: {delta.field} of {delta.name!r}: {reason}")
+                self.refusals.append(f"{NOT_APPLIED}: {delta.field} of {delta.name!r}: {reason}")
         self.snapshot = replace(
             snapshot, instances=tuple(self._instances.items), lights=tuple(self._lights.items)
         )

@@ -5,15 +5,15 @@ The add-on has no copy of it. It sends the numbers that have changed, and a save
 
 from __future__ import annotations
 
-_TRANSFORM = ("location", "rotation_euler", "rotation_quaternion", "scale")
+_CHANNELS = ("location", "rotation_euler", "rotation_quaternion", "scale")
+TRANSFORM = (*_CHANNELS, *(f"delta_{name}" for name in _CHANNELS), "rotation_axis_angle")
 _RAYS = ("camera", "diffuse", "glossy", "transmission", "volume_scatter", "shadow")
 
 PROPERTIES = {
     "objects": frozenset(
         (
-            *_TRANSFORM,
-            *(f"delta_{name}" for name in _TRANSFORM),
-            *("rotation_axis_angle", "matrix_world", "color", "pass_index"),
+            *TRANSFORM,
+            *("matrix_world", "color", "pass_index"),
             *("visible", "is_holdout", "is_shadow_catcher"),
             *(f"visible_{ray}" for ray in _RAYS),
         )

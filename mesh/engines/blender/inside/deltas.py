@@ -13,7 +13,7 @@ from typing import Any
 import bpy
 from mathutils import Matrix
 
-from .delta_rules import PROPERTIES, SOCKET_TYPES, VALUE_NODES
+from .delta_rules import PROPERTIES, SOCKET_TYPES, TRANSFORM, VALUE_NODES
 
 Key = tuple[str, str, str, str]
 Read = Callable[[], list[float]]
@@ -65,6 +65,9 @@ class SceneEditor:
         elif field.startswith("dof."):
             self._set(key, block.dof, field.removeprefix("dof."), value)
         else:
+            if field in TRANSFORM and (placed := (kind, name, "", "matrix_world")) in self._placed:
+                self._evaluate()  # the earlier world matrix applies first, and then no longer holds
+                del self._placed[placed]
             self._set(key, block, field, self._converted(block, field, value))
 
     def _change_frame(self, value: list[float]) -> None:

@@ -18,13 +18,10 @@ from mesh.engines.blender.sampling.bands import BandSizer
 from mesh.engines.blender.session import BlenderSession, FrameFailed
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, GivenUp, Scene
-from mesh.engines.sampling import GUIDES, LiveSession, LiveShot
+from mesh.engines.sampling import GUIDES, NOT_APPLIED, LiveSession, LiveShot
 from mesh.errors import MeshError
 from mesh.model.live_view import MAX_VIEW_SIDE, Deltas, LiveView, Projection, SceneOutline, deltas_since
 from mesh.sums.sums import RGBA, BadSums, Sums
-
-NOT_APPLIED = "An edit was not applied"
-"""The add-on sends a saved copy of the scene when a warning begins with this."""
 
 _PICTURE = ((COMBINED, "RGBA"),)
 _WITH_GUIDES = (*_PICTURE, (ALBEDO, "RGB"), (NORMAL, "XYZ"))
