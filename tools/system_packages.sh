@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the Debian packages that tests/system uses, where they are missing and this is root: `sh tools/system_packages.sh`.
-# Without them those tests say what they miss.
+# Arguments name further packages. Without them those tests say what they miss.
 set -eu
 missing=
 for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq gcc strace chromium nginx \

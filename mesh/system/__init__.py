@@ -61,7 +61,7 @@ __all__ = [
 ]
 
 _PLATFORM = {"win32": "windows", "darwin": "macos"}.get(sys.platform, "linux")
-_SAME_ON_POSIX = ("console", "keyboard", "locks", "paths", "pipes")
+_SAME_ON_POSIX = ("console", "files", "keyboard", "locks", "paths", "pipes")
 
 if TYPE_CHECKING:
     from mesh.system import interface
@@ -97,7 +97,7 @@ else:
     def __getattr__(name: str) -> object:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        if name == "forking" and _PLATFORM == "windows":
+        if name == "forking" and _PLATFORM != "linux":
             return None
         package = "posix" if _PLATFORM != "windows" and name in _SAME_ON_POSIX else _PLATFORM
         return import_module(f"{__name__}.{package}.{name}")

@@ -11,7 +11,6 @@ if TYPE_CHECKING:
         clocks,
         commands,
         file_access,
-        files,
         forking,
         locations,
         power,
@@ -22,4 +21,4 @@ if TYPE_CHECKING:
         sockets,
         user_input,
     )
-    from mesh.system.posix import console, keyboard, locks, paths, pipes
+    from mesh.system.posix import console, files, keyboard, locks, paths, pipes

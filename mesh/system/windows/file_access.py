@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING
+
+from mesh.system.unwatched import Unwatched
 
 if TYPE_CHECKING:
     from mesh.system.interface import FileObserver
@@ -11,13 +12,5 @@ if TYPE_CHECKING:
 SYSTEM_PREFIXES: tuple[str, ...] = ()
 
 
-class Unwatched:
-    calls = 0
-    problem = "Windows does not report which files a program opens"
-
-    def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
-        return nullcontext(((), ()))
-
-
 def watch(observer: FileObserver) -> Unwatched:  # noqa: ARG001 - it is never called
-    return Unwatched()
+    return Unwatched("Windows")

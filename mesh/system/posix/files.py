@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import mmap
 import os
 import shlex
@@ -35,14 +36,23 @@ def exposure(path: Path) -> tuple[str, str] | None:
 def sync(path: Path) -> None:
     handle = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(handle)
+        _flush(handle)
     finally:
         os.close(handle)
 
 
 def sync_file(file: IO[bytes]) -> None:
     file.flush()
-    os.fsync(file.fileno())
+    _flush(file.fileno())
+
+
+def _flush(handle: int) -> None:
+    """On macOS, `fsync` leaves the data in the drive's cache, and a separate request empties that."""
+    if full_sync := getattr(fcntl, "F_FULLFSYNC", None):
+        with suppress(OSError):  # network volumes do not support it
+            fcntl.fcntl(handle, full_sync)
+            return
+    os.fsync(handle)
 
 
 def read(path: Path) -> bytes:
@@ -101,10 +111,13 @@ def remove(path: Path) -> None:
 def sync_volume(folder: Path) -> bool:
     import ctypes
 
+    syncfs = getattr(ctypes.CDLL(None), "syncfs", None)
+    if syncfs is None:
+        return False
     handle = os.open(folder, os.O_RDONLY)
     try:
         # After a failure the caller syncs each file, which reports the errors that concern it.
-        return bool(ctypes.CDLL(None).syncfs(handle) == 0)
+        return bool(syncfs(handle) == 0)
     finally:
         os.close(handle)
 
