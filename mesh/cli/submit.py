@@ -10,6 +10,7 @@ import click
 
 from mesh.cli.collect import output_options
 from mesh.cli.completers import complete_engines
+from mesh.cli.consent import before_submitting
 from mesh.cli.misuse import slips
 from mesh.cli.movies import movie_options
 from mesh.cli.progressive import progressive_options
@@ -143,4 +144,6 @@ def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **give
         about = f"{job.order.name}: " if len(planned) > 1 else ""
         for warning in notes_to_show(job.order, job.movie):
             click.echo(f"Note: {about}{warning}", err=True)
+    for name in dict.fromkeys(job.order.engine.name for job in planned if job.order.engine.runs_programs):
+        before_submitting(name)
     sys.exit(submit_jobs(planned))

@@ -52,6 +52,7 @@ from mesh.control.bodies import (
     Withdrawn,
 )
 from mesh.control.choosing import EVERY_JOB, JobChoice
+from mesh.control.consent.client import ConsentClient
 from mesh.control.convert import Json
 from mesh.control.delivery.client import DeliveryClient
 from mesh.control.extension.client import ExtensionClient
@@ -78,6 +79,7 @@ __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released 
 
 class Client(
     MissingFilesClient,
+    ConsentClient,
     MonitoringClient,
     StillsClient,
     ExtensionClient,

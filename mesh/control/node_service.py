@@ -96,6 +96,7 @@ class NodeService:
         self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
         self._payloads = Payloads(node)
         self.uploads = Uploads(node.disk)
+        self.permission = node.permission
         self.machines = MachineService(node)
         self.monitoring = NodeMonitoring(node, self.find_node, self.status)
         self.administration = Administration(node)

@@ -36,6 +36,7 @@ from mesh.control.bodies import (
     Withdrawal,
     Withdrawn,
 )
+from mesh.control.consent.routes import CONSENT_ROUTES
 from mesh.control.delivery.routes import DELIVERY_ROUTES
 from mesh.control.extension.routes import EXTENSION_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
@@ -385,6 +386,7 @@ ROUTES: tuple[Route, ...] = (
         web=Web.ADMIN,
     ),
     *MACHINE_ROUTES,
+    *CONSENT_ROUTES,
     *MONITORING_ROUTES,
     *PREVIEW_ROUTES,
     *LIVE_ROUTES,

@@ -52,6 +52,7 @@ from mesh.model.status import EventStatus, MeshStatus
 if TYPE_CHECKING:
     from mesh.control.projects.service import ProjectUploads
     from mesh.control.web.service import WebService
+    from mesh.node.rendering.permission import OwnersPermission
 
 
 class Administration(Protocol):
@@ -225,6 +226,9 @@ class MeshService(Protocol):
 
     @property
     def administration(self) -> Administration: ...
+
+    @property
+    def permission(self) -> OwnersPermission: ...
 
     @property
     def monitoring(self) -> Monitoring: ...
