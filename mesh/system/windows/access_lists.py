@@ -9,7 +9,7 @@ import ctypes
 import re
 from contextlib import AbstractContextManager
 from ctypes import byref
-from ctypes.wintypes import BOOL, DWORD, LPCWSTR, LPVOID
+from ctypes.wintypes import BOOL, DWORD, HANDLE, LPCWSTR, LPVOID
 
 from mesh.system.windows.api import allocated, function, status_function
 
@@ -31,6 +31,7 @@ _access_list_of = function("advapi32.GetSecurityDescriptorDacl", *[LPVOID] * 4)
 _label_of = function("advapi32.GetSecurityDescriptorSacl", *[LPVOID] * 4)
 _get = status_function("advapi32.GetNamedSecurityInfoW", LPCWSTR, DWORD, DWORD, *[LPVOID] * 5)
 _set = status_function("advapi32.SetNamedSecurityInfoW", LPCWSTR, DWORD, DWORD, *[LPVOID] * 4)
+_set_opened = status_function("advapi32.SetSecurityInfo", HANDLE, DWORD, DWORD, *[LPVOID] * 4)
 
 
 def descriptor(text: str) -> AbstractContextManager[int]:
@@ -76,12 +77,12 @@ def set_access_list(path: str, text: str) -> None:
             _set(path, _FILE, _ACCESS_LIST | _NOT_INHERITED, None, None, access_list_in(wanted), None)
 
 
-def set_label(path: str, text: str) -> None:
-    """Set the integrity label of a folder and its content."""
+def set_label(handle: int, text: str) -> None:
+    """Set the integrity label of an open folder and its content."""
     label = LPVOID()
     with descriptor(text) as parsed:
         _label_of(parsed, byref(BOOL()), byref(label), byref(BOOL()))
-        _set(path, _FILE, _LABEL, None, None, None, label)
+        _set_opened(handle, _FILE, _LABEL, None, None, None, label)
 
 
 def _access_list_text(parsed: int) -> str:

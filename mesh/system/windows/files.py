@@ -27,7 +27,7 @@ from mesh.system.windows.api import SecurityAttributes, function
 PRIVATE_FILE = 0o600
 PRIVATE_FOLDER = 0o700
 
-READ, WRITE = 0x80000000, 0x40000000
+READ, WRITE, _WRITE_OWNER = 0x80000000, 0x40000000, 0x80000
 CREATE_NEW, CREATE_ALWAYS, OPEN_EXISTING, OPEN_ALWAYS = 1, 2, 3, 4
 _SHARE_ALL = 0x7
 _FOLDERS_TOO = 0x02000000
@@ -39,6 +39,7 @@ _TRUSTED = (access_lists.SYSTEM, access_lists.ADMINISTRATORS, "S-1-3-0", "S-1-3-
 """These can read any file anyway. The last two stand for the file's owner."""
 _HIDDEN_FROM_RENDERERS = "S:(ML;;NRNWNX;;;ME)"
 """An integrity label that denies all access to processes below medium integrity."""
+_WRITABLE_FOR_RENDERERS = "S:(ML;OICI;NW;;;LW)"
 
 _create_file = function(
     "kernel32.CreateFileW", LPCWSTR, DWORD, DWORD, LPVOID, DWORD, DWORD, HANDLE, returns=HANDLE
@@ -53,6 +54,15 @@ def create_private(path: Path) -> BinaryIO:
     with access_lists.descriptor(_only_for_user("") + _HIDDEN_FROM_RENDERERS) as descriptor:
         security = SecurityAttributes(ctypes.sizeof(SecurityAttributes), descriptor)
         return os.fdopen(open_shared(path, WRITE, CREATE_NEW, security=security), "wb")
+
+
+def open_to_renderers(folder: Path) -> None:
+    """Let processes at low integrity write to a folder."""
+    opened = open_shared(folder, READ | _WRITE_OWNER, OPEN_EXISTING, flags=_FOLDERS_TOO)
+    try:
+        access_lists.set_label(msvcrt.get_osfhandle(opened), _WRITABLE_FOR_RENDERERS)
+    finally:
+        os.close(opened)
 
 
 def _only_for_user(inheritance: str) -> str:

@@ -10,9 +10,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from mesh.system.confined import Confined
-from mesh.system.windows import access_lists, registry, spawning, tokens
+from mesh.system.windows import files, registry, spawning, tokens
 
-_WRITABLE_AT_LOW_INTEGRITY = "S:(ML;OICI;NW;;;LW)"
 _DISPLAY_ADAPTERS = r"SYSTEM\CurrentControlSet\Control\Class\{4d36e968-e325-11ce-bfc1-08002be10318}"
 
 
@@ -31,7 +30,7 @@ def confine(
     spawning.hide_error_dialogs()
     if not writes_code:  # any scene's script could write to a folder with the label
         for folder in write:
-            access_lists.set_label(str(folder), _WRITABLE_AT_LOW_INTEGRITY)
+            files.open_to_renderers(folder)
         tokens.lower_integrity()
     return confinement()
 
