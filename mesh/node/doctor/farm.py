@@ -196,6 +196,8 @@ class FarmComparison:
             build, names = self._usual_builds.get(engine.name, ("", []))
             if not names or (engine.name, build) in has:
                 continue
+            if engine.comes_along and engine.name not in dict(has):
+                continue  # the node's own checks report why it has none
             same = _UPGRADE.format(what=f"the same release and libraries as on {names[0]}")
             # A missing command template, for example, is the owner's choice, and has no fix that we know.
             if fix := same if engine.comes_along else engine.how_to_install(build):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from mesh.blocks.disk import objection
 from mesh.config.consent import HOW_TO_AGREE, consent
+from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engines
@@ -133,7 +134,12 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
                 f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}".strip(),
             )
     names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
-    yield passed("engines", f"It has {listed(names) or 'no renderer'}.")
+    limits = (
+        " It runs from the Blender extension, which renders no glTF scenes and encodes no movies."
+        if runtime_name()
+        else ""
+    )
+    yield passed("engines", f"It has {listed(names) or 'no renderer'}.{limits}")
 
 
 def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
