@@ -28,6 +28,6 @@ def test_a_mac_renders_and_collects_in_a_linux_farm(tmp_path, monkeypatch):
         checked = mesh_command(nodes["mac"].home, "doctor")
 
         assert submitted.returncode == 0, submitted.stderr
-        assert len(list((tmp_path / "frames").glob("*.png"))) == 2
+        assert len(list((tmp_path / "frames").glob("scene.000?.*"))) == 2
         assert "sandbox-exec" in checked.stdout
         assert "Traceback" not in nodes["mac"].log() + checked.stderr
