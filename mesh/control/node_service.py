@@ -119,7 +119,9 @@ class NodeService:
         self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
         self.extensions = ExtensionBuilds(builds_folder(node.paths))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
-        self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
+        self.feed = StatusFeed(
+            lambda: NodeSource(node, self.pending, self.machines, self._describe, self.live.sessions)
+        )
         self.projects: ProjectUploads = ProjectUploads(node, self)
         self.web: WebService = WebService(WebHost.of(node), self)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)

@@ -21,7 +21,7 @@ QUIET_SECONDS = 0.3
 RETRY_SECONDS = 2.0
 CHECK_SECONDS = 0.25
 """The interval at which settings are compared, because Blender does not report all changes to them."""
-MAX_SAMPLES = 1 << 16
+MAX_SAMPLES = 1 << 15
 
 
 class Viewer:
