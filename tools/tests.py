@@ -44,6 +44,7 @@ WITH_SYSTEM = (
     "tests/releases/test_scripts.py",
     "tests/migration/test_farm.py",
     "tests/sim/test_hostile.py",
+    "tests/sim/test_live.py",
     "tests/sim/test_determinism.py",
     "tests/sched/test_audits.py",
     "tests/gossip/test_sites.py",

@@ -106,6 +106,11 @@ class FarmChanged:
     """Members have come or gone, or this machine's hold has changed."""
 
 
+@dataclass(frozen=True, slots=True)
+class BatchWorkStarted:
+    """This machine has begun a unit of a job."""
+
+
 # --- effects for renderers, and their answers ---------------------------------------------------------
 
 

@@ -22,8 +22,8 @@ from mesh.wire.live import (
     LiveMerge,
     LiveOffer,
     LiveReceipt,
-    LiveReport,
     LiveTask,
+    LoanReport,
     PictureLabel,
     PictureRole,
 )
@@ -89,6 +89,8 @@ class Live:
                 self.sessions[number].keep_alive()
             case ev.CloseSession(number) if number in self.sessions:
                 self.sessions.pop(number).close()
+            case ev.BatchWorkStarted():
+                self._worker.reconsider()
             case ev.FarmChanged():
                 self._worker.reconsider()
                 for each in self.sessions.values():
@@ -106,7 +108,7 @@ class Live:
                 self._worker.on_end(message.session)
             case LiveMerge() if sender == message.session.viewer:
                 self._relay.on_merge(message)
-            case LiveReport() if session := self._own(message.session):
+            case LoanReport() if session := self._own(message.session):
                 session.on_report(sender, message)
             case LiveReceipt():
                 self._sender.on_receipt(sender, message)

@@ -17,9 +17,9 @@ from mesh.wire.live import (
     BandVerdict,
     LiveId,
     LiveOffer,
-    LiveReport,
     LiveTarget,
     LiveTask,
+    LoanReport,
     LoanStage,
     PictureLabel,
     PictureRole,
@@ -214,13 +214,13 @@ class LiveWorker:
 
     def _end(self, offer: LiveOffer, stage: LoanStage, reason: str) -> None:
         self.on_end(offer.session)
-        report = LiveReport(offer.session, offer.loan, stage, shortened(reason, _SENTENCE))
+        report = LoanReport(offer.session, offer.loan, stage, shortened(reason, _SENTENCE))
         self._context.send(offer.session.viewer, report)
 
     def _report(
         self, scene: _Scene, *, broken: bool = False, rendered: tuple[int, RenderedRange] | None = None
     ) -> None:
-        report = LiveReport(
+        report = LoanReport(
             scene.offer.session,
             scene.offer.loan,
             LoanStage.BROKEN if broken else scene.stage,

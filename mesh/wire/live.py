@@ -38,7 +38,7 @@ class LiveId:
 
 @dataclass(frozen=True, slots=True)
 class LiveOffer(Message):
-    """Asks a worker to open a scene. It is repeated as a heartbeat, and each one is answered by a `LiveReport`."""
+    """Asks a worker to open a scene. It is repeated as a heartbeat, and each one is answered by a `LoanReport`."""
 
     session: LiveId
     loan: Counter
@@ -100,7 +100,7 @@ class RenderedRange:
 
 
 @dataclass(frozen=True, slots=True)
-class LiveReport(Message):
+class LoanReport(Message):
     """A worker's state. A later report makes up for a lost one."""
 
     session: LiveId
@@ -194,7 +194,7 @@ class LiveReceipt(Message):
 LIVE_MESSAGES: dict[int, type[Message]] = {
     190: LiveOffer,
     191: LiveTask,
-    192: LiveReport,
+    192: LoanReport,
     193: LiveMerge,
     194: LiveEnd,
     195: LiveBand,

@@ -12,8 +12,8 @@ import pytest
 from mesh.control.live.bodies import LiveChange
 from mesh.identity.roles import Role
 from mesh.model.live_view import DeltaKind, SceneDelta
-from mesh.wire.codec import encode_record
-from mesh.wire.live import LiveEnd, LiveId, LiveOffer, LiveReport, LoanStage
+from mesh.wire.codec import Unencodable, encode_record
+from mesh.wire.live import LiveEnd, LiveId, LiveOffer, LoanReport, LoanStage
 from tests.security.attacker import keys_of, line, says
 from tests.support.real_nodes import PATIENCE
 from tools.harness.live import LiveWatcher, open_session
@@ -78,7 +78,7 @@ def test_only_the_viewer_controls_a_session(farm, watcher):
 def test_a_delta_cannot_name_code():
     assert encode_record(SceneDelta(DeltaKind.OBJECTS, "Cube", "location", (1.0,)))
     for field in ("__class__", "data.materials[0]", "location; import os", "driver_add('x')"):
-        with pytest.raises(ValueError, match=r"SceneDelta\.field"):
+        with pytest.raises(Unencodable, match=r"SceneDelta\.field"):
             encode_record(SceneDelta(DeltaKind.OBJECTS, "Cube", field, (1.0,)))
 
 
@@ -89,7 +89,7 @@ def test_a_worker_opens_no_session(farm):
         build = next(build for name, build, _ in client.status().nodes[0].builds if name == "sleep")
         offer = LiveOffer(LiveId(eve.node_id, 1), 1, 0, replace(manifest(), engine="sleep", build=build))
         connection.say(offer)
-        assert "may submit jobs" in connection.hear(LiveReport).reason
+        assert "may submit jobs" in connection.hear(LoanReport).reason
         client.grant("eve")
         connection.say(offer)
-        assert connection.hear(LiveReport).stage is LoanStage.FETCHING
+        assert connection.hear(LoanReport).stage is LoanStage.FETCHING

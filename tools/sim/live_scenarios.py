@@ -59,6 +59,13 @@ def navigation(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     assert farm.now - began < 0.8 * (SAMPLES / nodes + 3), "the nodes do not share the samples"
     assert [picture.sums.size for _, picture in viewer.shown].count((16, 8)) >= 1
 
+    for sample_seconds, size in ((40.0, (2, 1)), (0.001, viewer.size)):
+        for model in farm.models:
+            model.sample_seconds = sample_seconds
+        for _ in range(30):
+            _navigate(viewer, 1)
+        assert viewer.shown[-1][1].sums.size == size, "the previews do not adapt to the machines"
+
     viewer.send_scene("another")
     assert viewer.status.state is LiveState.LOADING
     viewer.move(2.0, samples=8, denoise=True)

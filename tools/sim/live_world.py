@@ -117,8 +117,10 @@ class LiveNode(WholeNode):
                 return self._feed(event, now)
         effects = super().handle(event, now)
         for news in [effect.event for effect in effects if isinstance(effect, Notify)]:
-            if isinstance(news, MemberUp | MemberDown | UnitStarted):
+            if isinstance(news, MemberUp | MemberDown):
                 effects += self._feed(ev.FarmChanged(), now)
+            elif isinstance(news, UnitStarted):
+                effects += self._feed(ev.BatchWorkStarted(), now)
             elif isinstance(news, BlobReady):
                 effects += self._fetched(news, now)
         return effects

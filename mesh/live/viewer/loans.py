@@ -10,7 +10,7 @@ from mesh.live.events import Lender, LenderSupply, SetScene
 from mesh.model.ids import NodeId
 from mesh.model.live_status import MAX_MACHINES
 from mesh.model.live_view import Deltas, deltas_since
-from mesh.wire.live import LiveEnd, LiveId, LiveMerge, LiveOffer, LiveReport, LiveTarget, LiveTask, LoanStage
+from mesh.wire.live import LiveEnd, LiveId, LiveMerge, LiveOffer, LiveTarget, LiveTask, LoanReport, LoanStage
 
 _ASSUMED_SECONDS = 4e-6
 """For one sample of one pixel on one thread, until a machine has been timed."""
@@ -104,7 +104,7 @@ class Loans:
     def review_soon(self) -> None:
         self._must_review = True
 
-    def on_report(self, loan: Loan, report: LiveReport) -> None:
+    def on_report(self, loan: Loan, report: LoanReport) -> None:
         loan.heard_at, loan.is_slow = self._context.now, False
         if report.stage is LoanStage.BROKEN:
             self._renew(loan)

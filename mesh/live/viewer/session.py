@@ -26,7 +26,7 @@ from mesh.model.live_status import (
 )
 from mesh.model.live_view import Deltas, LiveView, SceneOutline, current_frame, with_deltas
 from mesh.wire.effects import Notify
-from mesh.wire.live import LiveId, LiveReport, LiveTarget, LoanStage, PictureLabel, PictureRole
+from mesh.wire.live import LiveId, LiveTarget, LoanReport, LoanStage, PictureLabel, PictureRole
 
 REST_SECONDS = 60.0
 """After this long without a change, jobs get their machines back."""
@@ -133,7 +133,7 @@ class ViewerSession:
 
     # --- workers --------------------------------------------------------------------------------------
 
-    def on_report(self, sender: NodeId, report: LiveReport) -> None:
+    def on_report(self, sender: NodeId, report: LoanReport) -> None:
         loan = self.loans.get(sender)
         if loan is None or loan.number != report.loan:
             return

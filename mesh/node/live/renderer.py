@@ -41,7 +41,7 @@ _STOP_SECONDS = 120.0
 _Request = ev.OpenLiveScene | ev.RenderLive | ev.DenoiseLive
 
 
-class LiveRendererError(MeshError):
+class SceneNotOpened(MeshError):
     """{reason}"""
 
 
@@ -51,7 +51,7 @@ class _Scene:
     folder: Path
 
 
-class LiveRenderer:
+class SessionRenderer:
     def __init__(
         self, node: Node, session: LiveId, spool: Path, answer: Callable[[ev.RendererEvent], None]
     ) -> None:
@@ -112,10 +112,14 @@ class LiveRenderer:
         self._host.render(request.attempt, manifest, unit, folder, pieces, self._session.viewer, work)
 
     async def _guarded(self, request: _Request, step: Callable[[], Awaitable[None]]) -> None:
-        try:
-            await step()
-        except (MeshError, BadMessage, OSError) as error:
-            self._finish(ev.LiveFailed(self._session, request.attempt, str(error)))
+        reason = "the node had an internal error"
+        with self._node.survived(request):
+            try:
+                await step()
+                return
+            except (MeshError, BadMessage, OSError) as error:
+                reason = str(error)
+        self._finish(ev.LiveFailed(self._session, request.attempt, reason))
 
     def _finish(self, answer: ev.LiveSceneOpened | ev.LiveRendered | ev.LiveFailed) -> None:
         if self._requests.pop(answer.attempt, None) is not None:
@@ -124,11 +128,11 @@ class LiveRenderer:
     async def _open(self, request: ev.OpenLiveScene, scene: _Scene) -> None:
         node, root = self._node, scene.manifest.scene_root
         if not scene.manifest.frames:
-            raise LiveRendererError(reason="its scene has no frame")
+            raise SceneNotOpened(reason="its scene has no frame")
         holders = [one for one in (self._session.viewer,) if one != node.me]
         fellows = [one for one in request.workers if one != node.me]
         if reason := await node.blob_waiters.fetch(root, holders, fellows):
-            raise LiveRendererError(reason=f"the scene could not be fetched: {reason}")
+            raise SceneNotOpened(reason=f"the scene could not be fetched: {reason}")
         if request.attempt in self._requests:
             self._answer(ev.LiveSceneFetched(self._session, request.attempt))
             await node.rendering.unpack(root, scene.folder)

@@ -15,7 +15,7 @@ from mesh.live import events as ev
 from mesh.live.context import LiveEffect
 from mesh.live.machine import Live
 from mesh.model.ids import NodeId
-from mesh.node.live.renderer import LiveRenderer
+from mesh.node.live.renderer import SessionRenderer
 from mesh.node.machines.live_farm import CoreLiveFarm
 from mesh.node.machines.timers import TimerQueue
 from mesh.node.runtime import Node
@@ -28,7 +28,7 @@ from mesh.wire.effects import MessageReceived, Notify, Send, SendFailed, SetTime
 from mesh.wire.live import LIVE_MESSAGES, LiveId
 
 _MESSAGES = frozenset(LIVE_MESSAGES.values())
-_FARM_CHANGES = (gossip.MemberUp, gossip.MemberDown, PeerVanished, HoldChanged, RosterChanged, UnitStarted)
+_FARM_CHANGES = (gossip.MemberUp, gossip.MemberDown, PeerVanished, HoldChanged, RosterChanged)
 
 
 class LiveService:
@@ -43,7 +43,7 @@ class LiveService:
         self._spool = node.paths.spool / "live"
         self._folders = count()
         self._timers = TimerQueue(self._on_timers)
-        self._renderers: dict[LiveId, LiveRenderer] = {}
+        self._renderers: dict[LiveId, SessionRenderer] = {}
         self._events: deque[object] = deque()
         self._listed: object = []
         self._nursery: trio.Nursery
@@ -88,6 +88,8 @@ class LiveService:
                 self.feed(event)
         elif isinstance(event, _FARM_CHANGES) and (self.machine.sessions or self._renderers):
             self.feed(ev.FarmChanged())
+        elif isinstance(event, UnitStarted) and self._renderers:
+            self.feed(ev.BatchWorkStarted())
 
     def _on_timers(self, tokens: Sequence[Token]) -> None:
         for token in tokens:
@@ -106,7 +108,7 @@ class LiveService:
             case ev.OpenLiveScene(session):
                 if session not in self._renderers:
                     spool = self._spool / str(next(self._folders))
-                    self._renderers[session] = LiveRenderer(self._node, session, spool, self.feed)
+                    self._renderers[session] = SessionRenderer(self._node, session, spool, self.feed)
                     self._nursery.start_soon(self._renderers[session].run)
                 self._renderers[session].open(effect)
             case ev.RenderLive(session) | ev.DenoiseLive(session):

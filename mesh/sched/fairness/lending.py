@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from itertools import islice
 
 from mesh.model.features import Feature
@@ -67,9 +68,15 @@ def live_share(
     return LiveShare(
         {node: wanted[node] for node in able},
         Counter(why for why in found.values() if why is not None),
-        max(1, spare, round(due([*demands, mine], pool)[_SESSION])),
+        max(1, spare, _rounded_due((*demands, mine), pool)),
         spare,
     )
+
+
+@lru_cache(maxsize=16)
+def _rounded_due(demands: tuple[Demand, ...], nodes: int) -> int:
+    """Solving takes tens of milliseconds, which the view would show as a stutter at every heartbeat."""
+    return round(due(demands, nodes)[_SESSION])
 
 
 def _job_demands(core: Core, nodes: Sequence[PeerInfo]) -> tuple[list[Demand], Counter[NodeId]]:
