@@ -32,6 +32,7 @@ SLOWEST = (
     "windows",
     "test_sites",
     "test_addon",
+    "test_extension",
     "test_manual",
     "test_blender_upgrade",
     "test_replay",
@@ -131,7 +132,14 @@ def prepare_system() -> None:
     with ThreadPoolExecutor() as pool:
         steps = [
             pool.submit(step)
-            for step in (install_blenders, install_all, wheelhouse.prepare, compile_kernels, install_windows)
+            for step in (
+                install_blenders,
+                install_all,
+                wheelhouse.prepare,
+                wheelhouse.prepare_extension,
+                compile_kernels,
+                install_windows,
+            )
         ]
     for step in steps:
         step.result()

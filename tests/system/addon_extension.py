@@ -9,6 +9,7 @@ import os
 import shutil
 import sys
 import time
+import traceback
 from importlib import import_module
 from importlib.util import find_spec
 
@@ -55,7 +56,8 @@ def join(archive, folder, code, address):
     buttons.join(code=f" {code}\n", address=address)
     assert settle(session) == "", session.word
     until(lambda: session.farm.status)
-    if session.farm.consent and session.farm.consent["needed"]:
+    facts["asked"] = session.farm.consent["needed"] and session.farm.consent["answer"] is None
+    if facts["asked"]:
         buttons.consent(allow=True)
         assert settle(session) == "", session.word
 
@@ -92,8 +94,13 @@ def upgrade(newer, older):
     return {"programs": programs, "removed": not os.path.exists(folder)}
 
 
-bpy.ops.wm.read_factory_settings()
-result = {"join": join, "upgrade": upgrade}[sys.argv[1]](*sys.argv[2:])
-sys.stdout.write(f"\n{json.dumps(result)}\n")
-sys.stdout.flush()
-os._exit(0)  # Blender may hang at its exit
+status = 0
+try:
+    bpy.ops.wm.read_factory_settings()
+    result = {"join": join, "upgrade": upgrade}[sys.argv[1]](*sys.argv[2:])
+    sys.stdout.write(f"\n{json.dumps(result)}\n")
+    sys.stdout.flush()
+except Exception:  # noqa: BLE001 - it must reach the exit below
+    traceback.print_exc()
+    status = 1
+os._exit(status)  # Blender may hang at its own exit

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import io
-import json
 import os
 import subprocess
 import sys
@@ -13,34 +11,18 @@ from contextlib import suppress
 import OpenImageIO
 import pytest
 
-import mesh
-from mesh.bundling.addon_files import write_zip
 from mesh.bundling.platforms import AddonPlatform
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from mesh.node.storage.folder_lock import occupant
 from tests.integration.test_commands import mesh_command
-from tests.support.real_nodes import PATIENCE
 from tests.support.soak import few, only_in_soak
 from tests.system.conftest import blender_or_skip
+from tests.system.extensions import LOCAL, as_version, build, until
 from tests.system.test_addon import HERE, press
-from tools.harness.netns_mesh import wait_until
 from tools.harness.processes import running_mesh
 from tools.harness.system_blender import NEWEST, USUAL
-from tools.wheelhouse import prepare_extension
-
-LOCAL = "threads = 1\n[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n"
-
-
-def until(reached):
-    wait_until(reached, PATIENCE, 0.1, lambda: "timed out")
-
-
-@pytest.fixture(scope="module")
-def index():
-    """The variables that make pip use the downloaded wheels as its index."""
-    return {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(prepare_extension())}
 
 
 @pytest.fixture(scope="module")
@@ -50,17 +32,9 @@ def admin(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def archive(index, tmp_path_factory):
+def archive(tmp_path_factory):
     folder = tmp_path_factory.mktemp("build")
-    return build(sys.executable, AddonPlatform.LINUX, folder, index)
-
-
-def build(python, platform, folder, index):
-    command = (python, "-P", "-m", "mesh.cli", "addon", "--standalone", "--platform", platform)
-    subprocess.run(
-        command, cwd=folder, env={**os.environ, **index, "MESH_HOME": str(folder / "home")}, check=True
-    )
-    return folder / platform.file_name
+    return build(sys.executable, AddonPlatform.LINUX, folder)
 
 
 @pytest.fixture
@@ -81,30 +55,6 @@ def validate(blender, archive):
     )
     done = subprocess.run((blender, tool, "validate", archive), capture_output=True, text=True, check=False)
     assert done.returncode == 0 and "Success" in done.stdout, done.stdout + done.stderr
-
-
-def members(file):
-    with zipfile.ZipFile(file) as opened:
-        return {name: opened.read(name) for name in opened.namelist()}
-
-
-def as_version(archive, version, output):
-    """Write the same extension as a later release."""
-
-    def raised(content):
-        return content.replace(f'"{mesh.__version__}"'.encode(), f'"{version}"'.encode())
-
-    files = members(archive)
-    own = f"wheels/render_mesh-{mesh.__version__}-py3-none-any.whl"
-    inside, wheel = members(io.BytesIO(files[own])), io.BytesIO()
-    write_zip(wheel, {**inside, "mesh/__init__.py": raised(inside["mesh/__init__.py"])})
-    bundle = {**json.loads(files["bundle.json"]), "version": version, "build": "later"}
-    changed = {
-        "bundle.json": json.dumps(bundle).encode(),
-        "blender_manifest.toml": raised(files["blender_manifest.toml"]),
-    }
-    write_zip(output, {**files, **changed, own: wheel.getvalue()})
-    return output
 
 
 def in_blender(blender, folder, home, *arguments):
@@ -136,7 +86,7 @@ def test_an_artist_joins_and_renders_and_neither_an_upgrade_nor_removal_loses_a_
 
     assert ["“Allow Online Access”" in refusal for refusal in said["offline"]] == [True, True]
     assert "invite code" in said["wrong code"]
-    assert (said["on path"], said["visible"]) == (None, [])
+    assert (said["on path"], said["visible"], said["asked"]) == (None, [], False)
     assert OpenImageIO.ImageBuf(str(tmp_path / "frame.exr")).get_pixels().max() > 0.1
     with Client.connect(home) as client:  # Blender has ended
         before = client.program()
@@ -160,13 +110,13 @@ def test_an_artist_joins_and_renders_and_neither_an_upgrade_nor_removal_loses_a_
 
 
 @only_in_soak
-def test_a_runtime_builds_the_same_extension_and_those_of_other_platforms(archive, blender, index, tmp_path):
+def test_a_runtime_builds_the_same_extension_and_those_of_other_platforms(archive, blender, tmp_path):
     zipfile.ZipFile(archive).extractall(tmp_path / "extension")
     unpack = (blender, "-I", tmp_path / "extension/unpack.py", tmp_path / "extension", tmp_path / "runtime")
     subprocess.run(unpack, check=True)
 
     for platform in AddonPlatform:
-        built = build(tmp_path / "runtime/bin/python", platform, tmp_path, index)
+        built = build(tmp_path / "runtime/bin/python", platform, tmp_path)
 
         validate(blender, built)
         assert built.stat().st_size < 35e6
