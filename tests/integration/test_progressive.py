@@ -15,12 +15,12 @@ from PIL import Image, ImageStat
 from mesh.control.errors import RefusedByNode
 from mesh.model.delivery import DeliveryState
 from mesh.model.progressive import StopReason
-from mesh.scenes.still_life import write_still_life
+from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import job_in, wait_for
 from tools.harness.processes import NodeProcess, running_mesh
 
 NAMES = ("ada", "grace")
-SIZE = (96, 54)
+SIZE = (96, 64)
 
 
 @pytest.fixture(scope="module")
@@ -38,7 +38,7 @@ def mesh(node: NodeProcess, *arguments: object) -> str:
 
 
 def test_a_still_that_is_finished_and_continued_equals_a_plain_render_to_the_bit(ada, tmp_path) -> None:
-    write_still_life(scene := tmp_path / "still.glb")
+    (scene := tmp_path / "still.glb").write_bytes(little_room().glb())
     flags = ("submit", scene, "--resolution", "{}x{}".format(*SIZE), "--samples", 200, "--environment", "sky")
     submitted = mesh(
         ada, *flags, "--progressive", "--paused", "--deliver", "-o", f"{tmp_path}/refined/", "--json"
