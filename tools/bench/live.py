@@ -33,6 +33,7 @@ from tools.harness.processes import START_SECONDS, NodeProcess
 from tools.harness.system_blender import blender_mesh, configure_blender, set_up, wait_for_blender
 from tools.sites.network import Inbound, Site, Sites
 from tools.sites.nodes import joined, unseen
+from tools.tests import compile_kernels
 
 CASES = ("delay", "million", "link", "speed", "stills")
 TARGETS_MS = {"builtin": 150.0, "cycles": 250.0}
@@ -50,6 +51,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> list[Case]:
     chosen, cases = options.case or CASES, []
+    compile_kernels()
     with tempfile.TemporaryDirectory() as name:
         for case in _live_cases(Path(name), chosen, options.engine or list(TARGETS_MS), options.moves):
             print(as_row(case), file=sys.stderr)
