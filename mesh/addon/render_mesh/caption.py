@@ -32,13 +32,13 @@ def _draw():
         draw_band(_Shown.text, _Shown.is_trouble)
 
 
-def draw_band(text, is_trouble, centred=False):
-    """Draw text at the bottom of the current region. A `centred` band is only as wide as its text."""
+def draw_band(text, is_trouble, compact=False):
+    """Draw text at the bottom of the current region. A `compact` band fills only the right corner."""
     scale, room = bpy.context.preferences.system.ui_scale, bpy.context.region.width
     lines = lines_of(text, max(20, int(room / (LETTER * scale)) - 3))
     blf.size(0, SIZE * scale)
-    width = max(blf.dimensions(0, line)[0] for line in lines) + 2 * LETTER * scale if centred else room
-    left = round((room - width) / 2)
+    width = max(blf.dimensions(0, line)[0] for line in lines) + 2 * LETTER * scale if compact else room
+    left = round(room - width)
     _rectangle(left, width, (len(lines) + 0.7) * LINE * scale, ALARM if is_trouble else CALM)
     blf.color(0, 1, 1, 1, 1)
     for place, line in enumerate(reversed(lines)):

@@ -21,6 +21,8 @@ QUIET_SECONDS = 0.3
 RETRY_SECONDS = 2.0
 CHECK_SECONDS = 0.25
 """The interval at which settings are compared, because Blender does not report all changes to them."""
+NOTE_SECONDS = 15.0
+"""How long each note about the scene is shown."""
 MAX_SAMPLES = 1 << 15
 
 
@@ -40,6 +42,7 @@ class Viewer:
         self._settings = None
         self._is_local_view = False
         self._limitation = ""
+        self._notes_shown_until = {}
         self._drawn_picture = self._drawn_line = None
 
     @property
@@ -117,7 +120,11 @@ class Viewer:
         line = status_line(self.link.status, self.link.is_current)
         if self._limitation:
             return line._replace(text=f"{line.text} · {self._limitation}", is_current=False)
-        return line._replace(text=" · ".join([line.text, *map(for_blender, self.link.notes[:1])]))
+        now = time.monotonic()
+        for note in self.link.notes:
+            if now < self._notes_shown_until.setdefault(note, now + NOTE_SECONDS):
+                return line._replace(text=f"{line.text} · {for_blender(note)}")
+        return line
 
     def draw(self, engine, context):
         """Take the place of Cycles' `view_draw`. Blender applies the view transform afterwards."""
@@ -145,7 +152,7 @@ class Viewer:
     def draw_status(self, context):
         self._drawn_line = self.line
         if context.space_data.overlay.show_overlays or not self.line.is_current:
-            caption.draw_band(f"Farm: {self.line.text}", self.line.is_trouble, centred=True)
+            caption.draw_band(f"Farm: {self.line.text}", self.line.is_trouble, compact=True)
 
 
 def _view(context, pixel_size):
