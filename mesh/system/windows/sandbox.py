@@ -29,7 +29,7 @@ def confine(
 ) -> Confined:
     spawning.hide_error_dialogs()
     if not writes_code:  # any scene's script could write to a folder with the label
-        for folder in write:
+        for folder in filter(Path.is_dir, write):  # one that is created later inherits the label
             files.open_to_renderers(folder)
         tokens.lower_integrity()
     return confinement()
