@@ -15,6 +15,7 @@ import shutil
 import subprocess
 import sysconfig
 import tempfile
+import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -58,17 +59,30 @@ class WindowsMachine:
         timeout: float = 300,
     ) -> subprocess.CompletedProcess[str]:
         """Run a Windows command with `typed` as its input, and capture its output. `Path` arguments are translated."""
-        return subprocess.run(
-            [self.wine, *(self.path(word) if isinstance(word, Path) else word for word in command)],
-            env={**os.environ, **(environment or {})},
-            cwd=cwd or self.drive_c,
-            input=typed,
-            capture_output=True,
-            encoding="utf-8",
-            errors="replace",
-            timeout=timeout,
-            check=False,
-        )
+        arguments = [self.wine, *(self.path(word) if isinstance(word, Path) else word for word in command)]
+        variables, pipe = {**os.environ, **(environment or {})}, subprocess.PIPE
+        with subprocess.Popen(
+            arguments, env=variables, cwd=cwd or self.drive_c, stdin=pipe, stdout=pipe, stderr=pipe
+        ) as process:
+            streams = _output_of(process, typed.encode(), timeout)
+        stdout, stderr = (data.decode("utf-8", "replace").replace("\r\n", "\n") for data in streams)
+        return subprocess.CompletedProcess(arguments, process.returncode, stdout, stderr)
+
+
+def _output_of(process: subprocess.Popen[bytes], typed: bytes | None, timeout: float) -> tuple[bytes, bytes]:
+    """Read until the process has ended. Wine's desktop, which any program may start, can keep its pipes open for longer."""
+    deadline = time.monotonic() + timeout
+    while True:
+        has_ended = process.poll() is not None
+        try:
+            return process.communicate(typed, 0.5)
+        except subprocess.TimeoutExpired as waiting:
+            if has_ended:
+                return waiting.stdout or b"", waiting.stderr or b""
+            if time.monotonic() > deadline:
+                process.kill()
+                raise
+        typed = None
 
 
 def blender_python() -> str:

@@ -39,10 +39,12 @@ def connect(node: NodeProcess) -> Client:
 
 
 def programs_of(machine: WindowsMachine, home: Path) -> list[psutil.Process]:
-    """Return the Linux processes of the node with this data folder, including its renderers and their programs."""
+    """Return the Python processes of the node with this data folder, including its renderers and their Blenders."""
     found = []
     for process in psutil.process_iter():
         with suppress(psutil.Error):
+            if process.name() != "python.exe":  # Wine's own programs inherit from whatever started them
+                continue
             named = process.environ().get("MESH_HOME", "").replace("/", "\\")
             if named == machine.path(home) or Path(process.cwd()).is_relative_to(home):
                 found.append(process)

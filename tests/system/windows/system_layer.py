@@ -16,7 +16,9 @@ from pathlib import Path
 import psutil
 import pytest
 import trio
+from click.testing import CliRunner
 
+from mesh.cli import app
 from mesh.identity.errors import IdentityExposed
 from mesh.identity.files import make_private_folder, read_private, write_private
 from mesh.net.transport.endpoint import Datagrams, open_endpoint
@@ -43,6 +45,12 @@ def as_renderer(program: str, folder: Path):
     for stream in streams:
         os.close(stream)
     return process, open(ours_in, "wb"), open(ours_out, encoding="utf-8")
+
+
+def test_every_command_shows_its_help() -> None:
+    for name in app.COMMANDS:
+        result = CliRunner().invoke(app.program, [name, "--help"], catch_exceptions=False)
+        assert (result.exit_code, result.output[:6]) == (0, "Usage:"), name
 
 
 def test_files_keep_every_byte(tmp_path: Path) -> None:
@@ -138,21 +146,26 @@ def test_a_group_is_killed_with_its_descendants() -> None:
             leader.stdin.raw.write(b"\n")
 
 
-def test_a_renderer_has_low_priority_and_its_programs_end_with_the_handle(tmp_path: Path) -> None:
+def test_a_renderer_and_its_programs_end_with_the_node(tmp_path: Path) -> None:
     process, stdin, stdout = as_renderer(STARTS_A_CHILD, tmp_path)
     with stdin, stdout:
         renderer, child = psutil.Process(process.pid), psutil.Process(int(stdout.readline()))
-        assert renderer.nice() == psutil.BELOW_NORMAL_PRIORITY_CLASS
         del process  # as when the node is killed
         assert psutil.wait_procs([renderer, child], 60)[1] == []
 
 
-def test_a_renderer_has_no_privileges_and_shows_no_crash_dialogs(tmp_path: Path) -> None:
-    program = "import ctypes; print(ctypes.windll.kernel32.GetErrorMode() & 3, ctypes.windll.shell32.IsUserAnAdmin())"
-    process, stdin, stdout = as_renderer(program, tmp_path)
+def test_a_renderer_is_no_administrator(tmp_path: Path) -> None:
+    program = """
+import ctypes
+from mesh.system.windows import access_lists
+is_member = ctypes.c_int()
+with access_lists.sid(access_lists.ADMINISTRATORS) as group:
+    assert ctypes.windll.advapi32.CheckTokenMembership(None, ctypes.c_void_p(group), ctypes.byref(is_member))
+print(is_member.value)
+"""
+    _process, stdin, stdout = as_renderer(program, tmp_path)
     with stdin, stdout:
-        assert stdout.read().split() == ["3", "0"]
-    assert process.wait() == 0
+        assert stdout.read() == "0\n"
 
 
 def test_a_program_can_run_itself_again_several_times(tmp_path: Path) -> None:
@@ -218,6 +231,14 @@ def test_the_machine_is_measured() -> None:
     assert all(sockets.interface_index(name) > 0 for name in psutil.net_if_addrs())
 
 
+def test_a_confined_renderer_can_write_to_its_folder(tmp_path: Path) -> None:
+    program = "import pathlib; from mesh.system import sandbox; sandbox.confine([], [pathlib.Path.cwd(), pathlib.Path('later')]); open('frame', 'w')"
+    process, stdin, stdout = as_renderer(program, tmp_path)
+    with stdin, stdout:
+        assert (stdout.read(), process.wait()) == ("", 0)
+    assert (tmp_path / "frame").exists()
+
+
 @not_under_wine
 def test_a_confined_renderer_writes_only_to_its_folder_and_cannot_read_keys(tmp_path: Path) -> None:
     (tmp_path / "work").mkdir()
@@ -244,3 +265,11 @@ def test_a_renderer_cannot_allocate_beyond_its_limit(tmp_path: Path) -> None:
         resources.cap_memory(200 << 20, process.pid)
         stdin.close()
         assert "MemoryError" in stdout.read()
+
+
+@not_under_wine
+def test_a_renderer_has_low_priority_and_shows_no_crash_dialogs(tmp_path: Path) -> None:
+    program = "import ctypes, psutil; print(ctypes.windll.kernel32.GetErrorMode() & 3, int(psutil.Process().nice()))"
+    _process, stdin, stdout = as_renderer(program, tmp_path)
+    with stdin, stdout:
+        assert stdout.read().split() == ["3", str(subprocess.BELOW_NORMAL_PRIORITY_CLASS)]
