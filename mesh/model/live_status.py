@@ -77,6 +77,8 @@ class LiveStatus:
     state: LiveState
     machines: tuple[str, ...] = ()
     """The names of the machines that it has borrowed."""
+    ready: tuple[str, ...] = ()
+    """Those of them that have the scene open."""
     submitter: str = ""
     engine: str = ""
     message: str = ""

@@ -70,6 +70,7 @@ def test_two_nodes_refine_a_view_follow_its_changes_and_are_given_back(nodes, ad
     watcher.until_done()
     assert (watcher.picture.width, watcher.picture.height, watcher.picture.samples) == (320, 180, 64)
     assert color(watcher) == pytest.approx([2.0, 1 + 3.0, 31.5, 1.0], rel=1e-3)
+    assert watcher.status.rendered_by and set(watcher.status.rendered_by) <= set(watcher.status.ready)
     assert watcher.change(LiveChange(VIEW, (light("Key", 3.0),))) == watcher.picture.epoch
 
     frame = SceneDelta(DeltaKind.SCENE, "", "frame", (10.0,))

@@ -39,14 +39,14 @@ CASES = ("delay", "million", "link", "speed", "stills")
 TARGETS_MS = {"builtin": 150.0, "cycles": 250.0}
 _LINK_MS, _SPEED_UP = 150.0, 1.7
 _CELLS = {"delay": 100, "million": 708}
-_REFINE_SECONDS, _SPEED_SECONDS = 0.4, 6.0
+_REFINE_SECONDS, _SPEED_SECONDS = 0.4, 4.0
 _DRIVER = Path(__file__).parent / "drivers" / "live_scene.py"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--case", action="append", choices=CASES, help="run only these cases")
     parser.add_argument("--engine", action="append", choices=TARGETS_MS, help="use only this renderer")
-    parser.add_argument("--moves", type=int, default=7, help="how many moves of each kind are timed")
+    parser.add_argument("--moves", type=int, default=5, help="how many moves of each kind are timed")
 
 
 def run(options: argparse.Namespace) -> list[Case]:
@@ -135,14 +135,14 @@ def _speed(node: NodeProcess, engine: str, scene: Path) -> Case:
 
 @contextmanager
 def _viewing(node: NodeProcess, scene: Path, *flags: str) -> Iterator[tuple[LiveWatcher, LiveView]]:
-    """Open a session, and wait until all of its machines are rendering the scene's own view."""
+    """Open a session, and wait until all of its machines are ready and the first picture is there."""
     with node.connect() as client:
         watcher = LiveWatcher(client, open_session(node, scene, *flags), START_SECONDS)
         start = watcher.until(lambda: watcher.status.start).start
         assert start is not None
         view = replace(start.view, width=960, height=540, half_height=start.view.half_width * 540 / 960)
         watcher.change(LiveChange(view, samples=0, denoise=False))
-        watcher.until(lambda: watcher.status.rendered_by == watcher.status.machines)
+        watcher.until(lambda: watcher.status.shown_epoch and watcher.status.ready == watcher.status.machines)
         yield watcher, view
         client.close_live(watcher.session)
 

@@ -254,6 +254,7 @@ class ViewerSession:
             is_here=True,
             state=state,
             machines=tuple(sorted(loan.lender.name for loan in self.loans)),
+            ready=tuple(sorted(loan.lender.name for loan in self.loans.ready(0))),
             submitter=manifest.submitter,
             engine=manifest.engine,
             message=message,
