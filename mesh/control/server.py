@@ -95,9 +95,9 @@ def _loopback(port: int) -> Iterator[socket.socket]:
         sockets.allow_rebind(listener)
         try:
             listener.bind(("127.0.0.1", port))
+            listener.listen()
         except OSError as error:
             raise ControlPortInUse(port=port, reason=error.strerror) from error
-        listener.listen()
         listener.setblocking(False)
         yield listener
 

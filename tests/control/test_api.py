@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import http.client
+import os
 import socket
 import stat
 from collections.abc import Iterator
@@ -248,8 +249,9 @@ def test_no_name_of_anybody_s_commands_a_terminal(service: FakeService, paths: P
 def test_two_nodes_cannot_serve_one_port(service: FakeService, port: int, tmp_path: Path) -> None:
     other = Paths.locate({"MESH_HOME": str(tmp_path / "other")})
     taken = load_config(None, {"control.port": port})
+    reason = "Address already in use" if os.name == "posix" else str(port)  # Windows translates its messages
     with (
-        pytest.raises(ControlPortInUse, match=r"already in use|Only one usage"),
+        pytest.raises(ControlPortInUse, match=reason),
         serving(service, other, taken),
     ):
         pass

@@ -57,7 +57,7 @@ def access_list_in(parsed: int) -> LPVOID:
 def accounts_with_access(path: str) -> list[str]:
     """Return the accounts that a file's access list allows anything."""
     with allocated(lambda result: _get(path, _FILE, _ACCESS_LIST, None, None, None, None, result)) as parsed:
-        if not access_list_in(parsed):  # as on FAT
+        if access_list_in(parsed).value is None:  # as on FAT
             return [EVERYONE]
         text = _access_list_text(parsed)
     accounts = []
