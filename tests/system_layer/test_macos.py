@@ -10,9 +10,9 @@ import pytest
 import trio
 
 from mesh.system.confined import Confined
-from mesh.system.macos import power, sandbox, services, user_input
+from mesh.system.macos import power, processes, sandbox, services, user_input
 from mesh.system.macos.profiles import profile
-from mesh.system.posix import sockets
+from mesh.system.posix import files, sockets
 from mesh.system.service_types import ServiceDefinition
 
 NODE = ServiceDefinition("mesh", "Render mesh", ("/a b/python", "<join>"), {"MESH_HOME": "/h"}, 4)
@@ -109,6 +109,31 @@ def test_a_profile_allows_only_real_paths_and_keeps_their_names_as_text(tmp_path
     assert f'(subpath "{tmp_path}/a\\")) (allow default"))' in rules
     assert f'(subpath "{tmp_path}/Blender.app/Contents"))' in rules
     assert "(system-graphics)" in profile([], [], gpu=True)
+
+
+@pytest.mark.parametrize("programs", [False, True])
+def test_blender_gets_the_metal_device_without_which_it_does_not_start(monkeypatch, programs):
+    applied = []
+    monkeypatch.setattr(sandbox, "_apply", applied.append)
+
+    sandbox.confine([], [], programs=programs)
+
+    assert ("AGXDeviceUserClient" in applied[0]) == programs
+
+
+def test_refusals_that_mean_something_else_on_macos_are_translated(tmp_path, monkeypatch):
+    def refuse(*_, **__):
+        raise PermissionError
+
+    monkeypatch.setattr(os, "killpg", refuse)
+    monkeypatch.setattr(Path, "unlink", refuse)
+
+    with pytest.raises(ProcessLookupError):
+        processes.kill_group(4194303)
+    with pytest.raises(IsADirectoryError):
+        files.remove(tmp_path)
+    with pytest.raises(PermissionError):
+        files.remove(tmp_path / "file")
 
 
 def test_a_renderer_stops_if_it_cannot_enter_the_sandbox_that_its_node_announced(program):

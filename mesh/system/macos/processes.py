@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import errno
+import os
+import signal
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -12,7 +15,6 @@ from mesh.system.posix.processes import (
     STOP_SIGNALS,
     SYSTEM_VARIABLES,
     interrupt_on_terminate,
-    kill_group,
     kill_own_group,
     run_again,
     start_renderer,
@@ -48,6 +50,15 @@ def start(
 
 def kill(process: subprocess.Popen[bytes]) -> None:
     process.kill()
+
+
+def kill_group(leader: int) -> None:
+    try:
+        os.killpg(leader, signal.SIGKILL)
+    except (
+        PermissionError
+    ):  # how macOS reports a group whose processes have all exited, but are not yet reaped
+        raise ProcessLookupError(errno.ESRCH, os.strerror(errno.ESRCH)) from None
 
 
 def has_children() -> bool:

@@ -5,20 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+# Without the two explicit denials, a renderer could read the arguments and environment of the user's other processes.
 _BASE = """\
 (version 1)
 (deny default)
 (import "system.sb")
 (allow process-fork)
-(allow signal process-info* (target same-sandbox))
 (allow file-read-metadata sysctl-read)
+(deny sysctl-read (sysctl-name-prefix "kern.procargs"))
+(deny process-info-pidinfo)
+(allow signal process-info* process-info-pidinfo (target same-sandbox))
 (allow ipc-posix-sem)
 """
 _GRAPHICS = """\
 (system-graphics)
+(allow iokit-open (iokit-user-client-class "AGXDeviceUserClient"))
+(allow iokit-get-properties)
 (allow mach-lookup (xpc-service-name "com.apple.MTLCompilerService"))
 """
-# Not all of /System, because /System/Volumes/Data is another name for the users' files.
 _SYSTEM = (
     "/bin",
     "/usr",

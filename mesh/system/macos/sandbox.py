@@ -35,13 +35,14 @@ def confine(
     read: Iterable[Path],
     write: Iterable[Path],
     *,
-    programs: bool = False,  # noqa: ARG001 - they inherit the profile
+    programs: bool = False,
     gpu: bool = False,
     writes_code: bool = False,  # noqa: ARG001 - a profile grants nothing to other processes
 ) -> Confined:
     """The profile is applied even if the trial in `confinement` would fail, so that no renderer runs with more rights than
     its node expects."""
-    problem = _apply(profile(read, write, gpu=gpu))
+    # Blender crashes as it starts if it finds no Metal device, even in the background and for a CPU render.
+    problem = _apply(profile(read, write, gpu=gpu or programs))
     if problem and confinement().whole:
         raise OSError(f"macOS refused the sandbox profile: {problem}")
     return Confined(0, seccomp=False, seatbelt=not problem)
