@@ -30,7 +30,7 @@ PRIVATE_FOLDER = 0o700
 READ, WRITE, _WRITE_OWNER = 0x80000000, 0x40000000, 0x80000
 CREATE_NEW, CREATE_ALWAYS, OPEN_EXISTING, OPEN_ALWAYS = 1, 2, 3, 4
 _SHARE_ALL = 0x7
-_FOLDERS_TOO = 0x02000000
+_FOLDERS_TOO, _LINK_ITSELF = 0x02000000, 0x00200000
 _ACCESS_DENIED, _SHARING_VIOLATION = 5, 32
 _BUSY_SECONDS = 2.0
 _T = TypeVar("_T")
@@ -57,10 +57,11 @@ def create_private(path: Path) -> BinaryIO:
 
 
 def open_to_renderers(folder: Path) -> None:
-    """Let processes at low integrity write to a folder."""
-    opened = open_shared(folder, READ | _WRITE_OWNER, OPEN_EXISTING, flags=_FOLDERS_TOO)
+    """Let processes at low integrity write to a folder, unless an earlier one has turned it into a junction."""
+    opened = open_shared(folder, READ | _WRITE_OWNER, OPEN_EXISTING, flags=_FOLDERS_TOO | _LINK_ITSELF)
     try:
-        access_lists.set_label(msvcrt.get_osfhandle(opened), _WRITABLE_FOR_RENDERERS)
+        if not os.fstat(opened).st_file_attributes & stat.FILE_ATTRIBUTE_REPARSE_POINT:
+            access_lists.set_label(msvcrt.get_osfhandle(opened), _WRITABLE_FOR_RENDERERS)
     finally:
         os.close(opened)
 

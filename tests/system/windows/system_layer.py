@@ -259,6 +259,16 @@ for name, mode in (("frame", "w"), ("../other", "w"), ("../key", "r")):
 
 
 @not_under_wine
+def test_a_junction_in_the_place_of_a_cache_does_not_make_its_target_writable(tmp_path: Path) -> None:
+    (tmp_path / "documents").mkdir()
+    subprocess.run("mklink /J cache documents", shell=True, cwd=tmp_path, check=True)
+    program = "import pathlib; from mesh.system import sandbox; sandbox.confine([], [pathlib.Path('cache')]); open('documents/new', 'w')"
+    _process, stdin, stdout = as_renderer(program, tmp_path)
+    with stdin, stdout:
+        assert "PermissionError" in stdout.read()
+
+
+@not_under_wine
 def test_a_renderer_cannot_allocate_beyond_its_limit(tmp_path: Path) -> None:
     process, stdin, stdout = as_renderer("import sys; sys.stdin.read(); bytearray(300 << 20)", tmp_path)
     with stdout:
