@@ -136,7 +136,8 @@ class Runtimes:
             stderr=subprocess.STDOUT,
         )
         output = process.communicate()[0].decode("utf-8", "replace").strip()
-        if runtime := _read(folder):
+        runtime = _read(folder)
+        if runtime and runtime.is_usable:  # venv only warns if it cannot copy its launcher
             return runtime
         shutil.rmtree(folder, ignore_errors=True)
         reason = output.rpartition("\n")[2] or f"exit code {process.returncode}"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import sys
 import time
 import winreg
 from contextlib import suppress
@@ -29,6 +30,7 @@ _RUN = r"Software\Microsoft\Windows\CurrentVersion\Run"
 _APPROVED = r"Software\Microsoft\Windows\CurrentVersion\Explorer\StartupApproved\Run"
 """Task Manager disables a startup program by setting the lowest bit of its value here."""
 _MAX_RUN_COMMAND = 260
+_WINDOWLESS = "pythonw.exe"
 _START_SECONDS, _STOP_SECONDS = 60, 90
 
 
@@ -61,7 +63,8 @@ def install(service: ServiceDefinition, *, system: bool) -> None:
     if system:
         _create_task(service, command, file.with_suffix(".xml"))
     else:
-        line = subprocess.list2cmdline(command)
+        has_window = Path(command[0]).name != _WINDOWLESS
+        line = subprocess.list2cmdline((*command, supervisor.HIDE) if has_window else command)
         if len(line) > _MAX_RUN_COMMAND:
             raise OSError(f"the path of {command[0]} is too long for a startup program")
         with winreg.CreateKey(registry.USER, _RUN) as key:
@@ -133,9 +136,11 @@ def _delete_value(key: str, name: str) -> None:
 
 
 def _supervisor_command(service: ServiceDefinition, file: Path) -> tuple[str, ...]:
+    """Blender's Python has no pythonw.exe, although its virtual environments may have a launcher of that name."""
     python = Path(service.command[0])
-    windowless = python.with_name("pythonw.exe")
-    return str(windowless if windowless.exists() else python), "-Pm", supervisor.__name__, str(file)
+    if python.with_name(_WINDOWLESS).exists() and Path(sys.base_prefix, _WINDOWLESS).exists():
+        python = python.with_name(_WINDOWLESS)
+    return str(python), "-Pm", supervisor.__name__, str(file)
 
 
 def _start_detached(command: tuple[str, ...]) -> None:

@@ -20,6 +20,8 @@ import psutil
 
 from mesh.system.service_types import ServiceDefinition
 
+HIDE = "--hide"
+"""Follows FILE if Python opens a console window. The supervisor then starts again without one, so that the window closes."""
 _RESTART_SECONDS = 5
 _MAX_STARTS, _WITHIN_SECONDS = 20, 600
 _MAX_LOG_BYTES = 5_000_000
@@ -112,4 +114,8 @@ def _wait(child: subprocess.Popen[bytes], log: BinaryIO) -> int:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    if HIDE in sys.argv:
+        again = (sys.executable, "-Pm", __spec__.name, sys.argv[1])
+        subprocess.Popen(again, creationflags=subprocess.CREATE_NO_WINDOW)
+    else:
+        main(Path(sys.argv[1]))

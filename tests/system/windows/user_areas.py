@@ -1,13 +1,18 @@
 """Run on Windows: checks the parts of `mesh.system` that no command shows within seconds."""
 
+import os
+import subprocess
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 import trio
 
 from mesh.system import commands, power, services, user_input
 from mesh.system.service_types import ServiceDefinition
+from mesh.system.windows import registry
 
 
 async def stay_awake() -> None:
@@ -35,5 +40,14 @@ services.start(services.state("crash"))
 while services.state("crash").state in ("running", "starting"):
     time.sleep(0.1)
 assert (services.state("crash").state, runs.read_text()) == ("failed", "xx")
+
+# Blender's Python has no pythonw.exe. Its login entry must exit, so that its window closes, and still run the service.
+with mock.patch.object(sys, "base_prefix", os.getcwd()):
+    services.install(replace(definition, final_exit_code=3), system=False)
+at_login = registry.text(registry.USER, r"Software\Microsoft\Windows\CurrentVersion\Run", "crash")
+assert "pythonw" not in at_login and at_login.endswith("--hide")
+subprocess.run(at_login, check=True)
+while runs.read_text() != "xxx" or services.state("crash").state != "failed":
+    time.sleep(0.1)
 services.remove(services.state("crash"))
 assert services.state("crash") is None
