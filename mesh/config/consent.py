@@ -15,7 +15,7 @@ from mesh.system import files
 
 QUESTION = (
     "A scene that is rendered with Blender or another program can contain scripts, and this computer cannot fully "
-    "isolate them. Anyone who may submit jobs to your farm could then read your files and use your network from here. "
+    "isolate them. Anyone who may submit jobs to your farm could then run programs here, read your files and use your network. "
     "Agree only if you trust all of them. You can submit your own jobs to other machines either way. "
     "Render such scenes on this computer?"
 )
