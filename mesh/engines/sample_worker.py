@@ -57,7 +57,7 @@ class SampleWorker:
                 sums = _merged(pieces, (view.width, view.height))
                 shot = LiveShot(current_frame(deltas, unit.frame), view, deltas, sums.total, guides=True)
                 denoised = self._live().denoise_view(shot, sums, control)
-                return unit, encode_sums(denoised.only(RGBA), half=work.half)
+                return unit, encode_sums(denoised.only(RGBA))
             case DescribeScene():
                 return unit, encode_record(self._live().outline(unit.frame))
 
@@ -77,7 +77,7 @@ class SampleWorker:
             self._view_slicer, self._view_size = Slicer(), (view.width, view.height)
         shot = LiveShot(current_frame(work.deltas, unit.frame), view, work.deltas, work.total, work.guides)
         sums = self._view_slicer.collect(unit, partial(session.render_view, shot), control, work.seconds)
-        return _encoded(unit, sums, half=work.half)
+        return _encoded(unit, sums)
 
     def _check_range(self, unit: Unit, total: int) -> None:
         if not 0 <= unit.start < unit.stop <= total:
@@ -95,10 +95,10 @@ class SampleWorker:
         return self._session
 
 
-def _encoded(unit: Unit, sums: Sums | None, *, half: bool = False) -> WorkResult:
+def _encoded(unit: Unit, sums: Sums | None) -> WorkResult:
     if sums is None:
         return replace(unit, stop=unit.start), b""
-    return replace(unit, stop=unit.start + sums.count), encode_sums(sums, half=half)
+    return replace(unit, stop=unit.start + sums.count), encode_sums(sums)
 
 
 def _merged(files: Sequence[str], size: tuple[int, int]) -> Sums:

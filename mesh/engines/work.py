@@ -45,8 +45,6 @@ class SampleView:
     seconds: Seconds
     guides: bool = False
     """Include the planes that the denoiser needs."""
-    half: bool = False
-    """Encode the sums as 16-bit floats."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +53,6 @@ class DenoiseView:
 
     view: LiveView
     deltas: Deltas
-    half: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,8 +1,7 @@
 """The encoding of sums. Any member or renderer may have written them, so decoding checks everything.
 
 The format is the mark `MSM1`, the length of the header, the `SumsHeader` record, and then each plane as a compressed
-piece of `mesh.render.pixels`. The three control planes come last. Floating-point sums are divided by the power of two
-that brings them near their average, which loses no bits and keeps them within the range of 16-bit floats.
+piece of `mesh.render.pixels`. The three control planes come last.
 """
 
 from __future__ import annotations
@@ -35,7 +34,6 @@ class SumsEncoding(StrEnum):
 
     FIXED = "<i8"
     SINGLE = "<f4"
-    HALF = "<f2"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,13 +49,9 @@ class SumsHeader:
     control_count: SampleNumber
 
 
-def encode_sums(sums: Sums, *, half: bool = False) -> bytes:
-    """Encode sums. Fixed-point sums stay exact, and others keep 24 bits.
-
-    With `half`, both kinds keep 11 bits and no noise estimate, and decode to floating point.
-    """
-    encoding = SumsEncoding.HALF if half else SumsEncoding.SINGLE if sums.one == 1 else SumsEncoding.FIXED
-    controls = 0 if half else sums.control_count
+def encode_sums(sums: Sums) -> bytes:
+    """Encode sums. Fixed-point sums stay exact, and others keep 24 bits."""
+    encoding, controls = SumsEncoding.SINGLE if sums.one == 1 else SumsEncoding.FIXED, sums.control_count
     header = encode_record(
         SumsHeader(
             sums.frame, sums.total, sums.samples, *sums.size, sums.planes, encoding, sums.exposure, controls
@@ -68,9 +62,9 @@ def encode_sums(sums: Sums, *, half: bool = False) -> bytes:
         if encoding is SumsEncoding.FIXED:
             yield from np.ascontiguousarray(sums.values, encoding.value)
         else:
-            largest, divisor = float(np.finfo(encoding.value).max), sums.one * _scale(sums.count)
+            largest = float(np.finfo(encoding.value).max)
             for plane in sums.values:
-                yield np.clip(plane / divisor, -largest, largest).astype(encoding.value)
+                yield np.clip(plane, -largest, largest).astype(encoding.value)
         if controls and sums.control is not None:
             yield from np.ascontiguousarray(sums.control, "<f4")
 
@@ -119,8 +113,6 @@ def decode_sums(data: bytes, size: tuple[int, int], max_planes: int = MAX_PLANES
         pieces.end()
     except BadPixels as error:
         raise BadSums(reason=f"their data is damaged ({error.details['reason']})") from None
-    if not fixed:
-        values *= _scale(header.samples.count)
     return Sums(
         header.frame,
         header.total,
@@ -139,7 +131,3 @@ def _header_end(data: bytes) -> int:
         if mark == MARK and _PREFIX.size + length <= min(len(data), MAX_HEADER):
             return int(_PREFIX.size + length)
     raise BadSums(reason="they are truncated, or not in a format that this version supports")
-
-
-def _scale(count: int) -> int:
-    return 1 << (count - 1).bit_length()

@@ -65,16 +65,14 @@ def test_sums_that_do_not_belong_together_are_refused(other, reason):
         merge(fixed(0, 8), other)
 
 
-@pytest.mark.parametrize(("half", "error"), [(False, 1e-7), (True, 1e-3)])
-def test_floating_point_sums_are_weighted_by_their_samples(half, error):
+def test_floating_point_sums_are_weighted_by_their_samples():
     merged = merge(floating(0, 100_000, 7.3), floating(100_000, 400_000, 1.0))
-    assert decode_sums(encode_sums(merged, half=half), SIZE).mean() == pytest.approx(10.3 / 4, rel=error)
+    assert decode_sums(encode_sums(merged), SIZE).mean() == pytest.approx(10.3 / 4, rel=1e-7)
 
 
 @pytest.mark.parametrize("value", [np.nan, np.inf, -np.inf])
 def test_a_renderer_that_returns_no_number_still_gives_valid_sums(value):
-    for half in False, True:
-        assert np.isfinite(decode_sums(encode_sums(floating(0, 3, value), half=half), SIZE).mean()).all()
+    assert np.isfinite(decode_sums(encode_sums(floating(0, 3, value)), SIZE).mean()).all()
 
 
 @pytest.mark.parametrize(
