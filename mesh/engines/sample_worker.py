@@ -95,9 +95,7 @@ class SampleWorker:
         return self._session
 
 
-def _encoded(unit: Unit, sums: Sums | None) -> WorkResult:
-    if sums is None:
-        return replace(unit, stop=unit.start), b""
+def _encoded(unit: Unit, sums: Sums) -> WorkResult:
     return replace(unit, stop=unit.start + sums.count), encode_sums(sums)
 
 

@@ -28,20 +28,17 @@ class Slicer:
 
     def collect(
         self, unit: Unit, render: RenderSlice, control: Control, seconds: float, deadline: float | None = None
-    ) -> Sums | None:
+    ) -> Sums:
         """Return the sums of the unit's first samples, as `SumSamples` describes. Raises GivenUp."""
         due = self._clock() + seconds
         sums: Sums | None = None
         at, end = unit.start, math.inf if deadline is None else deadline
         while at < min(unit.stop, control.limit()):
             began = self._clock()
-            # The first slice of the picture is exempt from the deadline, so that there is always something to show.
-            if at > 0 and began >= end:
-                break
             stop = min(self._next_stop(at, due - began, end - began), unit.stop, control.limit())
             if stop <= at or (sums is not None and self._seconds(at, stop) >= 2 * (due - began)):
                 break
-            watched = _Slice(unit, at, stop, control, end if at else math.inf, self._clock)
+            watched = _Slice(unit, at, stop, control)
             try:
                 part = render(at, stop, watched)
             except GivenUp:
@@ -55,7 +52,7 @@ class Slicer:
             self._seconds_per_sample = max(self._clock() - began, 1e-6) / self._traced(at, stop)
             sums, at = part if sums is None else merge(sums, part), stop
             control.progress((at - unit.start) / unit.size)
-        if control.limit() <= unit.start:
+        if sums is None or control.limit() <= unit.start:
             raise GivenUp
         return sums
 
@@ -81,22 +78,19 @@ class Slicer:
 
 @dataclass(frozen=True, slots=True)
 class _Slice:
-    """The `Control` of one slice. It gives the slice up at the deadline, or if the unit now ends before it does."""
+    """The `Control` of one slice. It gives the slice up if the unit now ends before it does."""
 
     unit: Unit
     start: int
     stop: int
     control: Control
-    deadline: float
-    clock: Callable[[], float]
 
     def progress(self, fraction: float) -> None:
         done = self.start + fraction * (self.stop - self.start)
         self.control.progress((done - self.unit.start) / self.unit.size)
 
     def limit(self) -> int:
-        wanted = self.control.limit() >= self.stop and self.clock() < self.deadline
-        return self.stop if wanted else self.start
+        return self.stop if self.control.limit() >= self.stop else self.start
 
     def warn(self, sentence: str) -> None:
         self.control.warn(sentence)

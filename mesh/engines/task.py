@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from mesh.engines.open_jobs import OpenJob
-from mesh.engines.work import SampleWork, SumSamples
+from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
@@ -49,10 +49,8 @@ class Task:
 
     def accepts(self, done: Unit) -> bool:
         """Whether a result may cover `done`, which must be the beginning of the unit."""
-        may_be_empty = isinstance(self.work, SumSamples) and self.work.deadline is not None
-        shortest = self.unit.start + (0 if may_be_empty else 1)
         same_start = (done.frame, done.start) == (self.unit.frame, self.unit.start)
-        return same_start and shortest <= done.stop <= self.unit.stop
+        return same_start and self.unit.start < done.stop <= self.unit.stop
 
     @property
     def stopping(self) -> bool:

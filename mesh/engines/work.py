@@ -26,8 +26,8 @@ class SumSamples:
 
     seconds: Seconds
     deadline: float | None = None
-    """The job's time limit, as a value of `time.monotonic()`. If no sample fits before it, the result is an empty unit
-    with an empty payload. Sample 0 is always rendered, so that there is a picture."""
+    """When the job is expected to reach its time limit, as a value of `time.monotonic()`. Slices shrink to one sample
+    by then, so that little is under way when the unit is shortened."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -315,6 +315,8 @@ class Render:
     """The parts of the scene that the renderer needs. They are here."""
     seconds: float | None = None
     """Set if the unit counts samples. The engine returns their sum after about this time, even if some are left."""
+    time_left: float | None = None
+    """The seconds until a progressive still is expected to reach its time limit, if it has one."""
 
 
 @dataclass(frozen=True, slots=True)

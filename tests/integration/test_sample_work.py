@@ -57,9 +57,8 @@ def test_a_renderer_process_sums_samples_finishes_them_and_renders_live_views(tm
         assert "counted twice" in twice.reason
         assert "samples 60 to 65 of 64" in (await ask(SumSamples(600), Unit(1, 60, 65))).reason
 
-        overdue = await ask(SumSamples(600, deadline=0.0), Unit(1, 20, 40))
-        assert (overdue.unit, overdue.payload) == (Unit(1, 20, 20), b"")
-        assert (await ask(SumSamples(600, deadline=0.0), Unit(1, 0, 40))).unit == Unit(1, 0, 1)
+        overdue = await payload(SumSamples(600, deadline=0.0), Unit(1, 20, 24))
+        assert decode_sums(overdue, SIZE).samples == SampleSet.of(20, 24)
 
         outline = decode_record(SceneOutline, await payload(DescribeScene(), Unit(1, 0, 1)))
         view = replace(outline.view, width=4, height=2, matrix=(1, 0, 0, 7, 0, 1, 0, 0, 0, 0, 1, 0))

@@ -141,3 +141,19 @@ def test_nodes_stop_rendering_while_their_sums_cannot_be_merged(monkeypatch: pyt
     monkeypatch.undo()
     made.simulation.deliver(made.hosts[0], ActOnJob(job, EditName.FINISH))
     assert finished_still(made, job).samples == made.world.rendered - 1
+
+
+def test_every_unit_knows_when_the_time_limit_will_be_reached(monkeypatch: pytest.MonkeyPatch) -> None:
+    made, deadlines = still_farm(1, 1, check_every=100), []
+    begin = type(made.world)._begin
+
+    def record(world, simulation, host, rendering):
+        if rendering.effect.seconds:  # the clock starts during the first unit
+            deadlines.append(simulation.now + rendering.effect.time_left)
+        begin(world, simulation, host, rendering)
+
+    monkeypatch.setattr(type(made.world), "_begin", record)
+    submitted = made.simulation.now
+    assert finished_still(made, submit_still(made, 4096, time_limit=4.0)).stopped_by is StopReason.TIME
+    assert len(deadlines) > 1
+    assert deadlines == pytest.approx([submitted + 4.0] * len(deadlines), abs=0.5)

@@ -19,14 +19,15 @@ class Machine:
         self.slicer = Slicer(step, lambda: self.now)
 
     def collect(self, start, stop, seconds, deadline=None):
-        sums = self.slicer.collect(Unit(1, start, stop), self.render, self, seconds, deadline)
-        return sums and sums.samples.runs
+        return self.slicer.collect(Unit(1, start, stop), self.render, self, seconds, deadline).samples.runs
 
     def render(self, start, stop, control):
-        for _ in range(start - start % self.step, stop):
-            self.now += self.sample_seconds
+        end = self.now + (stop - start + start % self.step) * self.sample_seconds
+        for moment in [since for since, _ in self.limits if self.now < since <= end]:
+            self.now = moment
             if self.step > 1 and control.limit() <= start:
                 raise GivenUp
+        self.now = end
         self.slices.append((start, stop))
         return Sums.of_mean(1, 4096, start, stop, RGBA, np.zeros((1, 1, 4)))
 
@@ -58,14 +59,17 @@ def test_a_deadline_is_used_well_and_overrun_by_one_sample_at_most(step, deadlin
     machine = Machine(1 / 64, step)
     machine.collect(0, 1, seconds=0)
     machine.sample_seconds *= slowdown
-    runs = machine.collect(1, 4096, 600, deadline)
+    machine.limits.append((deadline, 17))  # the keeper stops the still
+    ((start, stop),) = machine.collect(16, 4096, 600, deadline)
     assert deadline <= machine.now <= deadline + machine.sample_seconds
-    assert (runs[0][1] if runs else 1) >= deadline / machine.sample_seconds - step - 1
+    assert 1 + stop - start >= deadline / machine.sample_seconds - step - 1
 
 
-def test_an_overdue_request_renders_nothing_unless_there_is_no_picture_yet():
-    assert Machine(1.0, 16).collect(16, 32, 600, deadline=0.0) is None
-    assert Machine(1.0, 16).collect(0, 32, 600, deadline=0.0) == ((0, 1),)
+def test_an_overdue_request_renders_single_samples_until_it_is_shortened():
+    machine = Machine(0.25)
+    machine.limits.append((0.6, 17))
+    assert machine.collect(16, 99, 600, deadline=0.0) == ((16, 19),)
+    assert machine.slices == [(16, 17), (17, 18), (18, 19)]
 
 
 def test_a_shortened_unit_returns_its_finished_samples_at_once_and_a_stopped_one_nothing():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from errno import EFBIG
@@ -145,7 +146,8 @@ class RenderExecutor:
         running.has_all_parts = effect.parts == ALL_PARTS
         if manifest.is_progressive:
             running.of_frame = manifest.divisions + 1
-            running.work = FinishSums() if effect.seconds is None else SumSamples(effect.seconds)
+            deadline = None if effect.time_left is None else time.monotonic() + effect.time_left
+            running.work = FinishSums() if effect.seconds is None else SumSamples(effect.seconds, deadline)
         self._running[effect.attempt] = running
         folder = scene_folder(self._scenes, manifest, effect.submitter)
         if effect.pieces or not self._unpacked.has(folder, effect.parts):

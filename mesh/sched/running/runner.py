@@ -10,7 +10,7 @@ from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.notifications import UnitStarted
 from mesh.sched.running.failing import Failing
-from mesh.sched.running.samples import next_samples, unit_seconds
+from mesh.sched.running.samples import next_samples, time_left, unit_seconds
 from mesh.sched.running.slots import Slots
 from mesh.sched.running.stills import next_piece
 from mesh.sched.state.alarm import Alarm
@@ -208,8 +208,9 @@ class Runner:
         pieces = ((), ()) if step is None else (step.pieces, step.frames)
         parts = job.stored.parts.to_unpack(unit.frame)
         seconds = None if job.sums is None or step is not None else unit_seconds(job, job.sums)
+        timing = seconds, time_left(job, core.now)
         core.out.append(
-            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts, seconds)
+            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts, *timing)
         )
         core.notify(UnitStarted(job.id, unit))
         core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)

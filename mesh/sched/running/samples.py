@@ -23,6 +23,14 @@ def unit_seconds(job: Job, facts: SumFacts) -> float:
     return min(interval, max(_MIN_SECONDS, 2 * rendered.seconds)) * (1 << max(0, job.sampling.backlog - 1))
 
 
+def time_left(job: Job, now: float) -> float | None:
+    """Return the seconds until a still's time limit by this node's count, or None without one. Only a keeper stops it."""
+    state, limit = job.sampling, job.sums and job.sums.session.limits.time_limit
+    if not limit:
+        return None
+    return limit - state.seconds - (0.0 if state.counted_at is None else now - state.counted_at)
+
+
 def next_samples(job: Job, facts: SumFacts, owned: Interval) -> Interval:
     """Return the next unit from the front of `owned`. A running unit cannot be stolen, so units shrink towards the end."""
     (start, stop), step = owned, job.layout.step
