@@ -12,7 +12,7 @@ from typing import Annotated
 from mesh.model.bounds import AtMost, Range
 from mesh.model.ids import NodeId
 from mesh.model.live_status import MAX_MACHINES, MAX_NOTES, MAX_VIEW_SAMPLES, SessionNumber
-from mesh.model.live_view import Deltas, LiveView, SceneOutline
+from mesh.model.live_view import Deltas, LiveView, SceneOutline, ViewSide
 from mesh.model.manifest import Manifest
 from mesh.model.samples import SampleSet
 from mesh.model.traits import Side
@@ -77,7 +77,7 @@ class LiveTask(Message):
     """What has changed since the previous task of this loan."""
     start: _Sample = 0
     stop: _Sample = 0
-    coarse: tuple[Side, Side] | None = None
+    coarse: tuple[ViewSide, ViewSide] | None = None
     """The size of a coarse picture, which is shown by itself and never merged."""
 
 
