@@ -14,7 +14,7 @@ from mesh.config.settings import NodeConfig
 from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from mesh.engines.sandbox_setting import is_sandboxed
-from mesh.system import sandbox
+from mesh.system import locations, sandbox
 
 
 def answer_running_node(paths: Paths, *, allow: bool) -> bool | None:
@@ -34,6 +34,8 @@ def describe_answer(paths: Paths, *, given: bool, counts: bool) -> str:
 
 def ask_once(paths: Paths, config: NodeConfig) -> None:
     """Ask on the terminal, unless the question has an answer or does not arise."""
+    if locations.SYSTEM == "linux":  # scripts written for earlier releases expect no question there
+        return
     if config.slots and not sandbox.confinement().whole and consent(paths, config) is None:
         allow = click.confirm(textwrap.fill(QUESTION, 79), default=False, err=True)
         if answer_running_node(paths, allow=allow) is None:

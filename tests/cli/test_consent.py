@@ -11,7 +11,7 @@ from mesh.cli.consent import ask_once, before_submitting
 from mesh.config.consent import consent, save_consent
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
-from mesh.system import sandbox
+from mesh.system import locations, sandbox
 from mesh.system.confined import Confined
 
 
@@ -19,6 +19,7 @@ from mesh.system.confined import Confined
 def paths(tmp_path, monkeypatch):
     monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
     monkeypatch.setattr(sandbox, "confinement", lambda: Confined(0, seccomp=False))
+    monkeypatch.setattr(locations, "SYSTEM", "windows")
     return Paths.locate()
 
 
@@ -35,6 +36,12 @@ def test_nobody_is_asked_if_the_question_does_not_arise(paths, monkeypatch, caps
     ask_once(paths, replace(load_config(), slots=0))
     ask_once(paths, replace(load_config(), unconfined=True))
     monkeypatch.setattr(sandbox, "confinement", lambda: Confined(6, seccomp=True))
+    ask_once(paths, load_config())
+    assert capsys.readouterr() == ("", "")
+
+
+def test_a_script_on_linux_meets_no_new_question(paths, monkeypatch, capsys):
+    monkeypatch.setattr(locations, "SYSTEM", "linux")
     ask_once(paths, load_config())
     assert capsys.readouterr() == ("", "")
 
