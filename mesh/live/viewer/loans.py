@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from mesh.live.context import HEARTBEAT_SECONDS, SILENCE_SECONDS, LiveContext
 from mesh.live.events import Lender, LenderSupply, SetScene
@@ -100,6 +100,13 @@ class Loans:
         for loan in list(self._loans.values()):
             self._renew(loan)
         self.review_soon()
+
+    def retry_soon(self) -> None:
+        """Shorten the pauses after failures, because the view or a value that has now changed may have caused them."""
+        soon = self._context.now + HEARTBEAT_SECONDS
+        for node, one in self.setbacks.items():
+            if one.failed and one.until > soon:
+                self.setbacks[node] = replace(one, until=soon)
 
     def review_soon(self) -> None:
         self._must_review = True

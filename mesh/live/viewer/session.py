@@ -112,6 +112,7 @@ class ViewerSession:
         deltas = with_deltas(self.deltas, change.deltas) if change.deltas else self.deltas
         if (request, deltas) != (old, self.deltas):
             self._request, self.deltas = request, deltas
+            self.loans.retry_soon()
             self._next_epoch()
 
     def keep_alive(self) -> None:
