@@ -124,6 +124,10 @@ def _read(requests: int) -> None:
 def _end(status: int) -> NoReturn:
     sys.stdout.flush()
     sys.stderr.flush()
+    if sys.platform == "win32":  # `_exit` still runs each library's cleanup there, which can hang
+        import _winapi
+
+        _winapi.TerminateProcess(_winapi.GetCurrentProcess(), status)
     os._exit(status)
 
 
