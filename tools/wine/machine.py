@@ -10,6 +10,7 @@ namespace. The checkout has the same Windows path everywhere, which lets all che
 from __future__ import annotations
 
 import os
+import select
 import shlex
 import shutil
 import subprocess
@@ -22,6 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path, PureWindowsPath
 
 from mesh.render.cachekey import cache_folder
+from tools.harness.processes import START_SECONDS
 from tools.wine import install
 from tools.wine.install import on_drive_t
 
@@ -59,7 +61,10 @@ class WindowsMachine:
         timeout: float = 300,
     ) -> subprocess.CompletedProcess[str]:
         """Run a Windows command with `typed` as its input, and capture its output. `Path` arguments are translated."""
-        arguments = [self.wine, *(self.path(word) if isinstance(word, Path) else word for word in command)]
+        arguments = [
+            str(self.wine),
+            *(self.path(word) if isinstance(word, Path) else word for word in command),
+        ]
         variables, pipe = {**os.environ, **(environment or {})}, subprocess.PIPE
         with subprocess.Popen(
             arguments, env=variables, cwd=cwd or self.drive_c, stdin=pipe, stdout=pipe, stderr=pipe
@@ -104,7 +109,8 @@ def windows_machine(folder: Path) -> Iterator[WindowsMachine]:
     ) as session:
         try:
             assert session.stdout is not None
-            session.stdout.read(1)  # its greeting
+            if not select.select([session.stdout], [], [], START_SECONDS)[0]:  # for its greeting
+                raise TimeoutError(f"Wine did not start in {folder}")
             yield machine
         finally:
             subprocess.run(("wineserver", "-k"), env={**os.environ, "WINEPREFIX": str(folder)}, check=False)
@@ -129,9 +135,8 @@ def compile_kernels() -> None:
     with tempfile.TemporaryDirectory() as folder, windows_machine(Path(folder, "windows")) as machine:
         command = (machine.python, "-m", "mesh.engines.builtin.self_check", machine.path(kernels), "frames")
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check:
-            if (
-                check.wait() == 0
-            ):  # before its input is closed, which would end it. The tests report a failure.
+            # Wait before its input is closed, which would end it. The tests report a failure.
+            if check.wait() == 0:
                 stamp.touch()
 
 

@@ -49,3 +49,11 @@ def programs_of(machine: WindowsMachine, home: Path) -> list[psutil.Process]:
             if named == machine.path(home) or Path(process.cwd()).is_relative_to(home):
                 found.append(process)
     return found
+
+
+def has_ended(program: psutil.Process) -> bool:
+    """Wine's processes are orphans, which stay zombies in a container whose first process does not reap them."""
+    try:
+        return not program.is_running() or program.status() == psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return True

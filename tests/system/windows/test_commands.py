@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import select
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,7 @@ from mesh.cli.app import COMMANDS
 from mesh.identity.folder import found_mesh
 from mesh.system.windows.quoting import Shell, quote
 from tests.support.real_nodes import PATIENCE
+from tests.support.soak import only_in_soak
 from tools.wine.machine import WindowsMachine
 
 SETTINGS = r"""
@@ -38,6 +40,7 @@ class Terminal:
     def __call__(self, *arguments: str, code: int = 0, typed: str = "") -> str:
         self.used.add(arguments[0])
         print(json.dumps([arguments, typed]), file=self._process.stdin, flush=True)
+        assert select.select([self._process.stdout], [], [], PATIENCE)[0], f"{arguments} did not end"
         status, printed = json.loads(self._process.stdout.readline())
         assert status == code and "bug in mesh" not in printed, printed
         return printed
@@ -63,10 +66,14 @@ def mesh(windows: WindowsMachine, work: Path) -> Iterator[Terminal]:
         (windows.python, script), stdin=pipe, stdout=pipe, cwd=work, env=environment, text=True
     ) as process:
         terminal = Terminal(process)
-        yield terminal
-        terminal("service", "remove")
+        try:
+            yield terminal
+            terminal("service", "remove")
+        finally:
+            process.kill()
 
 
+@only_in_soak
 def test_every_command_works(windows: WindowsMachine, work: Path, mesh: Terminal) -> None:
     (local,) = windows.drive_c.glob("users/*/AppData/Local")
     assert windows.path(local / "mesh") in mesh("service", "install", code=4)
@@ -178,6 +185,7 @@ def test_installed_blenders_are_found(windows: WindowsMachine, work: Path) -> No
     )
 
 
+@only_in_soak
 def test_idle_time_keeping_awake_batch_files_and_restarts(windows: WindowsMachine, work: Path) -> None:
     done = windows.run("python", Path(__file__).with_name("user_areas.py"), cwd=work, timeout=PATIENCE)
 

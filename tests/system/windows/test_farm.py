@@ -8,22 +8,24 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
-import psutil
 import pytest
 from PIL import Image
 
 from mesh.control.client import Client
 from mesh.control.machines.bodies import MachineRequest
 from mesh.model.status import JobState
+from tests.support import real_nodes
 from tests.support.gltf_builder import little_room
-from tests.support.real_nodes import PATIENCE, is_done, wait_for
+from tests.support.real_nodes import PATIENCE, is_done
+from tests.support.soak import only_in_soak
 from tests.support.web_requests import WebUser
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node
 from tools.harness.system_blender import blender_mesh
 from tools.wine.machine import WindowsMachine, blender_python
-from tools.wine.nodes import connect, programs_of
+from tools.wine.nodes import connect, has_ended, programs_of
 
 FRAMES = 30
 LINUX = MachineRequest(("ada", "grace"))
@@ -38,6 +40,10 @@ programs = ['{blender}']
 run = ['python', '-S', '-c', 'import shutil, sys; shutil.copy(*sys.argv[1:])', '{{scene}}', '{{output}}']
 output = ".bin"
 """
+
+# Programs start several times more slowly under Wine, and the first node after a boot starts five Blenders to probe them.
+wait_for = partial(real_nodes.wait_for, seconds=3 * PATIENCE)
+run_on_linux = partial(subprocess.run, check=True, timeout=3 * PATIENCE)
 
 
 @dataclass
@@ -89,6 +95,7 @@ def digests(folder: Path) -> dict[str, str]:
     return {file.name: hashlib.sha256(file.read_bytes()).hexdigest() for file in folder.glob("f.*")}
 
 
+@only_in_soak
 def test_a_command_template_passes_every_byte_on(farm: MixedFarm) -> None:
     data = bytes(range(256)) * 600 + b"\r\n\n"
     (farm.windows.drive_c / "input.bin").write_bytes(data)
@@ -100,25 +107,13 @@ def test_a_command_template_passes_every_byte_on(farm: MixedFarm) -> None:
 def test_built_in_frames_have_the_digests_of_linux(farm: MixedFarm, tmp_path: Path) -> None:
     scene = farm.windows.drive_c / "room.glb"
     scene.write_bytes(little_room().glb())
-    options = (
-        "--frames",
-        "1-2",
-        "--resolution",
-        "48x32",
-        "--samples",
-        "4",
-        "--environment",
-        "sky",
-        "--aov",
-        "all",
-    )
+    options = ("--frames=1-2", "--resolution=48x32", "--samples=4", "--environment=sky", "--aov=all")
     farm.mesh("submit", r"C:\room.glb", *options, "--on", "win", "-o", r"C:\room\f.####.exr")
     assert farm.renderers(farm.job("room")) == {"win"}
     # Another farm, because this one could reuse the pixels.
-    subprocess.run(
+    run_on_linux(
         (sys.executable, "-m", "mesh.cli", "submit", scene, *options, "-o", tmp_path / "f.####.exr"),
         env={**farm.ada.environment, "MESH_HOME": str(tmp_path / "home")},
-        check=True,
     )
     assert len(digests(tmp_path)) == 2
     assert digests(farm.windows.drive_c / "room") == digests(tmp_path)
@@ -141,7 +136,7 @@ def test_it_submits_and_renders_a_blend_file_and_delivers_every_frame_after_a_ki
         (disk / path).parent.mkdir(parents=True)
         Image.new("RGB", (4, 4), color).save(disk / path)
     script = Path(__file__).with_name("textured_scene.py")
-    subprocess.run((blender, "-I", script, disk / "film"), check=True, capture_output=True)
+    run_on_linux((blender, "-I", script, disk / "film"))
 
     # The Linux nodes wait, because they would finish before Blender has started under Wine.
     client.drain_machines(LINUX)
@@ -153,7 +148,7 @@ def test_it_submits_and_renders_a_blend_file_and_delivers_every_frame_after_a_ki
     programs = programs_of(farm.windows, farm.node.home)
     assert any("start.py" in " ".join(program.cmdline()) for program in programs), "Blender is among them"
     farm.node.kill()
-    assert psutil.wait_procs(programs, PATIENCE)[1] == [], "renderers end with their node"
+    wait_for(client, lambda _status: all(map(has_ended, programs)))
     farm.node.end()
     assert client.job(job).status.state is not JobState.DONE
 
@@ -172,6 +167,7 @@ def test_it_submits_and_renders_a_blend_file_and_delivers_every_frame_after_a_ki
             )
 
 
+@only_in_soak
 def test_it_relays_between_nodes_that_cannot_reach_each_other(
     windows: WindowsMachine, tmp_path: Path
 ) -> None:
@@ -199,6 +195,6 @@ def test_it_relays_between_nodes_that_cannot_reach_each_other(
             )
             (tmp_path / "scene").write_text("nothing")
             submit = ("submit", tmp_path / "scene", "--engine", "sleep", "--frames", "1-3", "--detach")
-            subprocess.run((sys.executable, "-m", "mesh.cli", *submit), env=desk.environment, check=True)
+            run_on_linux((sys.executable, "-m", "mesh.cli", *submit), env=desk.environment)
             wait_for(client, is_done(client.jobs()[0].job))
             assert client.node("worker").through == "relay"
