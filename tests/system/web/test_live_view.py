@@ -33,7 +33,7 @@ def session(farm, tmp_path):
 def finished(page):
     """Wait for the finished picture of the newest view, and return it, reduced."""
     page.evaluate("() => new Promise(requestAnimationFrame)")
-    expect(page.locator(".figures")).to_have_text(f"{SAMPLES} of {SAMPLES} samples · 1 machine: desk")
+    expect(page.locator(".samples")).to_have_text(f"{SAMPLES} of {SAMPLES} samples · 1 machine: desk")
     return np.array(page.locator("canvas").evaluate(_PIXELS)).reshape(16, 16, 4)[..., :3]
 
 

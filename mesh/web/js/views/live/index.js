@@ -93,7 +93,7 @@ export function open(signal, session) {
       h(
         "div.row.controls",
         {},
-        h("span.grow.figures", {}, figures(status, connection.isCurrent)),
+        h("span.grow.samples", {}, figures(status, connection.isCurrent)),
         may("artist") && [
           iconButton("minus", "Zoom out", { onclick: () => moves.zoom(1 / ZOOM_STEP) }),
           iconButton("plus", "Zoom in", { onclick: () => moves.zoom(ZOOM_STEP) }),
