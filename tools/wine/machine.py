@@ -17,7 +17,7 @@ import subprocess
 import sysconfig
 import tempfile
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path, PureWindowsPath
@@ -96,8 +96,11 @@ def blender_python() -> str:
 
 
 @contextmanager
-def windows_machine(folder: Path) -> Iterator[WindowsMachine]:
-    """Boot a computer in a new folder. All its programs end with the block. Raises NoWine."""
+def windows_machine(folder: Path, within: Sequence[str] = ()) -> Iterator[WindowsMachine]:
+    """Boot a computer in a new folder. All its programs end with the block. Raises NoWine.
+
+    `within` is a command prefix that enters the network namespace in which the computer is to be.
+    """
     install.check_programs()
     machine = WindowsMachine(folder)
     _copy_prefix(machine)
@@ -105,7 +108,10 @@ def windows_machine(folder: Path) -> Iterator[WindowsMachine]:
     # The server and Wine's services run as long as this program, which ends with its input. Started by a later
     # command, they would inherit that command's output and keep it open.
     with subprocess.Popen(
-        (machine.wine, "cmd"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+        (*within, machine.wine, "cmd"),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
     ) as session:
         try:
             assert session.stdout is not None

@@ -6,7 +6,6 @@ import hashlib
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -165,36 +164,3 @@ def test_it_submits_and_renders_a_blend_file_and_delivers_every_frame_after_a_ki
             assert image.convert("RGB").getcolors() == [(32 * 24, (255, 255, 0))], (
                 f"{frame.name} has both textures"
             )
-
-
-@only_in_soak
-def test_it_relays_between_nodes_that_cannot_reach_each_other(
-    windows: WindowsMachine, tmp_path: Path
-) -> None:
-    with ExitStack() as stack:
-        own = (*LOOPBACK, "--no-discovery", "--site")
-        relay = start_node(
-            "relay",
-            windows.drive_c / "relay",
-            "--create",
-            "--no-render",
-            *own,
-            "studio",
-            python=windows.python,
-        )
-        stack.callback(relay.end)
-        with connect(relay) as client:
-            code, at = client.invite(2, 1.0), client.nodes()[0].address
-        hidden = ("--at", at, "--advertise", "127.0.0.1:1")
-        desk = start_node("desk", tmp_path / "desk", "--no-render", *own, "home", *hidden, code=code)
-        stack.callback(desk.end)
-        stack.callback(start_node("worker", tmp_path / "worker", *own, "office", *hidden, code=code).end)
-        with desk.connect() as client:
-            wait_for(
-                client, lambda status: any(node.name == "worker" and node.engines for node in status.nodes)
-            )
-            (tmp_path / "scene").write_text("nothing")
-            submit = ("submit", tmp_path / "scene", "--engine", "sleep", "--frames", "1-3", "--detach")
-            run_on_linux((sys.executable, "-m", "mesh.cli", *submit), env=desk.environment)
-            wait_for(client, is_done(client.jobs()[0].job))
-            assert client.node("worker").through == "relay"
