@@ -280,6 +280,8 @@ def run() -> NoReturn:
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")  # replace characters that the terminal cannot encode
     arguments = console.expand_home(sys.argv[1:])
+    if warning := console.quoting_warning(arguments):
+        click.echo(f"Note: {warning}", err=True)
     try:
         sys.exit(program.main(arguments, prog_name="mesh", standalone_mode=False) or ExitCode.DONE)
     except click.exceptions.NoArgsIsHelpError as error:

@@ -66,6 +66,9 @@ class Console(Protocol):
     def expand_home(self, arguments: Sequence[str]) -> list[str]:
         """Replace a leading `~` in this program's arguments, unless the shell does that."""
 
+    def quoting_warning(self, arguments: Sequence[str]) -> str:
+        """Return a warning if the system has probably misread the quotes on the command line, or else ""."""
+
     def expand_wildcards(self, path: str) -> list[str]:
         """Return the files that an argument matches, unless the shell does that. Without a match, return the argument."""
 

@@ -6,9 +6,10 @@ from xml.etree import ElementTree
 
 import pytest
 
+from mesh.control.outputs import BadOutput
 from mesh.system.windows.boot_task import task_xml
 from mesh.system.windows.path_rules import name_problem, native, portable
-from mesh.system.windows.quoting import Shell, quote, unsafe_for_batch_file
+from mesh.system.windows.quoting import Shell, escaped_quote_warning, quote, unsafe_for_batch_file
 
 
 @pytest.mark.parametrize(
@@ -40,6 +41,28 @@ def test_most_words_are_quoted_alike_for_every_shell(word, quoted):
 def test_other_words_are_quoted_for_the_users_shell(word, cmd, windows_powershell, powershell_7):
     quoted = [quote(word, lambda shell=shell: shell) for shell in Shell]
     assert quoted == [cmd, windows_powershell, powershell_7]
+
+
+@pytest.mark.parametrize(
+    ("received", "typed"),
+    [
+        (r'C:\my renders" --frames 1', r'"C:\my renders\"'),
+        (r'.\my renders"', r'".\my renders\"'),
+        (r'--output=\\nas\my renders"', r'"\\nas\my renders\"'),
+        ('D:"', r'"D:\"'),
+    ],
+)
+def test_a_backslash_before_the_closing_quote_is_explained(received, typed):
+    assert f" in {typed} as part of the path" in escaped_quote_warning(["submit", received])
+
+
+def test_other_quotes_and_backslashes_get_no_warning():
+    assert escaped_quote_warning(["C:\\my renders\\", '12" pipe', r'copy "C:\a b" "D:\c"', ""]) == ""
+
+
+def test_an_error_shows_a_path_as_it_was_typed_but_escapes_control_characters():
+    message = str(BadOutput(text="\\\\nas\\new\x1b", reason="it is odd"))
+    assert message.startswith(r"The output '\\nas\new\x1b' is not valid")
 
 
 def test_a_batch_file_gets_no_argument_that_cmd_would_interpret():

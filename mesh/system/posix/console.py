@@ -13,5 +13,9 @@ def expand_home(arguments: Sequence[str]) -> list[str]:
     return list(arguments)
 
 
+def quoting_warning(arguments: Sequence[str]) -> str:  # noqa: ARG001 - the interface
+    return ""
+
+
 def expand_wildcards(path: str) -> list[str]:
     return [path]

@@ -14,6 +14,8 @@ from collections.abc import Sequence
 from ctypes import wintypes
 from typing import TYPE_CHECKING, TextIO
 
+from mesh.system.windows.quoting import escaped_quote_warning
+
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
@@ -70,6 +72,10 @@ def _console_mode(stream: TextIO) -> int | None:
 
 def expand_home(arguments: Sequence[str]) -> list[str]:
     return [os.path.expanduser(word) if re.match(r"~[\\/]", word) else word for word in arguments]
+
+
+def quoting_warning(arguments: Sequence[str]) -> str:
+    return escaped_quote_warning(arguments)
 
 
 def expand_wildcards(path: str) -> list[str]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from enum import Enum
 
 _PLAIN = re.compile(r"--?[\w-]*|(?:--[\w-]+=|(?!-))[\w./\\:+-]+")
@@ -11,6 +11,8 @@ _PLAIN = re.compile(r"--?[\w-]*|(?:--[\w-]+=|(?!-))[\w./\\:+-]+")
 _INTERPRETED = re.compile(r'["“”„$`%]|\\\Z|\A\Z')
 """What at least one shell interprets or drops, even within double quotes."""
 _BATCH_SYNTAX = re.compile(r'["%!&|<>^\r\n]')
+_ESCAPED_QUOTE = re.compile(r'(?:--[\w-]+=)?([A-Za-z]:|[^"\\]*\\[^"]*)"(?: [^"]*)?')
+"""A path, a single double quote, and the rest of the command line."""
 
 
 class Shell(Enum):
@@ -51,6 +53,17 @@ def _for_legacy_arguments(word: str) -> str:
 def _literal(text: str) -> str:
     """PowerShell also ends a string at a typographic quote."""
     return "'" + re.sub("['‘’‚‛]", r"\g<0>\g<0>", text) + "'"
+
+
+def escaped_quote_warning(arguments: Sequence[str]) -> str:
+    r"""Explain an argument that was typed as `"D:\my renders\"`. PowerShell's tab completion writes folders like that."""
+    found = next(filter(None, map(_ESCAPED_QUOTE.fullmatch, arguments)), None)
+    if found is None:
+        return ""
+    return (
+        f'Windows reads the \\" in "{found[1]}\\" as part of the path, and not as its end. '
+        "Leave out the last backslash."
+    )
 
 
 def unsafe_for_batch_file(word: str) -> bool:
