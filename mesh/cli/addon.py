@@ -66,7 +66,7 @@ def addon(ctx: click.Context, /, output: Path, standalone: bool, platform: str |
         )
     else:
         _write_addon(output)
-    click.echo("Its buttons are in Properties > Render > Render mesh.")
+    click.echo("Its buttons are in Properties > Render > Render Mesh.")
 
 
 def _write_addon(output: Path) -> None:

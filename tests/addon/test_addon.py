@@ -73,6 +73,8 @@ def test_the_command_writes_an_add_on_that_knows_where_the_mesh_is(tmp_path: Pat
         installed = json.loads(archive.read("render_mesh/installed.json"))
     assert Path(installed["program"]).exists()
     assert installed["control"] == str(Paths.locate({"MESH_HOME": str(home)}).control)
+    panel = done.stdout.rpartition("Properties > Render > ")[2].rstrip(".\n")
+    assert f'bl_label = "{panel}"' in (ADDON / "panel.py").read_text("utf-8")
 
 
 def test_a_file_that_cannot_be_written_is_named(tmp_path: Path) -> None:
