@@ -1,14 +1,16 @@
 """The extension for Windows, in Blender for Windows."""
 
-import json
 import os
 import sys
 from pathlib import Path
+
+import OpenImageIO
 
 from mesh.bundling.platforms import AddonPlatform
 from mesh.config.paths import Paths
 from tests.support.soak import only_in_soak
 from tests.system.extensions import LOCAL, as_version, build, for_wine, until
+from tests.system.test_addon import printed_json
 from tools.harness.processes import running_mesh
 from tools.wine.machine import blender_python
 from tools.wine.nodes import WindowsClient
@@ -27,8 +29,7 @@ def test_an_artist_agrees_renders_and_upgrades(windows, tmp_path):
 
     def in_blender(*arguments):
         done = windows.run(blender_python(), SCRIPT, *arguments, environment={"MESH_HOME": ""}, timeout=900)
-        assert done.returncode == 0, done.stderr[-2000:]
-        return json.loads(done.stdout.splitlines()[-1])
+        return printed_json(done)
 
     with running_mesh(tmp_path, ("ada",), {"ada": ("--no-render",)}) as nodes:
         with nodes["ada"].connect() as admin:
@@ -37,7 +38,8 @@ def test_an_artist_agrees_renders_and_upgrades(windows, tmp_path):
         said = in_blender("join", archive, project, code, address)
         later = in_blender("upgrade", as_version(archive, "99.0.0", tmp_path / "newer.zip"), archive)
 
-        assert said["asked"] and (project / "frame.exr").stat().st_size
+        assert said["asked"]
+        assert OpenImageIO.ImageBuf(str(project / "frame.exr")).get_pixels().max() > 0.1
         assert [program["version"] for program in later["programs"]] == ["99.0.0", "99.0.0"]
         assert later["removed"]
         with WindowsClient(Paths(home, home)) as client:
