@@ -1,7 +1,7 @@
 """Checks that aarch64 renders the built-in engine's pinned pixels: `python -m tools.arm [STAGE...]`.
 
 It runs the engine's self-check with an aarch64 Python under qemu. The stage `frames` compiles the path tracer there, which
-takes ten minutes or more the first time.
+takes about twenty minutes the first time.
 
 DracoPy's aarch64 wheel fuses a multiplication with an addition, so Draco meshes differ in their last bit there. A real node
 notices that and takes another build name. This check hands it the meshes as x86-64 decodes them, and so tests everything else.

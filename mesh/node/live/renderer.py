@@ -44,6 +44,8 @@ _Request = ev.OpenLiveScene | ev.RenderLive | ev.DenoiseLive
 class SceneNotOpened(MeshError):
     """{reason}"""
 
+    kind = "SceneNotOpened"
+
 
 @dataclass(frozen=True, slots=True)
 class _Scene:
