@@ -234,6 +234,21 @@ def test_a_copy_elsewhere_does_not_move_or_end_a_delivery(desk: Desk) -> None:
     assert desk.files() == {"1.png": b"a"}
 
 
+def test_a_copy_elsewhere_does_not_move_a_destination_whose_frame_is_rendered_again(desk: Desk) -> None:
+    job = desk.submit(1, desk.destination(deliver=False))
+    desk.render(b"a")
+    desk.call(desk.deliveries.note_written, job, WrittenFrames(desk.destination(), "1"))
+    desk.bench.tell(RerenderFrames(job, "1"))
+    desk.bench.wait(5.0)
+    desk.wait()
+
+    desk.render(b"b")
+    desk.call(desk.deliveries.note_written, job, WrittenFrames(Destination(str(desk.out / "copy")), "1"))
+    desk.wait()
+
+    assert desk.files() == {"1.png": b"b"}
+
+
 def test_a_deleted_job_leaves_its_files_and_no_record(desk: Desk) -> None:
     job = desk.submit(2, desk.destination())
     desk.render(b"a")

@@ -179,6 +179,7 @@ class Deliveries:
             record = deliverer.record
         elif (
             deliverer.record.destination.deliver
+            or deliverer.due  # the node is replacing frames that were rendered again
             or record.destination.frames
             or len(frames) <= len(frames_in(deliverer.record.written))
         ):
