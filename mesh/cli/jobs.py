@@ -105,7 +105,7 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         "policy": treatment(job),
         "copies": "on other nodes too" if job.durable else "not yet on other nodes",
     }
-    if (still := job.progressive) and still.samples:
+    if still := job.progressive:
         more = f"; add more with: {steering_command('continue', job)}" if still.can_continue else ""
         facts["samples"] = still.summary + more
     if job.source:

@@ -11,8 +11,10 @@ import pytest
 from mesh.cli import follow
 from mesh.cli.progressive import TimeSpan
 from mesh.control.client import Client
+from mesh.control.stills.service import ordinary_job_remedy
 from mesh.engines.builtin import Builtin
 from mesh.errors import ExitCode
+from mesh.model.ids import JobId
 from mesh.model.progressive import Progressive, ProgressiveStatus, SampleShare, StillStage, StopReason
 from mesh.model.status import JobState
 from mesh.ui.progress_view import render_progress
@@ -96,3 +98,20 @@ def test_the_views_show_samples_noise_and_shares() -> None:
     status, figures = replace(mesh_status(), jobs=(job,)), "212 of 4096 samples, noise 0.013, 1:20 of 10:00"
     assert f" {figures}" in text(render_progress(job, status, (), 0, "renders", 120), 120)
     assert f" {job.name}: {figures}; by ada 140 and grace 72" in text(render_status(status, 120), 120)
+
+
+def test_show_names_the_limits_before_the_first_sample(mesh, node) -> None:
+    mesh(*SUBMIT, "--progressive")
+    ((job, detail),) = node.details.items()
+    still = replace(STILL, samples=0, noise=None, seconds=0, shares=())
+    node.details[job] = replace(detail, status=replace(detail.status, progressive=still))
+    assert "0 of 4096 samples, 0 s of 10:00" in mesh("show", "triangle").out
+
+
+def test_the_remedy_for_an_ordinary_job_suits_its_state() -> None:
+    def remedy(state):
+        return ordinary_job_remedy(JobId(bytes(32)), state)
+
+    assert remedy(JobState.RUNNING) == "To stop it, run: mesh cancel 0000-0000"
+    assert "mesh resume 0000-0000" in remedy(JobState.PAUSED)
+    assert remedy(JobState.DONE).endswith("submit the scene with --progressive.")

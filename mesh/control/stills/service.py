@@ -28,7 +28,7 @@ from mesh.wire.previews import ImageOptions
 
 
 class NotProgressive(MeshError):
-    """{name} is not a progressive still, so it renders every frame completely. To stop it, run: mesh cancel {job}"""
+    """{name} is not a progressive still, so it renders every frame completely. {remedy}"""
 
     kind = "NotProgressive"
 
@@ -111,7 +111,7 @@ class NodeStills:
     def _still(self, job: JobId) -> tuple[JobView, StillView]:
         view = self._view(job)
         if view.still is None:
-            raise NotProgressive(name=view.manifest.name, job=short(job))
+            raise NotProgressive(name=view.manifest.name, remedy=ordinary_job_remedy(job, view.state))
         self._node.feed(sched.Watch(job))
         return view, view.still
 
@@ -120,6 +120,14 @@ class NodeStills:
         if still.picture is None:
             raise NoPictureYet(name=view.manifest.name, reason="no samples have arrived")
         return view, still.picture
+
+
+def ordinary_job_remedy(job: JobId, state: JobState) -> str:
+    """What to do instead of finishing or continuing a job that is not progressive."""
+    if state in ENDED:
+        return "To get a still that you can finish and continue, submit the scene with --progressive."
+    resume = f"To resume it, run: mesh resume {short(job)}. " if state is JobState.PAUSED else ""
+    return f"{resume}To stop it, run: mesh cancel {short(job)}"
 
 
 def _why_not_continued(view: JobView, still: StillView, noise_limit: float) -> str:

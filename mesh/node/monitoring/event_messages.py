@@ -116,9 +116,12 @@ class EventFormatter:
             case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):
                 text = f"{self._node(node)} could not render {self._what(job, unit)}: {reason}"
                 self._event_log.say("unit-failed", text, node=node, job=job)
+            case sched.WorkReassigned(job=job, node=None) if _is_progressive(self._manifest(job)):
+                pass  # this is how a continued still starts, so nothing has gone wrong
             case sched.WorkReassigned(job=job, node=lost, buckets=buckets, frames=frames):
                 whose = "unclaimed work" if lost is None else f"{self._node(lost)}'s unfinished work"
-                size = f"{count(frames, 'frame')}, {count(buckets, _division(self._manifest(job)))}"
+                division = "sample" if _is_progressive(self._manifest(job)) else "bucket"
+                size = f"{count(frames, 'frame')}, {count(buckets, division)}"
                 text = f"{whose} on {self._job(job)} was reassigned ({size})"
                 self._event_log.say("work-reassigned", text, node=lost, job=job)
             case sched.SpeculativeStart(job=job, unit=unit, node=node, helper=helper):
@@ -274,18 +277,22 @@ class EventFormatter:
         return describe(unit, self._manifest(job))
 
 
-def _division(manifest: Manifest | None) -> str:
-    return "sample" if manifest is not None and manifest.is_progressive else "bucket"
+def _is_progressive(manifest: Manifest | None) -> bool:
+    return manifest is not None and manifest.is_progressive
 
 
 def describe(unit: Unit, manifest: Manifest | None) -> str:
     """Describe a unit, as in `frame 12` or `frame 12, buckets 8-15 of 40`. The position after the last
-    bucket is the frame's post-processing."""
-    buckets, name = 1 if manifest is None else manifest.divisions, _division(manifest)
+    bucket is the frame's post-processing.
+
+    Samples are counted and not numbered, because `sample 2058 of 4096` would read as the still's progress."""
+    buckets = 1 if manifest is None else manifest.divisions
     if (unit.start, unit.size) == (buckets, 1):
         return f"frame {unit.frame}, post-processing"
     if unit.size >= buckets:
         return f"frame {unit.frame}"
+    if _is_progressive(manifest):
+        return f"frame {unit.frame}, {count(unit.size, 'sample')}"
     if unit.size == 1:
-        return f"frame {unit.frame}, {name} {unit.start} of {buckets}"
-    return f"frame {unit.frame}, {name}s {unit.start}-{unit.stop - 1} of {buckets}"
+        return f"frame {unit.frame}, bucket {unit.start} of {buckets}"
+    return f"frame {unit.frame}, buckets {unit.start}-{unit.stop - 1} of {buckets}"
