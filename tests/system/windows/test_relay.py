@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.model.status import MeshStatus
+from mesh.model.status import MeshStatus, NodeState
 from tests.support.real_nodes import PATIENCE, is_done, wait_for
 from tests.support.soak import only_in_soak
 from tools.harness.processes import NodeProcess, start_node
@@ -46,8 +46,13 @@ def test_it_relays_between_nodes_that_cannot_reach_each_other(tmp_path: Path) ->
             start(
                 "win", "studio/2", inside, "--no-render", "--relay=always", code=code, python=windows.python
             )
-            wait_for(admin, lambda status: len(status.nodes) == 2, 3 * PATIENCE)
-        outside = f"--at={sites.door('studio/1')}"
+            wait_for(
+                admin,
+                lambda status: sum(node.state is NodeState.ALIVE for node in status.nodes) == 2,
+                3 * PATIENCE,
+            )
+        # The relay learns its public address from the nodes that join through it.
+        outside = f"--at={sites.door('studio/2')}"
         start("worker", "office/1", outside, code=code)
         desk = start("desk", "home/1", outside, "--no-render", code=code)
 
