@@ -39,7 +39,7 @@ CASES = ("delay", "million", "link", "speed", "stills")
 TARGETS_MS = {"builtin": 150.0, "cycles": 250.0}
 _LINK_MS, _SPEED_UP = 150.0, 1.7
 _CELLS = {"delay": 100, "million": 708}
-_REFINE_SECONDS, _SPEED_SECONDS = 0.4, 4.0
+_REFINE_SECONDS, _SPEED_SAMPLES = 0.4, 3
 _DRIVER = Path(__file__).parent / "drivers" / "live_scene.py"
 
 
@@ -117,18 +117,19 @@ def _time_changes(watcher: LiveWatcher, changes: Sequence[LiveChange]) -> _Delay
 
 
 def _speed(node: NodeProcess, engine: str, scene: Path) -> Case:
-    """Both runs are timed from a move, and two nodes must deliver twice as many samples as one has."""
-    with _viewing(node, scene, "--on", "ada") as (watcher, view):
-        began = time.perf_counter()
-        watcher.change(LiveChange(_moved(view, 0.1)))
-        watcher.until(lambda: time.perf_counter() > began + _SPEED_SECONDS)
-        before = watcher.status.samples
-        samples = watcher.until(lambda: watcher.status.samples > before).samples
-        alone = samples / (time.perf_counter() - began)
-    with _viewing(node, scene) as (watcher, view):
-        began = time.perf_counter()
-        watcher.change(LiveChange(_moved(view, 0.1), samples=2 * samples))
-        together = watcher.until_done().samples / (time.perf_counter() - began)
+    def samples_per_second(machines: int, *flags: str) -> float:
+        """Time the same number of samples for each machine, after one that allocates the full-size buffers."""
+        samples = machines * _SPEED_SAMPLES
+        with _viewing(node, scene, *flags) as (watcher, view):
+            watcher.change(LiveChange(_moved(view, 0.1), samples=samples))
+            watcher.until(
+                lambda: watcher.status.shown_epoch == watcher.epoch and watcher.status.samples >= machines
+            )
+            began = time.perf_counter()
+            watcher.change(LiveChange(_moved(view, 0.2)))
+            return watcher.until_done().samples / (time.perf_counter() - began)
+
+    alone, together = samples_per_second(1, "--on", "ada"), samples_per_second(2)
     case = f"{engine}: samples per second on two nodes; one has {alone:.2f}"
     return rate(case, together / alone, _SPEED_UP, "aim", "times one node's")
 

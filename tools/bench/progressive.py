@@ -20,6 +20,8 @@ from tools.harness.system_blender import blender_mesh, set_up
 
 STILL_SECONDS = float(os.environ.get("MESH_BENCH_STILL_SECONDS", "14"))
 _TARGET = 1.15
+_SIZES = {"built-in": "240x135", "Cycles": "640x360"}
+"""Each gives a still of several dozen samples."""
 
 
 def run() -> list[Case]:
@@ -35,7 +37,7 @@ def run() -> list[Case]:
 
 def _measure(node: NodeProcess, engine: str, scene: Path) -> list[Case]:
     def submit(*flags: object) -> str:
-        return submit_job(node, scene, "--frames", 1, "--resolution", "640x360", "--detach", *flags)
+        return submit_job(node, scene, "--frames", 1, "--resolution", _SIZES[engine], "--detach", *flags)
 
     limit = STILL_SECONDS / 2
     with node.connect() as client:
