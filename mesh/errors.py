@@ -10,7 +10,6 @@ If a request can have several problems, `Mistakes` collects them so that they ar
 from __future__ import annotations
 
 import inspect
-import string
 from collections.abc import Iterable
 from enum import IntEnum
 from types import TracebackType
@@ -25,15 +24,6 @@ class ExitCode(IntEnum):
     NO_MESH = 3
     REFUSED = 4
     INTERRUPTED = 130
-
-
-class _MessageFormatter(string.Formatter):
-    """`!r` quotes a text and escapes its control characters, but leaves the backslashes of a Windows path as they were typed."""
-
-    def convert_field(self, value: object, conversion: str | None) -> object:
-        if conversion == "r" and isinstance(value, str):
-            return repr(value).replace("\\\\", "\\")
-        return super().convert_field(value, conversion)
 
 
 class MeshError(Exception):
@@ -54,7 +44,7 @@ class MeshError(Exception):
 
     def __str__(self) -> str:
         sentence = " ".join(inspect.getdoc(type(self)).split())  # type: ignore[union-attr]
-        return _MessageFormatter().vformat(sentence, (), self.details)
+        return sentence.format(**self.details)
 
     @property
     def each(self) -> tuple[MeshError, ...]:

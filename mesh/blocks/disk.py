@@ -67,17 +67,17 @@ class Disk:
     def rename(self, source: Path, target: Path) -> None:
         """Replaces `target` in one step."""
         try:
-            files.replace(source, target)
+            source.replace(target)
         except (FileNotFoundError, NotADirectoryError):
             make_folder(target.parent)
-            files.replace(source, target)
+            source.replace(target)
         except IsADirectoryError:
             shutil.rmtree(target)
-            files.replace(source, target)
+            source.replace(target)
 
     def remove(self, path: Path) -> None:
         try:
-            files.remove(path)
+            path.unlink(missing_ok=True)
         except IsADirectoryError:
             shutil.rmtree(path)
 

@@ -12,7 +12,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import mesh
-from mesh.config.extension import runtime_name
 from mesh.control.bodies import (
     AttemptList,
     FramePage,
@@ -59,7 +58,7 @@ class Call:
 
 
 async def program(_call: Call) -> ProgramInfo:
-    return ProgramInfo(mesh.__version__, os.getpid(), runtime_name())
+    return ProgramInfo(mesh.__version__, os.getpid())
 
 
 async def status(call: Call) -> MeshStatus:

@@ -48,13 +48,13 @@ def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:
             one.unit.frame,
             one.unit.start,
             one.unit.stop,
-            manifest.divisions,
+            manifest.grid.count,
             node.directory.node_name(one.node),
             one.seconds,
             one.failure,
             one.log,
             one.forgiven,
-            last_step=manifest.picture.has_last_step or manifest.is_progressive,
+            last_step=manifest.picture.has_last_step,
         )
         for one in node.core.scheduler.views.attempts(view.job, frame)
     )

@@ -21,7 +21,6 @@ from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.model.words import listed
-from mesh.system import paths
 
 DEFAULT_FOLDER = "renders"
 
@@ -144,8 +143,6 @@ def parse_output(
     every frame, as in `Picture.files`. Raises BadOutput.
     """
     path = Path(text or DEFAULT_FOLDER)
-    if reason := paths.problem(path.anchor, "/".join(path.parts[bool(path.anchor) :])):
-        raise BadOutput(text=text, reason=reason)
     ending = path.suffix.lower()
     own = tuple(file[1:] for file in finished)
     if own and formats:
@@ -172,8 +169,7 @@ def parse_output(
 
 def _file_name(name: str) -> str:
     """A job's name as part of a file's name, everywhere."""
-    plain = re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
-    return f"_{plain}" if paths.problem("", plain) else plain
+    return re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
 
 
 def frames_to_write(

@@ -13,7 +13,6 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.sites import events as sites
 from mesh.wire.effects import (
     Compare,
-    MergeSums,
     Notify,
     Persist,
     Pin,
@@ -63,8 +62,6 @@ class EffectDispatcher:
                 self._rendering.stop(effect)
             case Shorten():
                 self._rendering.shorten(effect)
-            case MergeSums():
-                self._rendering.merge(effect)
             case Persist():
                 self._disk.persist(effect)
             case Compare():
@@ -73,8 +70,8 @@ class EffectDispatcher:
                 self._disk.store_blob(effect)
             case Pin(job=job, root=root):
                 self._disk.blob_writer.pin(job, root)
-            case Unpin(job=job, root=only):
-                self._disk.blob_writer.unpin(job, only)
+            case Unpin(job=job):
+                self._disk.blob_writer.unpin(job)
             case blocks.AskLocal():
                 self._disk.ask_local(effect)
             case blocks.SaveBlock():

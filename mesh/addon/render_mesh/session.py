@@ -11,13 +11,11 @@ import bpy
 
 from . import caption, edits, window
 from .animation import Animation
-from .errands import Asking, Finding, Having, Sending, Upgrading
+from .errands import Asking, Finding, Having, Sending, Starting
 from .farm import Farm
 from .frames import is_windows_path
 from .history import History
-from .program import BundledInstallation, Installation
-from .runtime import is_extension
-from .stills import Continuing, ProgressiveSending
+from .program import Installation
 from .words import unforeseen
 
 INTERVAL = 0.25
@@ -47,9 +45,12 @@ class Session:
 
     def send_frame(self, name, words, scene, **start):
         """Have the mesh render the current frame, and show it where that is wanted. Raises RuntimeError where Blender refuses."""
-        kind = ProgressiveSending if "--progressive" in words else Sending
+        self.word = ""
+        as_result = scene.render_mesh.wait and window.holds_passes(scene)
+        if as_result:
+            window.check_free()
         picture = self._new_file("exr")
-        sending = kind(
+        sending = Sending(
             self.farm,
             name,
             words,
@@ -58,20 +59,7 @@ class Session:
             history=_history(scene),
             earlier=self.sent[:],
             **start,
-        )
-        self._begin_frame(sending, scene)
-
-    def continue_still(self, earlier, limits, scene):
-        """Add samples to a progressive still that has stopped. Raises RuntimeError if Blender refuses."""
-        self._begin_frame(Continuing(self.farm, earlier, self._new_file("exr"), limits), scene)
-        self.sent.remove(earlier)
-
-    def _begin_frame(self, sending, scene):
-        self.word = ""
-        as_result = scene.render_mesh.wait and window.holds_passes(scene)
-        if as_result:
-            window.check_free()
-        sending.begin()
+        ).begin()
         self._remember(sending, scene)
         if as_result:
             try:
@@ -185,6 +173,10 @@ class Session:
         """Begin an errand that shows its own error, and call `do` when it has ended in any way."""
         self._followed_up.append((errand.begin(), do))
 
+    def start_node(self):
+        self.word = "Starting the farm on this machine."
+        self.wait_for(Starting(self.farm, "start"))
+
     def cancel(self, sending):
         if sending.job:
             self.ask(sending.name, f"/v1/jobs/{sending.job}/cancel")
@@ -285,14 +277,8 @@ def begin():
     global session  # noqa: PLW0603 - one Blender has one
     leave()
     said = bpy.context.preferences.addons[__package__].preferences.program
-    blender = bpy.app.binary_path
-    installation = (
-        BundledInstallation(blender) if is_extension() and not said else Installation(said, blender)
-    )
-    session = Session(installation)
+    session = Session(Installation(said, bpy.app.binary_path))
     session.farm.watch()
-    if installation.runtimes and installation.runtimes.installed():  # the first use installs it
-        session.wait_for(Upgrading(session.farm, "upgrade"))
 
 
 def leave():

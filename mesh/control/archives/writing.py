@@ -128,7 +128,6 @@ def _describe(plan: JobPlan, detail: JobDetail) -> ArchivedJob:
         manifest.features,
         detail.status.memory_bytes,
         detail.status.source,
-        manifest.progressive,
     )
 
 

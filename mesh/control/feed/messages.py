@@ -6,7 +6,6 @@ from dataclasses import dataclass
 
 from mesh.control.convert import Json, schema
 from mesh.control.machines.bodies import MachineEntry
-from mesh.model.live_status import LiveStatus
 from mesh.model.status import EventStatus, JobStatus, NodeStatus
 
 FEED_PATH = "/v1/feed"
@@ -26,7 +25,6 @@ class FarmSummary:
     name: str
     frames_a_minute: float
     alone: str
-    live: tuple[LiveStatus, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

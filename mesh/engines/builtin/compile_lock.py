@@ -39,10 +39,9 @@ def use_kernels(base: Path) -> Path:
 def compile_ahead(folder: Path, command: Sequence[str]) -> subprocess.Popen[bytes] | None:
     """Start the helper `command`, which compiles into `folder` and exits when its standard input closes.
 
-    The helper holds the lock until it exits. Returns None if the kernels are compiled or being compiled, or if
-    the system cannot pass a lock to the helper.
+    The helper holds the lock until it exits. Returns None if the kernels are compiled or being compiled.
     """
-    if is_compiled(folder) or not locks.INHERITED:
+    if is_compiled(folder):
         return None
     try:
         with ExitStack() as ours:

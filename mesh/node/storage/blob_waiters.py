@@ -25,14 +25,12 @@ class BlobWaiters:
         self._feed = feed
         self._waits: dict[Digest, list[_Wait]] = {}
 
-    async def fetch(
-        self, root: Digest, holders: Sequence[NodeId], fellows: Sequence[NodeId] = ()
-    ) -> str | None:
+    async def fetch(self, root: Digest, holders: Sequence[NodeId]) -> str | None:
         """Fetch the whole blob to this node's disk. Returns None on success, or the reason for the
-        failure. `fellows` are nodes that fetch it too."""
+        failure."""
         wait = _Wait()
         self._waits.setdefault(root, []).append(wait)
-        self._feed(Fetch(root, tuple(holders), tuple(fellows)))
+        self._feed(Fetch(root, tuple(holders)))
         try:
             await wait.over.wait()
         finally:

@@ -9,8 +9,7 @@ from typing import Any
 
 import bpy
 
-from .open_render import CYCLES, cycles_with
-from .pieces import PIXEL, aim, passes_of
+from .pieces import CYCLES, PIXEL, aim, cycles_with, passes_of
 from .settle import size_of
 
 

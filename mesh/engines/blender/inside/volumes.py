@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import os
-
-WINDOWS = os.name == "nt"
 MAPPED_SUFFIX = ".json"
 """A renderer finds its table in the file that is named like the root of its view, with this suffix."""
 
@@ -25,7 +22,5 @@ def mapping_for(path: str) -> dict[str, str]:
 
 def translated(path: str) -> str:
     for prefix, mount in mapping_for(path).items():
-        whole = mount + path[len(prefix) :].replace("\\", "/")
-        # To Blender, a path is on a network share only if it begins with backslashes.
-        return whole.replace("/", "\\") if WINDOWS and mount.startswith("//") else whole
+        return mount + path[len(prefix) :].replace("\\", "/")
     return path

@@ -1,1 +1,0 @@
-"""What the Linux and macOS implementations of `mesh/system/interface.py` share."""
