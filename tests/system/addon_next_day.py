@@ -18,13 +18,18 @@ def f12(when: str) -> Steps:
     """Notes whether Cycles renders here, or the mesh's frame is shown."""
     from cycles import engine
     from render_mesh import session
+    from render_mesh.operators import Finder
 
     with (
+        patch.object(Finder, "wait_for", autospec=True, side_effect=Finder.wait_for) as begun,
+        patch.object(Finder, "cancel", autospec=True, side_effect=Finder.cancel) as ended,
         patch.object(engine, "render", wraps=engine.render) as render,
         patch.object(session, "_show", wraps=session._show) as show,
     ):
         yield from key("F12")
-        yield from until(lambda: (render.called or show.called) and is_idle())
+        yield from until(lambda: render.called or show.called)
+        # A search that is still running would show its frame during the next step.
+        yield from until(lambda: ended.call_count >= begun.call_count and is_idle())
     facts[when] = "rendered here" if render.called else "from the mesh"
     yield from button(bpy.ops.wm.window_close, window=-1)
 
