@@ -4,7 +4,7 @@ PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 WEB     := node_modules/.ready
 
-.PHONY: help setup demo gallery reference screenshots test test-system lint format soak soak-tests soak-simulated soak-real bench clean
+.PHONY: help setup demo gallery reference screenshots test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-arm soak-tests soak-simulated soak-real bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -37,10 +37,17 @@ test-system: $(READY)  ## end-to-end tests, and those that need root or Debian p
 	-@$(MAKE) -s $(WEB)  # without npm, the browser tests are skipped
 	$(PYTHON) -m tools.tests system
 
-lint: $(READY) $(WEB) ## ruff and mypy, and Biome and TypeScript for the web page
+lint: $(READY) $(WEB) ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
-	$(VENV)/bin/mypy
+	$(MAKE) -s -j2 lint-linux lint-win32 lint-darwin lint-web
+lint-linux: $(READY)
+	$(VENV)/bin/mypy --platform linux --exclude 'mesh/system/(macos|windows)'
+lint-win32: $(READY)
+	$(VENV)/bin/mypy --platform win32 --cache-dir .mypy_cache/win32 -p mesh --exclude 'mesh/system/(linux|macos|posix)'
+lint-darwin: $(READY)
+	$(VENV)/bin/mypy --platform darwin --cache-dir .mypy_cache/darwin -p mesh --exclude 'mesh/system/(linux|windows)'
+lint-web: $(READY) $(WEB)
 	node_modules/.bin/biome check --error-on-warnings
 	$(PYTHON) -m tools.web_types
 	node_modules/.bin/tsc
@@ -50,7 +57,7 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff format .
 	node_modules/.bin/biome check --write
 
-soak: soak-tests soak-simulated soak-real  ## many seeds, every planted bug, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-simulated soak-real soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY) $(WEB)
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	sh tools/system_packages.sh
@@ -64,6 +71,9 @@ soak-simulated: $(READY)
 	$(PYTHON) -m tools.simulate links --nodes 1000 --check-every 0
 	$(PYTHON) -m tools.mutants.run
 	$(PYTHON) -m tools.mutants.run --sites 3
+soak-arm: $(READY)
+	sh tools/system_packages.sh qemu-user-static
+	$(PYTHON) -m tools.arm
 soak-real: $(READY)
 	$(PYTHON) -m tools.soak --minutes $(or $(MINUTES),30)
 	$(PYTHON) -m tools.spoil --seeds 1-$(or $(SPOILT),200)

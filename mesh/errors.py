@@ -10,6 +10,7 @@ If a request can have several problems, `Mistakes` collects them so that they ar
 from __future__ import annotations
 
 import inspect
+import string
 from collections.abc import Iterable
 from enum import IntEnum
 from types import TracebackType
@@ -24,6 +25,15 @@ class ExitCode(IntEnum):
     NO_MESH = 3
     REFUSED = 4
     INTERRUPTED = 130
+
+
+class _MessageFormatter(string.Formatter):
+    """`!r` quotes a text and escapes its control characters, but leaves the backslashes of a Windows path as they were typed."""
+
+    def convert_field(self, value: object, conversion: str | None) -> object:
+        if conversion == "r" and isinstance(value, str):
+            return repr(value).replace("\\\\", "\\")
+        return super().convert_field(value, conversion)
 
 
 class MeshError(Exception):
@@ -44,7 +54,7 @@ class MeshError(Exception):
 
     def __str__(self) -> str:
         sentence = " ".join(inspect.getdoc(type(self)).split())  # type: ignore[union-attr]
-        return sentence.format(**self.details)
+        return _MessageFormatter().vformat(sentence, (), self.details)
 
     @property
     def each(self) -> tuple[MeshError, ...]:

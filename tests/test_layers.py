@@ -202,7 +202,7 @@ def test_no_module_asks_lapack_or_blas() -> None:
 
 
 OS_SPECIFIC = re.compile(
-    r"""(fcntl|resource|ctypes|select|selectors|pwd|grp|termios|msvcrt|winreg|mesh\.system\.linux)(\..*)?
+    r"""(fcntl|resource|ctypes|select|selectors|pwd|grp|termios|msvcrt|winreg|mesh\.system\.(linux|macos|posix|windows))(\..*)?
     | sys\.platform | os\.name | platform\.(system|freedesktop_os_release)
     | os\.(fork|kill|killpg|setsid|[gs]etpgid|nice|[gs]etpriority|sched_\w+|wait\w*|get\w*[ug]id|uname|sysconf)
     | os\.(open|pread|pwrite|fsync|fdatasync|sync|f?chmod|f?chown|umask|statvfs|posix_\w+)
@@ -218,9 +218,8 @@ MAY_USE_THE_OS = (
     # These run in Blender's Python, which cannot import mesh.
     "mesh.addon",
     "mesh.engines.blender.inside",
-    # The path tracer maps and syncs its own files.
+    # The path tracer maps very large frames to a file on Linux.
     "mesh.render.output",
-    "mesh.render.cachekey",
 )
 
 
@@ -248,10 +247,7 @@ def test_only_the_system_package_depends_on_the_operating_system() -> None:
 
 
 def test_the_check_recognises_imports_calls_arguments_and_paths() -> None:
-    linux = ROOT / "mesh/system/linux"
-    found = {
-        name for area in ("locks", "processes", "resources") for name in os_specific(linux / f"{area}.py")
-    }
+    found = {name for path in (ROOT / "mesh/system").glob("*/*.py") for name in os_specific(path)}
     assert found >= {"fcntl", "os.killpg", "signal.SIGKILL", "pass_fds=", "/proc/self/cgroup"}
 
 

@@ -1,14 +1,14 @@
 #!/bin/sh
 # Installs the Debian packages that tests/system uses, where they are missing and this is root: `sh tools/system_packages.sh`.
-# Without them those tests say what they miss.
+# Arguments name further packages. Without them those tests say what they miss.
 set -eu
 missing=
 for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq gcc strace chromium nginx \
-    systemd:systemd-analyze dbus:dbus-daemon polkitd:pkaction git-lfs subversion:svn; do
+    systemd:systemd-analyze dbus:dbus-daemon polkitd:pkaction git-lfs subversion:svn wine binutils:ld; do
     command -v "${package#*:}" >/dev/null 2>&1 || missing="$missing ${package%:*}"
 done
-# What the README has people install for Blender, and what a user's systemd needs.
-for package in libc6-dev libpam-systemd libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6; do
+# Wine's loader, what the README has people install for Blender, and what a user's systemd needs.
+for package in wine64 libc6-dev libpam-systemd libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6 "$@"; do
     dpkg --status "$package" >/dev/null 2>&1 || missing="$missing $package"
 done
 [ -z "$missing" ] && exit 0

@@ -23,12 +23,16 @@ from mesh.config.paths import Paths
 from tools import wheelhouse
 from tools.harness.system_blender import BETWEEN, NEWEST, USUAL, NoPythonForBlender, set_up
 from tools.releases.install import install_all
+from tools.wine.install import NoWine
+from tools.wine.machine import prepare as prepare_windows
 
 TESTS = Path(__file__).parent.parent / "tests"
 SYSTEM = TESTS / "system"
 SLOWEST = (
+    "windows",
     "test_sites",
     "test_addon",
+    "test_extension",
     "test_manual",
     "test_blender_upgrade",
     "test_replay",
@@ -41,6 +45,7 @@ WITH_SYSTEM = (
     "tests/releases/test_scripts.py",
     "tests/migration/test_farm.py",
     "tests/sim/test_hostile.py",
+    "tests/sim/test_live.py",
     "tests/sim/test_determinism.py",
     "tests/sched/test_audits.py",
     "tests/gossip/test_sites.py",
@@ -120,9 +125,21 @@ def prepare_system() -> None:
             with suppress(NoPythonForBlender):  # its tests are skipped, and report why
                 set_up(version)
 
+    def install_windows() -> None:
+        with suppress(NoWine):  # as above
+            prepare_windows()
+
     with ThreadPoolExecutor() as pool:
         steps = [
-            pool.submit(step) for step in (install_blenders, install_all, wheelhouse.prepare, compile_kernels)
+            pool.submit(step)
+            for step in (
+                install_blenders,
+                install_all,
+                wheelhouse.prepare,
+                wheelhouse.prepare_extension,
+                compile_kernels,
+                install_windows,
+            )
         ]
     for step in steps:
         step.result()
@@ -165,7 +182,7 @@ def main(arguments: Sequence[str]) -> int:
         return subprocess.run(end_to_end, check=False).returncode
     if list(arguments) == ["system"]:
         prepare_system()
-        workers = _separate_workers(3) if apart() else ()
+        workers = _separate_workers(4) if apart() else ()
         return subprocess.run([*run, *workers, *system_files()], check=False).returncode
     talking, computing = groups()
     return side_by_side(

@@ -7,11 +7,15 @@ import shutil
 import subprocess
 import sys
 import tomllib
+from importlib import metadata
 from pathlib import Path
 
 import platformdirs
 
 import mesh
+from mesh.bundling.downloads import WheelCache
+from mesh.bundling.platforms import AddonPlatform
+from mesh.bundling.targets import PYTHONS, WheelTarget
 from tools.harness.system_blender import USUAL
 
 ROOT = Path(mesh.__file__).parent.parent
@@ -40,4 +44,14 @@ def prepare() -> Path:
         (fresh / stamp).touch()
         shutil.rmtree(folder, ignore_errors=True)
         fresh.rename(folder)
+    return folder
+
+
+def prepare_extension() -> Path:
+    """Return a folder with the wheels of the Blender extension for all platforms. It needs the network only for new ones."""
+    folder = platformdirs.user_cache_path("mesh-tests") / "extension-wheels"
+    cache = WheelCache(folder, print)
+    for platform in AddonPlatform:
+        for python in PYTHONS:
+            cache.resolve(metadata.requires("render-mesh") or (), WheelTarget(platform, python))
     return folder

@@ -67,17 +67,17 @@ class Disk:
     def rename(self, source: Path, target: Path) -> None:
         """Replaces `target` in one step."""
         try:
-            source.replace(target)
+            files.replace(source, target)
         except (FileNotFoundError, NotADirectoryError):
             make_folder(target.parent)
-            source.replace(target)
+            files.replace(source, target)
         except IsADirectoryError:
             shutil.rmtree(target)
-            source.replace(target)
+            files.replace(source, target)
 
     def remove(self, path: Path) -> None:
         try:
-            path.unlink(missing_ok=True)
+            files.remove(path)
         except IsADirectoryError:
             shutil.rmtree(path)
 

@@ -31,6 +31,7 @@ from mesh.blocks.index import BlockIndex, Row
 from mesh.blocks.recipe import BLOCK_MAX, digest_of
 from mesh.blocks.retention import Retention
 from mesh.blocks.syncs import Syncs
+from mesh.blocks.walk import present_blocks
 from mesh.blocks.whole_files import Placed, WholeFiles
 from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
@@ -223,6 +224,13 @@ class DiskCache:
             self.with_room(partial(self._index.pin_all, pins), 1)
             if any(root is None for _, root in pins):
                 self._crowded_until = 0
+
+    def expire(self, owner: bytes, root: Digest) -> None:
+        """Unpin one blob that will not be read again, so that it is evicted before anything else. Raises DiskFault."""
+        blocks = present_blocks(self, [root])
+        with self._lock:
+            self.with_room(partial(self._index.expire, owner, root, blocks), 1)
+            self._crowded_until = 0
 
     def hold(self, holder: object, roots: Collection[Digest]) -> None:
         """Keep these blobs, and those that are added to `roots` later, until `release(holder)` or a restart."""

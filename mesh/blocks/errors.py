@@ -29,6 +29,12 @@ class StoreTooOld(MeshError):
     kind = "StoreTooOld"
 
 
+class NameRefused(MeshError):
+    """This machine cannot store the scene's file {path!r}: {reason}. Rename the file, or render on other machines."""
+
+    kind = "NameRefused"
+
+
 class NoRoomToUnpack(MeshError):
     """The scene takes {needed:.1f} GB of disk unpacked, and {folder} has room for {room:.1f} GB. Free some space there, or let nodes with larger disks render the job."""
 

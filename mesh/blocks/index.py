@@ -180,6 +180,16 @@ class BlockIndex:
 
         self._database.change(pin)
 
+    def expire(self, owner: bytes, root: Digest, blocks: Collection[Digest]) -> None:
+        """Remove one pin, and mark its `blocks` as the least recently used."""
+
+        def expire(database: sqlite3.Connection) -> None:
+            database.execute("DELETE FROM pin WHERE owner = ? AND root = ?", (owner, root))
+            database.executemany("UPDATE block SET used = 0 WHERE digest = ?", [(one,) for one in blocks])
+
+        self._write_touches()
+        self._database.change(expire)
+
     def pinned(self) -> tuple[Digest, ...]:
         return self._names("SELECT DISTINCT root FROM pin ORDER BY root")
 

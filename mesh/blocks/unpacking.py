@@ -15,13 +15,14 @@ from pathlib import Path
 
 from mesh.blocks.disk import FULL, fault
 from mesh.blocks.disk_cache import DiskCache
-from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, NoRoomToUnpack
+from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, NameRefused, NoRoomToUnpack
 from mesh.blocks.recipe import INLINE_MAX
 from mesh.blocks.split import is_placeholder, make_placeholder
 from mesh.blocks.tree import TreeEntry
 from mesh.blocks.walk import FileRun, read_blob
 from mesh.config.aside import make_folder
 from mesh.model.ids import Digest
+from mesh.system import paths
 
 _FOLDER_BYTES = 4096
 
@@ -51,11 +52,14 @@ class Unpacker:
         earlier: Callable[[], tuple[Path, set[TreeEntry]] | None],
         placeholders: Sequence[TreeEntry] = (),
     ) -> None:
-        """Create `folder`, which appears complete or not at all. Also raises NoRoomToUnpack.
+        """Create `folder`, which appears complete or not at all. Also raises NoRoomToUnpack and NameRefused.
 
         Without `link`, unchanged files are still shared with the version whose folder and files `earlier()` returns.
         """
         with self._temporary_beside(folder) as temporary:
+            for entry in (*files, *placeholders):
+                if reason := paths.problem(temporary, entry.path):
+                    raise NameRefused(path=entry.path, reason=reason)
             prefix = f"{temporary}{os.sep}"
             link = link and self._can_link(temporary)
             if not link and (version := earlier()):

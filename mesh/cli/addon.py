@@ -6,22 +6,19 @@ import json
 import os
 import shutil
 import sys
-import zipfile
-from importlib import resources
-from importlib.resources.abc import Traversable
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import click
 
+from mesh.bundling.addon_files import PACKAGE, addon_files, write_zip
+from mesh.bundling.platforms import AddonPlatform
 from mesh.cli.misuse import MeshCommand
+from mesh.config.extension import builds_folder
 from mesh.config.paths import Paths
-from mesh.errors import MeshError
-
-PACKAGE = "render_mesh"
-_DATE = (2024, 1, 1, 0, 0, 0)
-"""The date of every file in the archive. It is fixed so that the archive is reproducible."""
-_ATTACH = resources.files("mesh.engines") / "blender" / "inside" / "attach.py"
-"""The add-on attaches baked caches with the same code as the farm's Blenders."""
+from mesh.errors import BadOption, MeshError
+from mesh.system import locations
 
 
 class CannotWriteAddon(MeshError):
@@ -35,43 +32,73 @@ class CannotWriteAddon(MeshError):
     type=click.Path(path_type=Path),
     default=Path(f"{PACKAGE}.zip"),
     show_default=True,
-    help="The zip file to write.",
+    help="The zip file to write. The default name of an extension also has its version and platform.",
 )
-def addon(output: Path) -> None:
+@click.option("--standalone", is_flag=True, help="Write an extension that includes the node.")
+@click.option(
+    "--platform",
+    type=click.Choice([platform.value for platform in AddonPlatform]),
+    help="The system that the extension is for. Default: this machine's.",
+)
+@click.pass_context
+def addon(ctx: click.Context, /, output: Path, standalone: bool, platform: str | None) -> None:
     """Write the Blender add-on to a zip file.
 
-    Install the file in Blender 3.4 or later, under Edit > Preferences > Add-ons. The add-on adds a panel to the Render
-    properties, with buttons that render the current frame or the animation on the mesh.
+    The add-on adds a panel to the Render properties, with buttons that render the current frame or the animation on the
+    mesh. It works in Blender 3.4 or later, and uses the mesh that is installed on this machine.
+
+    With --standalone, the file is an extension for Blender 4.2 or later that includes the node, so an artist needs to install
+    nothing else. The first build for each platform downloads libraries from the Python package index.
 
     \b
     Examples:
       mesh addon
       mesh addon -o ~/Downloads/render_mesh.zip
+      mesh addon --standalone --platform windows
     """
-    try:
-        with zipfile.ZipFile(output, "w", zipfile.ZIP_DEFLATED) as archive:
-            for name, content in sorted(_files(resources.files("mesh.addon") / PACKAGE, PACKAGE)):
-                archive.writestr(zipfile.ZipInfo(name, _DATE), content)
-            archive.writestr(zipfile.ZipInfo(f"{PACKAGE}/attach.py", _DATE), _ATTACH.read_bytes())
-            archive.writestr(zipfile.ZipInfo(f"{PACKAGE}/installed.json", _DATE), json.dumps(_installed()))
-    except OSError as error:
-        raise CannotWriteAddon(path=output, reason=error.strerror) from error
+    if standalone:
+        target = AddonPlatform(platform or locations.SYSTEM)
+        is_named = ctx.get_parameter_source("output") is not click.core.ParameterSource.DEFAULT
+        _write_extension(target, output if is_named else Path(target.file_name))
+    elif platform:
+        raise BadOption(
+            field="--platform", reason="only an extension has a platform", hint="Add --standalone."
+        )
+    else:
+        _write_addon(output)
+    click.echo("Its buttons are in Properties > Render > Render Mesh.")
+
+
+def _write_addon(output: Path) -> None:
+    files = {**addon_files(), "installed.json": json.dumps(_installed()).encode()}
+    with _writing(output):
+        write_zip(output, {f"{PACKAGE}/{name}": content for name, content in files.items()})
     click.echo(f"Wrote {output}.")
     click.echo(
         "In Blender: Edit > Preferences > Add-ons > Install..., choose that file, and tick Render mesh."
     )
-    click.echo("Its buttons are in Properties > Render > Render mesh.")
 
 
-def _files(folder: Traversable, name: str) -> list[tuple[str, bytes]]:
-    found = []
-    for entry in folder.iterdir():
-        if entry.is_dir():
-            if entry.name != "__pycache__":
-                found += _files(entry, f"{name}/{entry.name}")
-        else:
-            found.append((f"{name}/{entry.name}", entry.read_bytes()))
-    return found
+def _write_extension(platform: AddonPlatform, output: Path) -> None:
+    from mesh.bundling.extension import build_extension
+
+    with _writing(output):
+        os.stat(output.parent)  # report a mistyped folder before the downloads
+    archive = build_extension(
+        platform, builds_folder(Paths.locate()), lambda text: click.echo(text, err=True)
+    )
+    with _writing(output):
+        shutil.copyfile(archive, output)
+    click.echo(f"Wrote {output} ({archive.stat().st_size / 1e6:.0f} MB).")
+    click.echo(f"Drag that file into Blender 4.2 or later on {platform.label}.")
+
+
+@contextmanager
+def _writing(output: Path) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise CannotWriteAddon(path=output, reason=error.strerror or error) from error
 
 
 def _installed() -> dict[str, str]:
@@ -83,5 +110,4 @@ def _installed() -> dict[str, str]:
 
 def own_program() -> str:
     """The path of the running `mesh` program. Blender started from a menu does not have the shell's PATH."""
-    beside = Path(sys.executable).parent / "mesh"
-    return os.fspath(beside) if beside.exists() else shutil.which("mesh") or "mesh"
+    return shutil.which("mesh", path=os.path.dirname(sys.executable)) or shutil.which("mesh") or "mesh"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from datetime import datetime
 
 import click
@@ -13,6 +12,7 @@ from mesh.cli.misuse import MeshCommand
 from mesh.cli.numbers import Finite, Whole
 from mesh.identity.roles import Role
 from mesh.model.words import plural
+from mesh.system import commands
 
 _MACHINES = {Role.WORKER: "worker machine", Role.ARTIST: "artist machine", Role.ADMIN: "admin machine"}
 
@@ -121,7 +121,7 @@ def remove(node: str, with_root_key: bool) -> None:
     if not removed.final:
         click.echo(
             "Note: that machine was an admin, and only the root key makes an admin's removal final. "
-            f"On the machine that has the root key, run: mesh remove {shlex.quote(node)}",
+            f"On the machine that has the root key, run: mesh remove {commands.quote(node)}",
             err=True,
         )
 

@@ -17,6 +17,7 @@ import mesh
 from mesh.cli.misuse import misuse, sentences
 from mesh.cli.pipes import drop_output
 from mesh.errors import ExitCode, MeshError
+from mesh.system import console
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -42,7 +43,11 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "Replace the mesh key, which encrypts gossip between nodes.",
     ),
     "leave": ("mesh.cli.members", "leave", "Stop this machine's node and hand its work to other nodes."),
-    "service": ("mesh.cli.service", "service", "Start this machine's node at boot, as a systemd service."),
+    "service": (
+        "mesh.cli.service",
+        "service",
+        "Start this machine's node automatically, at boot or at login.",
+    ),
     "status": ("mesh.cli.status", "status", "Show a live view of nodes, jobs and events."),
     "web": ("mesh.cli.web", "web", "Open the farm's web page in your browser, or share it."),
     "nodes": ("mesh.cli.members", "nodes", "List the nodes, or show the details of one."),
@@ -60,6 +65,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "List the renderers on every node, install one, or test this machine's devices.",
     ),
     "submit": ("mesh.cli.submit", "submit", "Render a scene on the mesh and save the frames here."),
+    "live": ("mesh.cli.live", "live", "Orbit a scene in your browser while the farm renders it."),
     "jobs": ("mesh.cli.listing", "jobs", "List jobs, optionally filtered."),
     "show": ("mesh.cli.jobs", "show", "Show a job's progress, nodes and failures."),
     "collect": ("mesh.cli.collect", "collect", "Download a job's frames to this machine."),
@@ -83,6 +89,12 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
         "mesh.cli.resubmit",
         "resubmit",
         "Submit a job again with the current version of its renderer.",
+    ),
+    "finish": ("mesh.cli.progressive", "finish", "Stop a progressive still and keep its picture."),
+    "continue": (
+        "mesh.cli.progressive",
+        "continue_still",
+        "Add samples to a progressive still that has stopped.",
     ),
     "rerender": ("mesh.cli.resubmit", "rerender", "Render some frames of a job again, in place."),
     "delete": (
@@ -110,7 +122,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "completion": (
         "mesh.cli.completion",
         "completion",
-        "Print the tab completion script for bash, zsh or fish.",
+        "Print the tab completion script for bash, zsh, fish or PowerShell.",
     ),
 }
 
@@ -119,6 +131,7 @@ _SECTIONS = {
     "Membership": ("invite", "invites", "remove", "grant", "revoke", "log", "root", "rotate-key"),
     "Rendering": (
         "submit",
+        "live",
         "bake",
         "collect",
         "encode",
@@ -138,6 +151,8 @@ _SECTIONS = {
         "resume",
         "cancel",
         "retry",
+        "finish",
+        "continue",
         "rerender",
         "resubmit",
         "delete",
@@ -259,11 +274,14 @@ class NoRoomToWrite(MeshError):
 
 def run() -> NoReturn:
     """Run the command in `sys.argv`, print one line for each error, and exit."""
+    console.prepare()
     _open_what_is_closed()
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="replace")  # replace characters that the terminal cannot encode
-    arguments = sys.argv[1:]
+    arguments = console.expand_home(sys.argv[1:])
+    if warning := console.quoting_warning(arguments):
+        click.echo(f"Note: {warning}", err=True)
     try:
         sys.exit(program.main(arguments, prog_name="mesh", standalone_mode=False) or ExitCode.DONE)
     except click.exceptions.NoArgsIsHelpError as error:

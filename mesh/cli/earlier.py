@@ -17,6 +17,7 @@ from click.core import ParameterSource
 from mesh.config.paths import Paths
 from mesh.identity.files import write_private
 from mesh.migration.formats import check_formats
+from mesh.system import commands
 
 logger = logging.getLogger(__name__)
 
@@ -74,8 +75,8 @@ def recalled(ctx: click.Context) -> str:
     for option in ctx.command.params:
         if option.name and ctx.get_parameter_source(option.name) is ParameterSource.DEFAULT_MAP:
             value = ctx.params[option.name]
-            words += [option.opts[0]] if value is True else [option.opts[0], str(value) or "''"]
-    return " ".join(words)
+            words += [option.opts[0]] if value is True else [option.opts[0], str(value)]
+    return commands.join(words)
 
 
 def remember(ctx: click.Context, paths: Paths) -> None:

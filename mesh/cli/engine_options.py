@@ -111,6 +111,11 @@ def chosen_scenes(renderer: Engine[Any], given: Mapping[str, Any]) -> tuple[str,
     return tuple(given[_PREFIX + renderer.scene_option] or ()) if renderer.scene_option else ()
 
 
+def is_specified(ctx: click.Context, field: str) -> bool:
+    """Whether the user has specified this option of the engine, even if with its default value."""
+    return ctx.get_parameter_source(_PREFIX + field) is click.ParameterSource.COMMANDLINE
+
+
 def read_options(renderer: Engine[Any], given: Mapping[str, Any], scene: str = "") -> Any:
     """The engine's options for one of the `chosen_scenes`, from a command's parameters."""
     return renderer.options(

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
-
 import click
 
 from mesh.cli.common import connect, json_option, print_json, print_table, telling
@@ -16,6 +14,7 @@ from mesh.engines.device_check import DeviceReport, check_devices, known_problem
 from mesh.engines.registry import engine, engines
 from mesh.engines.sandbox_setting import offers_of
 from mesh.errors import ExitCode
+from mesh.system import commands
 
 
 @click.group(name="engines", invoke_without_command=True)
@@ -120,7 +119,7 @@ def _print_report(report: DeviceReport, build: str) -> None:
         if report.private_shared_memory
         else "not available in the sandbox",
         "Drivers": ", ".join(report.drivers) or "no graphics card found",
-        "Environment": shlex.join(f"{name}={value}" for name, value in report.environment.items())
+        "Environment": commands.join(f"{name}={value}" for name, value in report.environment.items())
         or "no driver variables",
     }
     for title, text in facts.items():

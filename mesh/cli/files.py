@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 
 import click
 
@@ -13,6 +12,7 @@ from mesh.cli.misuse import MeshCommand
 from mesh.control.missing.bodies import FileDecision, MissingFile, MissingList, MissingState
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
+from mesh.system import commands
 
 _REASONS = {
     MissingState.CHECKING: "This machine is checking whether the scene needs it, and uploads it if so.",
@@ -88,7 +88,7 @@ def _show(job: JobStatus, missing: tuple[MissingFile, ...], as_json: bool) -> No
         click.echo(
             f"{file.path}\n  Frames {file.frames}, reported by {listed(file.nodes)}. {_REASONS[file.state]}"
         )
-        command, path = f"mesh files {job.short}", shlex.quote(file.path)
+        command, path = f"mesh files {job.short}", commands.quote(file.path)
         outside = " --allow-outside" if file.state in (MissingState.OUTSIDE, MissingState.ELSEWHERE) else ""
         if not job.steered_on:
             click.echo(f"  Upload it:         {command} --upload {path}{outside}")

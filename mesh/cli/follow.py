@@ -65,6 +65,7 @@ class Choice(Enum):
     DELIVER = "w"
     CANCEL = "c"
     GO_ON = "g"
+    FINISH = "f"
 
 
 @dataclass(frozen=True, slots=True)
@@ -181,8 +182,10 @@ def _follow(following: Following) -> ExitCode:
                 report.pause()
                 name = short(bytes.fromhex(collector.job))
                 can_deliver = _can_deliver(following, collector.job)
-                choice = _ask(following, name, can_deliver=can_deliver)
-            if choice is Choice.GO_ON:
+                choice = _ask(following, name, can_deliver=can_deliver, can_finish=_can_finish(following))
+            if choice is Choice.FINISH and _can_finish(following):  # it may have ended during the question
+                following.client.finish(collector.job)
+            if choice in (Choice.GO_ON, Choice.FINISH):
                 report.resume()
                 continue
             if choice is Choice.CANCEL:
@@ -259,6 +262,12 @@ def _can_deliver(following: Following, job: str) -> bool:
     return not following.whole_mesh and remembered(following.client, job).destination is not None
 
 
+def _can_finish(following: Following) -> bool:
+    """Whether the job is a progressive still that the user can be asked about, and may stop."""
+    job = following.client.job(following.job).status if _asks(following) else None
+    return job is not None and job.progressive is not None and job.state not in ENDED and not job.steered_on
+
+
 def _deliver(following: Following, job: str) -> str:
     """Hand the writing to the node, and return the note for the user."""
     status = following.client.deliver(job, following.destination)
@@ -271,15 +280,17 @@ def _asks(following: Following) -> bool:
     return not (following.whole_mesh or isinstance(following.report, JsonReport)) and _can_ask()
 
 
-def _ask(following: Following, name: str, *, can_deliver: bool) -> Choice:
+def _ask(following: Following, name: str, *, can_deliver: bool, can_finish: bool) -> Choice:
     """Ask what to do after Ctrl-C. Detaches if there is no terminal or no real choice."""
     if not _asks(following):
         return Choice.DETACH
     stops = following.own_node and not following.in_farm
     leave = "[d]etach until a node runs here" if stops else "[d]etach and let it run"
     deliver = " detach and have the node [w]rite the frames," if can_deliver else ""
-    click.echo(f"\n{name}: {leave},{deliver} [c]ancel it, or [g]o back to watching?", nl=False)
-    answers = {choice.value: choice for choice in Choice if can_deliver or choice is not Choice.DELIVER}
+    finish = " [f]inish it with the samples that it has," if can_finish else ""
+    click.echo(f"\n{name}: {leave},{deliver}{finish} [c]ancel it, or [g]o back to watching?", nl=False)
+    offered = {Choice.DELIVER: can_deliver, Choice.FINISH: can_finish}
+    answers = {choice.value: choice for choice in Choice if offered.get(choice, True)}
     while True:
         try:
             answer = click.prompt("", default="d", show_default=False, prompt_suffix=" ").strip().lower()
@@ -288,7 +299,7 @@ def _ask(following: Following, name: str, *, can_deliver: bool) -> Choice:
             return Choice.DETACH
         if answer[:1] in answers:
             return answers[answer[:1]]
-        click.echo(f"Type d,{' w,' if can_deliver else ''} c or g:", nl=False)
+        click.echo(f"Type d,{' w,' if can_deliver else ''}{' f,' if can_finish else ''} c or g:", nl=False)
 
 
 def _can_ask() -> bool:

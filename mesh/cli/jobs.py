@@ -12,12 +12,14 @@ from mesh.cli.completers import complete_jobs
 from mesh.cli.delivering import deleted_frames, remembered
 from mesh.cli.edit import treatment
 from mesh.cli.misuse import MeshCommand
+from mesh.cli.printed import steering_command
 from mesh.control.bodies import JobAction, JobDetail
 from mesh.control.convert import to_json
 from mesh.control.delivery.bodies import DeliveryDetail
 from mesh.errors import Mistakes
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import frames_in_words
+from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
 from mesh.model.words import duration, listed, percent, picture, plural
 
@@ -103,6 +105,9 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         "policy": treatment(job),
         "copies": "on other nodes too" if job.durable else "not yet on other nodes",
     }
+    if still := job.progressive:
+        more = f"; add more with: {steering_command('continue', job)}" if still.can_continue else ""
+        facts["samples"] = still.summary + more
     if job.source:
         facts["source"] = str(job.source)
     if detail.flagged:
@@ -126,11 +131,16 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
     if job.left_out:
         facts["left out"] = "; ".join(job.left_out)
     if job.speculated:
-        facts["twice"] = f"{plural(job.speculated, 'bucket')} also started elsewhere, because a node was slow"
+        facts["twice"] = (
+            f"{plural(job.speculated, 'sample' if still else 'bucket')} also started elsewhere, because a node was slow"
+        )
     if job.waiting or job.delivery_waiting:
         facts["waiting"] = "; ".join(filter(None, (job.waiting, job.delivery_waiting)))
     print_facts(job.name, job.short, facts, 9, job.verdicts)
-    if job.shares:
+    if job.sample_rows:
+        click.echo()
+        print_table(SAMPLE_COLUMNS, job.sample_rows, right=SAMPLE_COLUMNS[1:])
+    elif job.shares:
         click.echo()
         print_table(
             ("node", "frames", "buckets", "render time", "redone"),

@@ -11,13 +11,16 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from mesh.cli.admission import Admitted, Wanted, admit
+from mesh.cli.consent import answer_running_node, ask_once, describe_answer
 from mesh.cli.earlier import recall, recalled, remember, settings_of
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.numbers import Whole
 from mesh.cli.solo import is_farm_member
 from mesh.config.aside import clear_way, make_folder
+from mesh.config.consent import save_consent
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig, RelayDuty
@@ -112,6 +115,12 @@ class _Endpoint(click.ParamType[str]):
 )
 @click.option("--no-discovery", is_flag=True, help="Turn off discovery on the local network.")
 @click.option("--loopback", is_flag=True, help="Keep discovery and all connections on this machine.")
+@click.option(
+    "--allow-unconfined/--no-allow-unconfined",
+    default=None,
+    help="Whether to render with Blender and other programs if this system cannot sandbox them, as on Windows. "
+    "The answer is saved, and a running node gets it at once. Default: ask once.",
+)
 @click.option("--headless", is_flag=True, help="Log to standard error and never prompt.")
 @click.option(
     "--config",
@@ -137,6 +146,7 @@ def join(
     has_code: bool,
     at: str | None,
     found: bool,
+    allow_unconfined: bool | None,
     headless: bool,
     config_file: Path | None,
     solo: bool,
@@ -164,8 +174,13 @@ def join(
       mesh join --site paris/floor2 --tags gpu,fast --threads 8
     """
     paths = Paths.locate()
-    _refuse_second(paths)
     mistakes = slips()
+    if allow_unconfined is not None and _only_answers(ctx) and not mistakes:
+        counts = answer_running_node(paths, allow=allow_unconfined)
+        if counts is not None:
+            click.echo(describe_answer(paths, given=allow_unconfined, counts=counts))
+            return
+    _refuse_second(paths)
     flags = {**settings_of(described), "headless": headless or None, "control.port": 0 if solo else None}
     with mistakes:
         if code is not None:
@@ -181,6 +196,10 @@ def join(
     _start_logging(config, paths)
     for warning in warnings:
         logging.getLogger("mesh").warning("%s", warning)
+    if allow_unconfined is not None:
+        save_consent(paths, allow=allow_unconfined)
+    elif sys.stdin.isatty() and not config.headless:
+        ask_once(paths, config)
     life = Life(solo=solo, ephemeral=ephemeral)
 
     def started() -> None:
@@ -197,6 +216,12 @@ def join(
         switches = {"--headless": headless, "--solo": solo, "--ephemeral": ephemeral}
         again = [flag for flag, given in switches.items() if given]
         processes.run_again(["join", *again, *(("--config", str(config_file)) if config_file else ())])
+
+
+def _only_answers(ctx: click.Context) -> bool:
+    """A running node could not apply any other option."""
+    given = [name for name in ctx.params if ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE]
+    return given == ["allow_unconfined"]
 
 
 def _run(

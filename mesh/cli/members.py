@@ -46,6 +46,7 @@ def nodes(node: str | None, as_json: bool) -> None:
     if as_json:
         print_json(everyone)
         return
+    is_mixed = len({member.system for member in everyone}) > 1
     print_table(
         (
             "node",
@@ -60,6 +61,7 @@ def nodes(node: str | None, as_json: bool) -> None:
             "offers",
             "release",
             "features",
+            *["system"] * is_mixed,
             "rendering",
         ),
         [
@@ -76,6 +78,7 @@ def nodes(node: str | None, as_json: bool) -> None:
                 " ".join(sorted(frozenset().union(*(has for _, _, has in member.builds)))),
                 member.release,
                 " ".join(member.features),
+                *[member.system] * is_mixed,
                 _doing(member),
             )
             for member in everyone
@@ -112,6 +115,7 @@ def _print_node(node: NodeStatus) -> None:
     facts = {
         "state": f"{node.state.value}, last seen {duration(node.seen_seconds)} ago",
         "id": node.node,
+        "system": node.system,
         "release": node.release,
         "features": ", ".join(node.features) or "none",
         "address": node.address,

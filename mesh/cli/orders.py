@@ -10,6 +10,7 @@ from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
 from mesh.control.submission import JobWish, Prepared, job_name, submit, submit_when_complete
 from mesh.control.uploads.sending import Progress
+from mesh.engines.contract import Engine
 
 
 class JobOrder(Protocol):
@@ -17,6 +18,9 @@ class JobOrder(Protocol):
 
     @property
     def name(self) -> str: ...
+
+    @property
+    def engine(self) -> Engine[Any]: ...
 
     @property
     def warnings(self) -> tuple[str, ...]: ...
@@ -62,6 +66,10 @@ class ReadyOrder:
     """Of a scene that is known to be complete; its files go to the node at once."""
 
     prepared: Prepared
+
+    @property
+    def engine(self) -> Engine[Any]:
+        return self.prepared.engine
 
     @property
     def name(self) -> str:
@@ -110,6 +118,10 @@ class LateOrder:
     """Of a scene whose files the node is to wait for."""
 
     job: JobWish
+
+    @property
+    def engine(self) -> Engine[Any]:
+        return self.job.engine
 
     @property
     def name(self) -> str:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator, Sequence
 
 from mesh.control.outputs import Format
 from mesh.engines.protocol import Existing
 from mesh.model.look import Look, Metering
 from mesh.model.status import JobStatus
+from mesh.system import commands
 
 _DEFAULT = Look()
 _FLAGS = {Existing.REFUSE: (), Existing.SKIP: ("--skip-existing",), Existing.OVERWRITE: ("--overwrite",)}
@@ -26,7 +26,7 @@ def collect_command(
         words += ["--format", ",".join(formats)]
     words += look_words(look)
     words += _FLAGS[existing]
-    return shlex.join(words)
+    return commands.join(words)
 
 
 def steering_command(action: str, job: JobStatus) -> str:

@@ -131,6 +131,7 @@ class JsonReport(_Quiet):
             job.frames_failed,
             update.written,
             int(job.fraction * 100),
+            job.progressive and (job.progressive.stage, job.progressive.version),
             _without_numbers(job.waiting),
             _without_numbers(update.held_up),
         )
@@ -147,6 +148,7 @@ class JsonReport(_Quiet):
             output=closing.output,
             seconds=round(closing.seconds, 3),
             shares=to_json(job.shares),
+            progressive=to_json(job.progressive),
         )
 
     def delivering(self, job: JobStatus) -> None:
@@ -187,6 +189,7 @@ class LineReport(_Quiet):
         self._job: JobStatus | None = None
         self._written = 0
         self._said_ms = 0
+        self._has_picture = False
         self._reason = ""
         """The reason for waiting that was last printed."""
 
@@ -216,6 +219,10 @@ class LineReport(_Quiet):
         if _without_numbers(reason) not in ("", self._reason):
             self._reason = _without_numbers(reason)
             self._say(f"waiting: {reason}")
+        still = update.job.progressive
+        if still and still.samples and not self._has_picture and update.job.state not in ENDED:
+            self._has_picture = True
+            self._say(f"first picture: {still.summary}; stop with: {steering_command('finish', update.job)}")
         if self._now() - self._spoke >= _EVERY:
             self._say(_progress_line(update, self._frames))
 
@@ -247,6 +254,8 @@ def _progress_line(look: Looked, frames: int) -> str:
     if job.fraction >= 1.0 or job.state in ENDED:
         reason = job.waiting or look.held_up or "the rest is being written"
         return f"{look.written} of {plural(frames, 'frame')} written, waiting: {reason}"
+    if job.progressive and job.progressive.samples:
+        done += f" ({job.progressive.summary}; by {job.progressive.shares_text()})"
     busy = [
         f"{node.name} {one.what}" + (f" ({node.preparing})" if node.preparing else "")
         for node in look.mesh.nodes
@@ -336,7 +345,7 @@ def _safe(durable_on: tuple[str, ...]) -> str:
 
 def print_closing(console: Console, closing: Closing) -> None:
     """Print the summary: the frames written, their location, the time taken and each node's share."""
-    from mesh.ui.progress_view import shares_table
+    from mesh.ui.progress_view import samples_table, shares_table
 
     job = closing.job
     ended = _ENDINGS.get(job.state, "is not finished yet")
@@ -354,7 +363,11 @@ def print_closing(console: Console, closing: Closing) -> None:
         )
     for failure in job.failures:
         console.print(f"  {failure}", style="red", highlight=False, markup=False, soft_wrap=True)
-    if job.shares:
+    if (still := job.progressive) and still.samples:
+        more = f" Add more with: {steering_command('continue', job)}" if still.can_continue else ""
+        console.print(f"It has {still.summary}.{more}", highlight=False, markup=False, soft_wrap=True)
+        console.print(samples_table(job))
+    elif job.shares:
         console.print(shares_table(job))
         if (shared := job.frames_done - sum(share.frames for share in job.shares)) > 0:
             were = "1 frame was" if shared == 1 else f"{shared} frames were"

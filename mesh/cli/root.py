@@ -13,7 +13,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.identity.folder import load
 from mesh.identity.keys import bring_back, load_root_key, locked, take_away
 from mesh.migration.upgrade import require_current_identity
-from mesh.system import files
+from mesh.system import commands, files
 
 SHORTEST = 12
 
@@ -72,7 +72,7 @@ def _export(folder: Path, file: Path, take_off: bool) -> None:
     except OSError as error:
         raise FileNotWritten(file=file, reason=error.strerror) from error
     click.echo(
-        f"Exported the root key to {file}. To restore it, run `mesh root import {file}` on any machine in the mesh."
+        f"Exported the root key to {file}. To restore it, run `mesh root import {commands.quote(str(file))}` on any machine in the mesh."
     )
     asks = sys.stdin.isatty() and not take_off
     if take_off or (asks and click.confirm("Delete the key from this machine now?", default=False)):

@@ -1,4 +1,4 @@
-"""The service command, which has the system start this machine's node at boot."""
+"""The service command, which has the system start this machine's node at boot or at login."""
 
 from __future__ import annotations
 
@@ -56,7 +56,9 @@ class FolderInUse(MeshError):
 
 @click.group()
 def service() -> None:
-    """Start this machine's node at boot, as a systemd service.
+    """Start this machine's node automatically, at boot or at login.
+
+    Linux runs it with systemd, and macOS with launchd. Windows starts it without a window when you log in.
 
     \b
     Examples:
@@ -67,7 +69,11 @@ def service() -> None:
 
 
 @service.command(cls=MeshCommand)
-@click.option("--system", is_flag=True, help="Install a system unit instead of a user unit. Uses sudo.")
+@click.option(
+    "--system",
+    is_flag=True,
+    help="Start it at boot, even if nobody logs in. Needs an administrator's rights.",
+)
 @click.option("--no-start", is_flag=True, help="Do not start it now, and leave a running node alone.")
 def install(system: bool, no_start: bool) -> None:
     """Install the service and start it.
@@ -96,7 +102,7 @@ def install(system: bool, no_start: bool) -> None:
     assert installed is not None
     click.echo(f"Installed {installed.file}. The node starts {_STARTS[installed.starts]}.")
     if installed.starts == "login":
-        click.echo("To start it at boot instead, run `mesh service install --system`.")
+        click.echo(f"To start it at boot instead, run `mesh service install --system`.{services.BOOT_ADVICE}")
     if not no_start:
         with telling("Starting the node."), _refusals("start"):
             _start(paths, installed)
@@ -173,10 +179,13 @@ def _name() -> str:
 
 def _definition(paths: Paths) -> ServiceDefinition:
     environment = {name: os.environ[name] for name in _INHERITED if os.environ.get(name)}
-    if os.environ.get("MESH_HOME"):
+    if (
+        paths.config == paths.home
+    ):  # a program that starts at boot may not be told where its user's folders are
         environment["MESH_HOME"] = str(paths.home)
-    command = (sys.executable, "-P", "-m", "mesh.cli", "join", "--headless")
-    return ServiceDefinition(_name(), "Render mesh node", command, environment, ExitCode.USAGE.value)
+    mesh = (sys.executable, "-P", "-m", "mesh.cli")
+    start, stop = (*mesh, "join", "--headless"), (*mesh, "leave")
+    return ServiceDefinition(_name(), "Render mesh node", start, environment, ExitCode.USAGE.value, stop)
 
 
 def _installed() -> ServiceState | None:

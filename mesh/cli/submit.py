@@ -10,8 +10,10 @@ import click
 
 from mesh.cli.collect import output_options
 from mesh.cli.completers import complete_engines
+from mesh.cli.consent import before_submitting
 from mesh.cli.misuse import slips
 from mesh.cli.movies import movie_options
+from mesh.cli.progressive import progressive_options
 from mesh.cli.submitting.command import Resolution, SubmitCommand
 from mesh.cli.submitting.flags import read_flags
 from mesh.cli.submitting.planning import check_together, plan_jobs
@@ -104,6 +106,7 @@ from mesh.cli.volume_paths import VolumePath
     help="Also encode the frames as this movie, such as shot.mp4. This machine's node writes it, also with --detach.",
 )
 @movie_options
+@progressive_options
 @terms_options
 @output_options
 def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **given: Any) -> None:
@@ -141,4 +144,6 @@ def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **give
         about = f"{job.order.name}: " if len(planned) > 1 else ""
         for warning in notes_to_show(job.order, job.movie):
             click.echo(f"Note: {about}{warning}", err=True)
+    for name in dict.fromkeys(job.order.engine.name for job in planned if job.order.engine.runs_programs):
+        before_submitting(name)
     sys.exit(submit_jobs(planned))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, TypeVar
 
 import click
@@ -64,7 +65,7 @@ CATEGORY_HELP = "Put the job in this category. All categories that have work get
 
 
 def terms_options(command: Command) -> Command:
-    """--priority, --category, --tags, --site, --on, --memory, --chunk, --order, --after and --paused."""
+    """The `machine_options`, and --chunk, --order, --after and --paused."""
     for decorate in (
         click.option("--paused", is_flag=True, help="Submit the job paused. Start it with `mesh resume`."),
         click.option(
@@ -88,6 +89,14 @@ def terms_options(command: Command) -> Command:
             metavar="FRAMES",
             help="Assign at most this many frames to a node at a time. Default: chosen automatically.",
         ),
+    ):
+        command = decorate(command)
+    return machine_options(command)
+
+
+def machine_options(command: Command) -> Command:
+    """--priority, --category, --tags, --site, --on and --memory."""
+    for decorate in (
         click.option(
             "--memory",
             type=Memory(),
@@ -133,15 +142,21 @@ def terms_options(command: Command) -> Command:
 
 def read_terms(options: dict[str, Any]) -> JobTerms:
     """Build the job's scheduling terms from the options above."""
+    return replace(
+        read_machine_terms(options),
+        chunk=options["chunk"],
+        order=FrameOrder(options["order"]),
+        after=options["after"],
+        paused=options["paused"],
+    )
+
+
+def read_machine_terms(options: dict[str, Any]) -> JobTerms:
     return JobTerms(
         priority=options["priority"],
         category=options["category"],
         tags=options["tags"],
         on=options["on"],
-        chunk=options["chunk"],
-        order=FrameOrder(options["order"]),
-        after=options["after"],
-        paused=options["paused"],
         site=options["site"],
         memory_bytes=options["memory"],
     )

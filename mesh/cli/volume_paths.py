@@ -10,7 +10,6 @@ import click
 
 from mesh.config.paths import Paths
 from mesh.errors import MeshError
-from mesh.system import locations
 
 _DRIVE_OR_SHARE = re.compile(r"[A-Za-z]:(?=[\\/])|\\\\[^\\]+\\[^\\]+")
 
@@ -30,7 +29,7 @@ def on_this_machine(path: str) -> str:
     except MeshError:
         return path  # commands that need the settings report what is wrong with them
     unknown = _DRIVE_OR_SHARE.match(local)
-    if unknown and locations.SYSTEM != "windows" and not os.path.lexists(local):
+    if unknown and not os.path.isabs(local) and not os.path.lexists(local):
         raise click.BadParameter(
             f"{path} is a Windows path. Add {unknown[0]} to [[paths]] in mesh.toml, or use a path of this machine"
         )

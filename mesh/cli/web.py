@@ -18,7 +18,7 @@ from mesh.control.web.bodies import MAX_LINK_HOURS, WebLinkRequest, WebRole
 from mesh.model.words import plural
 from mesh.system import processes
 
-_OWN_HOURS = 24.0 * 7
+OWN_HOURS = 24.0 * 7
 _BROWSER_SECONDS = 3.0
 _OPEN = "import os, sys, webbrowser; sys.exit(not webbrowser.open(os.environ.pop('MESH_WEB_LINK')))"
 
@@ -44,10 +44,10 @@ def web(ctx: click.Context, print_only: bool, as_json: bool) -> None:
     opens = not (print_only or as_json)
     with connect() as client:
         # Other users can see a browser's arguments, so a link that is passed to one works only once.
-        new = client.web_link(WebLinkRequest(hours=_OWN_HOURS, label="This machine", once=opens))
+        new = client.web_link(WebLinkRequest(hours=OWN_HOURS, label="This machine", once=opens))
     if as_json:
         print_json(new)
-    elif opens and _open_in_browser(new.url):
+    elif opens and open_in_browser(new.url):
         click.echo(
             f"Opened {new.url.partition('#')[0]} in your browser. If it did not appear, run `mesh web --print`."
         )
@@ -57,7 +57,7 @@ def web(ctx: click.Context, print_only: bool, as_json: bool) -> None:
             click.echo("No browser was found. Open this link on this machine within ten minutes.", err=True)
 
 
-def _open_in_browser(url: str) -> bool:
+def open_in_browser(url: str) -> bool:
     """Some browsers run until their window is closed, so a detached process starts them."""
     opener = processes.start(
         (sys.executable, "-I", "-c", _OPEN),

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
+from mesh.config.extension import runtime_name
 from mesh.config.settings import CacheConfig
 
 
@@ -28,7 +29,10 @@ class Paths:
             return cls(config=Path(home).absolute(), home=Path(home).absolute())
         import platformdirs  # not needed where MESH_HOME is set, and slow to load
 
-        return cls(platformdirs.user_config_path("mesh"), platformdirs.user_data_path("mesh"))
+        return cls(
+            platformdirs.user_config_path("mesh", appauthor=False),
+            platformdirs.user_data_path("mesh", appauthor=False),
+        )
 
     @property
     def config_file(self) -> Path:
@@ -50,9 +54,11 @@ class Paths:
 
     @property
     def kernels(self) -> Path:
-        """Folder of compiled kernels. They belong to the installation, so that everything run from one
-        environment compiles once; in the data folder where the installation is not ours to write to."""
-        own_environment = sys.prefix != sys.base_prefix and os.access(sys.prefix, os.W_OK)
+        """Folder of compiled kernels. It is inside the installation, so that all its data folders compile once. It is in
+        the data folder if the installation is read-only, or is one of the Blender extension's runtimes."""
+        own_environment = (
+            sys.prefix != sys.base_prefix and os.access(sys.prefix, os.W_OK) and not runtime_name()
+        )
         return Path(sys.prefix) / "var" / "mesh-kernels" if own_environment else self.home / "kernels"
 
     @property

@@ -6,6 +6,7 @@ Nothing here touches a volume, because its mount may hang.
 from __future__ import annotations
 
 import ntpath
+import os
 import posixpath
 import re
 import unicodedata
@@ -114,9 +115,11 @@ def local_path(path: str, volumes: Sequence[Volume], system: str = locations.SYS
 
 def on_volume(path: str, volumes: Sequence[Volume]) -> tuple[Volume, str] | None:
     """Return the innermost volume that holds a normalised path of this machine, and the path relative to it."""
-    plain = path.replace("\\", "/") if locations.SYSTEM == "windows" else path
+    plain, folded = path.replace(os.sep, "/"), os.path.normcase(f"{path}/")
     mounts = ((mount, volume) for volume in volumes for mount in getattr(volume, locations.SYSTEM))
-    holding = [(mount, volume) for mount, volume in mounts if f"{plain}/".startswith(f"{mount}/")]
+    holding = [
+        (mount, volume) for mount, volume in mounts if folded.startswith(os.path.normcase(f"{mount}/"))
+    ]
     if not holding:
         return None
     mount, volume = max(holding, key=lambda one: len(one[0]))

@@ -281,6 +281,8 @@ class JobPlan:
 class ProgramInfo:
     version: str
     pid: int
+    runtime: str = ""
+    """If the node runs from the Blender extension, the name of that copy of the program."""
 
 
 @dataclass(frozen=True, slots=True)

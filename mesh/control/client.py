@@ -52,15 +52,19 @@ from mesh.control.bodies import (
     Withdrawn,
 )
 from mesh.control.choosing import EVERY_JOB, JobChoice
+from mesh.control.consent.client import ConsentClient
 from mesh.control.convert import Json
 from mesh.control.delivery.client import DeliveryClient
+from mesh.control.extension.client import ExtensionClient
 from mesh.control.jobs.client import JobsClient
+from mesh.control.live.client import LiveClient
 from mesh.control.machines.client import MachineClient
 from mesh.control.missing.client import MissingFilesClient
 from mesh.control.monitoring.client import MonitoringClient
 from mesh.control.movies.client import MovieClient
 from mesh.control.previews.client import PreviewClient
 from mesh.control.scripting import ScriptingClient
+from mesh.control.stills.client import StillsClient
 from mesh.control.terms import JobChange
 from mesh.control.uploads.client import UploadClient
 from mesh.control.web.client import WebClient
@@ -75,8 +79,12 @@ __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released 
 
 class Client(
     MissingFilesClient,
+    ConsentClient,
     MonitoringClient,
+    StillsClient,
+    ExtensionClient,
     PreviewClient,
+    LiveClient,
     MovieClient,
     DeliveryClient,
     MachineClient,

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import mesh
+from mesh.config.extension import runtime_name
 from mesh.control.bodies import (
     AttemptList,
     FramePage,
@@ -58,7 +59,7 @@ class Call:
 
 
 async def program(_call: Call) -> ProgramInfo:
-    return ProgramInfo(mesh.__version__, os.getpid())
+    return ProgramInfo(mesh.__version__, os.getpid(), runtime_name())
 
 
 async def status(call: Call) -> MeshStatus:

@@ -48,13 +48,13 @@ def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:
             one.unit.frame,
             one.unit.start,
             one.unit.stop,
-            manifest.grid.count,
+            manifest.divisions,
             node.directory.node_name(one.node),
             one.seconds,
             one.failure,
             one.log,
             one.forgiven,
-            last_step=manifest.picture.has_last_step,
+            last_step=manifest.picture.has_last_step or manifest.is_progressive,
         )
         for one in node.core.scheduler.views.attempts(view.job, frame)
     )

@@ -11,6 +11,7 @@ from pathlib import Path
 import trio
 
 from mesh import __version__
+from mesh.config.extension import builds_folder
 from mesh.config.names import composed
 from mesh.control.administration import Administration
 from mesh.control.bodies import (
@@ -28,11 +29,13 @@ from mesh.control.bodies import (
 from mesh.control.delivery.host import DeliveryHost
 from mesh.control.delivery.place import check_destination
 from mesh.control.delivery.service import Deliveries
+from mesh.control.extension.service import ExtensionBuilds
 from mesh.control.feed.hub import StatusFeed
 from mesh.control.feed.source import NodeSource
 from mesh.control.finding import find_job, find_member, find_node
 from mesh.control.history import attempt_list, result_page
 from mesh.control.jobs.operations import NodeJobOperations
+from mesh.control.live.service import NodeLive
 from mesh.control.machines.service import MachineService
 from mesh.control.missing.supplier import Supplier
 from mesh.control.monitoring.service import NodeMonitoring
@@ -44,6 +47,7 @@ from mesh.control.plain_pixels import plain
 from mesh.control.previews.service import NodePreviews
 from mesh.control.projects.service import ProjectUploads
 from mesh.control.steering import Steering
+from mesh.control.stills.service import NodeStills
 from mesh.control.submission import choose_build
 from mesh.control.terms import JobChange
 from mesh.control.uploads.service import Uploads
@@ -92,6 +96,7 @@ class NodeService:
         self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
         self._payloads = Payloads(node)
         self.uploads = Uploads(node.disk)
+        self.permission = node.permission
         self.machines = MachineService(node)
         self.monitoring = NodeMonitoring(node, self.find_node, self.status)
         self.administration = Administration(node)
@@ -111,7 +116,12 @@ class NodeService:
         )
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
-        self.feed = StatusFeed(lambda: NodeSource(node, self.pending, self.machines, self._describe))
+        self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
+        self.extensions = ExtensionBuilds(builds_folder(node.paths))
+        self.live = NodeLive(node, self._opening, self.previews.decoder)
+        self.feed = StatusFeed(
+            lambda: NodeSource(node, self.pending, self.machines, self._describe, self.live.sessions)
+        )
         self.projects: ProjectUploads = ProjectUploads(node, self)
         self.web: WebService = WebService(WebHost.of(node), self)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
@@ -121,7 +131,8 @@ class NodeService:
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
         jobs = (*self.pending.statuses(), *map(self._describe, status.jobs))
-        return replace(status, jobs=tuple(sorted(jobs, key=lambda job: -job.submitted_ms)))
+        jobs = tuple(sorted(jobs, key=lambda job: -job.submitted_ms))
+        return replace(status, jobs=jobs, live=self.live.sessions())
 
     def _describe(self, status: JobStatus) -> JobStatus:
         return self.previews.describe(self.deliveries.describe(status))

@@ -11,6 +11,7 @@ from mesh.control.bodies import CheckRequest, SubmitRequest
 from mesh.control.delivery.service import Deliveries
 from mesh.control.missing.bodies import Source
 from mesh.control.steering import BadTerms, Steering
+from mesh.control.stills import planning as stills
 from mesh.control.terms import JobTerms
 from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
@@ -21,7 +22,9 @@ from mesh.model.ids import Digest, JobId, short
 from mesh.model.inputs import Inputs
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.progressive import Progressive
 from mesh.model.provenance import MAX_SOURCE_TEXT
+from mesh.model.scene_parts import SceneParts
 from mesh.model.traits import Picture
 from mesh.node.errors import SceneNotKept, TooMuchSubmitted, UnknownJob
 from mesh.node.runtime import Node
@@ -53,6 +56,8 @@ class Opening:
             raise BadTerms(
                 reason=f"its source and ticket must be printable texts of at most {MAX_SOURCE_TEXT} bytes"
             )
+        if request.terms.progressive is not None:
+            stills.check_limits(request.terms.progressive)
         return self._steering.policy(request.terms)
 
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
@@ -60,9 +65,11 @@ class Opening:
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         return await self.bakes.open(request, submitted_ms, self._open)
 
-    async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+    async def manifest_of(
+        self, request: SubmitRequest, policy: JobPolicy, submitted_ms: int
+    ) -> tuple[Manifest, SceneParts | None]:
+        """Check that the scene is stored here, and return the manifest and the scene's parts. Raises as `open` does."""
         node = self._node
-        policy = self.check(request)
         if request.inputs is not None:
             self._check_inputs(request, request.inputs)
         scene_root = request.scene
@@ -96,9 +103,16 @@ class Opening:
             traits=request.traits,
             needs=request.needs,
             inputs=request.inputs,
+            progressive=_progressive(request),
         )
         many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
         manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
+        return manifest, stored.parts
+
+    async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+        node = self._node
+        policy = self.check(request)
+        manifest, parts = await self.manifest_of(request, policy, submitted_ms)
         if (baked := self.bakes.existing(manifest, policy)) is not None:
             return baked
         try:
@@ -109,9 +123,9 @@ class Opening:
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         async with self._deliveries.opening(job, manifest, request.terms.destination):
             if request.source is not None:
-                self._remember(scene_root, request.source)
+                self._remember(manifest.scene_root, request.source)
             signature = node.rights.sign_job(job, policy)
-            node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, stored.parts))
+            node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
             for name, words in _provenance(request.terms).items():
@@ -152,9 +166,26 @@ def _options(request: SubmitRequest) -> object:
     return unpack(renderer.options, request.options, renderer.name)
 
 
+def _progressive(request: SubmitRequest) -> Progressive | None:
+    """Raises BadProgressive."""
+    limits = request.terms.progressive
+    if limits is None:
+        return None
+    renderer = next((one for one in engines() if one.name == request.engine), None)
+    if renderer is not None:
+        stills.check_engine(renderer)
+        limits = replace(limits, step=renderer.sample_step)
+    stills.check_single_frame(request.frames)
+    if request.inputs is not None or not request.traits.samples:
+        raise stills.BadProgressive(
+            reason="it needs a number of samples, and cannot read the results of another job"
+        )
+    return limits
+
+
 def _picture(request: SubmitRequest) -> Picture:
     """Negative frames are rendered whole, because the header of a piece has an unsigned frame number."""
     picture = request.picture
-    if picture.has_last_step and min(request.frames, default=0) < 0:
+    if picture.has_last_step and min(request.frames, default=0) < 0 and request.terms.progressive is None:
         return Picture(picture.width, picture.height, files=picture.files)
     return picture

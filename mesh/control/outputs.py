@@ -21,6 +21,7 @@ from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.model.words import listed
+from mesh.system import paths
 
 DEFAULT_FOLDER = "renders"
 
@@ -143,6 +144,8 @@ def parse_output(
     every frame, as in `Picture.files`. Raises BadOutput.
     """
     path = Path(text or DEFAULT_FOLDER)
+    if reason := paths.problem(path.anchor, "/".join(path.parts[bool(path.anchor) :])):
+        raise BadOutput(text=text, reason=reason)
     ending = path.suffix.lower()
     own = tuple(file[1:] for file in finished)
     if own and formats:
@@ -169,7 +172,8 @@ def parse_output(
 
 def _file_name(name: str) -> str:
     """A job's name as part of a file's name, everywhere."""
-    return re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
+    plain = re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
+    return f"_{plain}" if paths.problem("", plain) else plain
 
 
 def frames_to_write(

@@ -105,6 +105,8 @@ def _for_always(files: Iterable[Path], scene: Path) -> str:
 def _folders(files: Iterable[Path], scene: Path) -> list[Path]:
     """The fewest that have them all, but none that holds the scene or the user's home as well."""
     parents = sorted({file.parent for file in files})
+    if len({folder.drive.lower() for folder in parents}) > 1:
+        return parents
     whole = Path(os.path.commonpath(parents))
     too_much = any(one.is_relative_to(whole) for one in (Path.home(), _real(scene)))
     return parents if too_much or holds_anything(whole) else [whole]

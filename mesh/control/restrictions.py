@@ -12,6 +12,7 @@ from mesh.control.outside import inside_test
 from mesh.engines.contract import Engine, Plan, Wish
 from mesh.errors import MeshError
 from mesh.scenes.pack import counted, listed
+from mesh.system import paths
 
 
 class OutsideFolder(MeshError):
@@ -51,9 +52,11 @@ def confine_plan(
     if outside:
         names = listed([os.path.abspath(file.local) for file in outside])
         raise OutsideFolder(file=wish.scene.name, folder=folder, count=counted(outside, "file"), names=names)
-    if plan.file_map is None or is_inside(plan.file_map.project):
+    if plan.file_map is None or is_inside(paths.native(plan.file_map.project)):
         return plan
     project = os.path.abspath(folder)
     return replace(
-        plan, project=Path(project), file_map=replace(plan.file_map, project=project, inventory={})
+        plan,
+        project=Path(project),
+        file_map=replace(plan.file_map, project=paths.portable(project), inventory={}),
     )

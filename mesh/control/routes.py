@@ -36,9 +36,12 @@ from mesh.control.bodies import (
     Withdrawal,
     Withdrawn,
 )
+from mesh.control.consent.routes import CONSENT_ROUTES
 from mesh.control.delivery.routes import DELIVERY_ROUTES
+from mesh.control.extension.routes import EXTENSION_ROUTES
 from mesh.control.jobs.routes import JOB_ROUTES
 from mesh.control.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
+from mesh.control.live.routes import LIVE_ROUTES
 from mesh.control.machines.routes import MACHINE_ROUTES
 from mesh.control.missing.routes import MISSING_FILE_ROUTES
 from mesh.control.monitoring.routes import MONITORING_ROUTES
@@ -46,6 +49,7 @@ from mesh.control.movies.routes import MOVIE_ROUTES
 from mesh.control.previews.routes import PREVIEW_ROUTES
 from mesh.control.projects.routes import PROJECT_ROUTES
 from mesh.control.route import BYTES, Query, Route, Web
+from mesh.control.stills.routes import STILL_ROUTES
 from mesh.control.terms import JobChange
 from mesh.control.uploads.routes import UPLOAD_ROUTES
 from mesh.control.web.checks import check_blob, check_pending_submission, check_submission, needs
@@ -238,6 +242,7 @@ ROUTES: tuple[Route, ...] = (
         web=Web.ARTIST,
     ),
     *JOB_ROUTES,
+    *STILL_ROUTES,
     *MOVIE_ROUTES,
     *DELIVERY_ROUTES,
     *MISSING_FILE_ROUTES,
@@ -381,9 +386,12 @@ ROUTES: tuple[Route, ...] = (
         web=Web.ADMIN,
     ),
     *MACHINE_ROUTES,
+    *CONSENT_ROUTES,
     *MONITORING_ROUTES,
     *PREVIEW_ROUTES,
+    *LIVE_ROUTES,
     *WEB_ROUTES,
+    *EXTENSION_ROUTES,
     Route(
         "leave",
         "POST",

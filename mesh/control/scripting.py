@@ -54,6 +54,7 @@ class ScriptingClient(BaseClient):
         from mesh.config.load import load_config
         from mesh.control import submission
         from mesh.control.plain_options import check_resolution, options_from, terms_from
+        from mesh.control.stills.planning import with_default_total
         from mesh.engines import registry
         from mesh.engines.contract import Wish
 
@@ -62,9 +63,12 @@ class ScriptingClient(BaseClient):
             terms = terms_from(terms or {})
         config = load_config(self._paths.config_file)
         renderer = registry.engine(engine) if engine else submission.engine_of(Path(scene))
+        given = options or {}
         wish = Wish(
             Path(scene),
-            options_from(renderer, options or {}),
+            with_default_total(
+                options_from(renderer, given), terms.progressive, has_samples="samples" in given
+            ),
             None if frames is None else parse_frames(str(frames)),
             resolution,
             Path.cwd(),

@@ -1,4 +1,4 @@
-"""Serves the control API under trio: on the node's Unix socket, and on a loopback port if one is set.
+"""Serves the control API under trio: on the node's control socket, and on a loopback port if one is set.
 
 Release b57ee70 had only the loopback port, so it is always on in a data folder that was migrated from that release.
 """
@@ -9,7 +9,7 @@ import logging
 import secrets
 import socket
 import ssl
-from collections.abc import Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, partial
 from pathlib import Path
@@ -29,7 +29,7 @@ from mesh.control.app import build_app
 from mesh.control.errors import ControlPortInUse
 from mesh.control.guard import Guard
 from mesh.control.service import MeshService
-from mesh.control.sockets import listening
+from mesh.control.sockets import admits, listening
 from mesh.identity.files import write_private
 from mesh.migration.formats import migrated_from_format1
 from mesh.node.storage.data_folder import writing_in
@@ -51,7 +51,7 @@ async def serve_control(
         with writing_in(paths.home):
             listener = resources.enter_context(listening(paths.control))
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(_serve, listener, app)
+            nursery.start_soon(_serve, listener, partial(_serve_local, app, paths.control))
             _withdraw(paths)  # a node that was killed leaves them behind
             if serves_loopback(config, paths):
                 await nursery.start(_serve_loopback, app, paths, config.control.port)
@@ -73,7 +73,7 @@ async def _serve_loopback(app: ASGIApp, paths: Paths, port: int, task_status: tr
                 for file, text in zip(_published(paths), (token, token, f"127.0.0.1:{port}"), strict=True):
                     write_private(file, text.encode())
             task_status.started()
-            await _serve(listener, Guard(app, token, port, paths.control_token))
+            await _serve(listener, partial(serve_connection, Guard(app, token, port, paths.control_token)))
         finally:
             _withdraw(paths)
 
@@ -95,16 +95,20 @@ def _loopback(port: int) -> Iterator[socket.socket]:
         sockets.allow_rebind(listener)
         try:
             listener.bind(("127.0.0.1", port))
+            listener.listen()
         except OSError as error:
             raise ControlPortInUse(port=port, reason=error.strerror) from error
-        listener.listen()
         listener.setblocking(False)
         yield listener
 
 
-async def _serve(listener: socket.socket, app: ASGIApp) -> None:
-    listeners = [trio.SocketListener(trio.socket.from_stdlib_socket(listener))]
-    await trio.serve_listeners(partial(serve_connection, app), listeners)
+async def _serve(listener: socket.socket, handler: Callable[[trio.SocketStream], Awaitable[None]]) -> None:
+    await trio.serve_listeners(handler, [trio.SocketListener(trio.socket.from_stdlib_socket(listener))])
+
+
+async def _serve_local(app: ASGIApp, folder: Path, stream: trio.SocketStream) -> None:
+    if await admits(folder, stream):
+        await serve_connection(app, stream)
 
 
 async def serve_connection(

@@ -26,6 +26,7 @@ from mesh.control.bodies import (
     SubmitRequest,
 )
 from mesh.control.delivery.interface import DeliveryControl
+from mesh.control.extension.service import ExtensionBuilds
 from mesh.control.feed.hub import StatusFeed
 from mesh.control.jobs.bodies import (
     DeletedJobs,
@@ -34,11 +35,13 @@ from mesh.control.jobs.bodies import (
     Resubmission,
     ResubmitRequest,
 )
+from mesh.control.live.bodies import LiveControl
 from mesh.control.machines.protocol import MachineControl
 from mesh.control.missing.bodies import FileDecision, FilesDecided, MissingList
 from mesh.control.monitoring.interface import Monitoring
 from mesh.control.movies.interface import Movies
 from mesh.control.previews.interface import Previews
+from mesh.control.stills.interface import Stills
 from mesh.control.terms import JobChange
 from mesh.control.uploads.bodies import UploadService
 from mesh.identity.roles import Role
@@ -49,6 +52,7 @@ from mesh.model.status import EventStatus, MeshStatus
 if TYPE_CHECKING:
     from mesh.control.projects.service import ProjectUploads
     from mesh.control.web.service import WebService
+    from mesh.node.rendering.permission import OwnersPermission
 
 
 class Administration(Protocol):
@@ -117,6 +121,15 @@ class JobOperations(Protocol):
 class MeshService(Protocol):
     @property
     def previews(self) -> Previews: ...
+
+    @property
+    def stills(self) -> Stills: ...
+
+    @property
+    def extensions(self) -> ExtensionBuilds: ...
+
+    @property
+    def live(self) -> LiveControl: ...
 
     @property
     def movies(self) -> Movies: ...
@@ -213,6 +226,9 @@ class MeshService(Protocol):
 
     @property
     def administration(self) -> Administration: ...
+
+    @property
+    def permission(self) -> OwnersPermission: ...
 
     @property
     def monitoring(self) -> Monitoring: ...

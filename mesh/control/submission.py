@@ -29,6 +29,7 @@ from mesh.control.missing.bodies import Source
 from mesh.control.missing.extra import find_extra, with_extra
 from mesh.control.outside import check_outside
 from mesh.control.restrictions import confine_plan
+from mesh.control.stills import planning as stills
 from mesh.control.terms import JobTerms
 from mesh.control.uploads.sending import Progress, StoredScene, store_scene
 from mesh.engines import contract
@@ -45,6 +46,7 @@ from mesh.model.traits import Picture
 from mesh.scenes.errors import NoEnvironmentFile  # noqa: F401 - public in b57ee70
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.scenes.pack import SceneNames, gather
+from mesh.system import paths as system_paths
 
 
 class BadJobName(MeshError):
@@ -119,7 +121,9 @@ class Prepared:
             scene=files if isinstance(files, bytes) else None,
             entry=self.files[0].tree_path,
             frames=plan.frames,
-            picture=picture_for(self.engine, plan.options, plan.picture, build),
+            picture=plan.picture
+            if self.terms.progressive
+            else picture_for(self.engine, plan.options, plan.picture, build),
             engine=self.engine.name,
             build=build,
             options=pack(plan.options),
@@ -135,7 +139,7 @@ class Prepared:
         if other := self.engine.unexpected(plan.options, build):
             warnings.append(other + (self._passed_over(build, mesh) if mesh else ""))
         why = self.engine.kept_whole_by(plan.options, build)
-        is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1
+        is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1 and not self.terms.progressive
         if why and is_cut_still:
             warnings.append(f"one node renders all of this frame, because of {why}")
         return tuple(warnings)
@@ -174,6 +178,10 @@ def prepare(job: JobWish) -> Prepared:
     """
     mistakes = Mistakes()
     wish, scene, name = job.wish, job.wish.scene, ""
+    if job.terms.progressive is not None:
+        with mistakes:
+            stills.check_engine(job.engine)
+            wish = replace(wish, progressive=True)
     for slip in job.engine.check(wish):
         mistakes.add(slip)
     with mistakes:
@@ -195,6 +203,10 @@ def prepare(job: JobWish) -> Prepared:
             job = replace(job, allow_outside=False)
         for problem in plan.problems:
             mistakes.add(problem)
+        if wish.progressive:
+            with mistakes:
+                stills.check_single_frame(plan.frames)
+            plan = replace(plan, options=job.engine.without_bake(plan.options))
         found = gather(scene, names_of(plan))
         files = found.files
         check_limits(len(files), found.size)
@@ -219,9 +231,8 @@ def prepare(job: JobWish) -> Prepared:
         return Prepared(name, job.engine, plan, files, notes, terms)
     written = as_file(plan.file_map)
     files = (*files, LocalFile(MAP_FILE, written, written.stat().st_size))
-    return Prepared(
-        name, job.engine, plan, files, notes, terms, Source(plan.file_map.project, job.allow_outside)
-    )
+    source = Source(system_paths.native(plan.file_map.project), job.allow_outside)
+    return Prepared(name, job.engine, plan, files, notes, terms, source)
 
 
 def _generated_files(job: JobWish, plan: Plan[Any], own: Sequence[LocalFile]) -> list[LocalFile]:
@@ -358,6 +369,9 @@ def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
     """
     wish = job.wish
     contract.check_frames(job.engine, wish.frames or ())
+    if job.terms.progressive is not None:
+        stills.check_engine(job.engine)
+        stills.check_single_frame(wish.frames or ())
     return client.submit_pending(
         PendingRequest(
             name=job_name(job),

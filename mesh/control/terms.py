@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from mesh.model.delivery import Destination
 from mesh.model.policy import FrameOrder
+from mesh.model.progressive import Progressive
 from mesh.model.provenance import SourceRevision
 
 HERE = "local"
@@ -38,6 +39,8 @@ class JobTerms:
     """The revision that the scene was checked out from."""
     ticket: str = ""
     """Any text by which a program can find the job again on any node, for example if it was killed before it got the job's ID."""
+    progressive: Progressive | None = None
+    """Render a single frame as a progressive still with these limits. Its options must have been planned for that."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,11 +6,13 @@ and exchanges messages with that process over pipes.
 **The public interface** for engine authors:
 
     contract, options                     what an engine is, and how its options become flags
+    sampling                              optional: progressive stills and live views
 
 **In the node.** Start at `hosts.py`:
 
     registry                              finds the installed engines by their entry points
     hosts, host, task, events             queue units for renderers, and report their results
+    work                                  requests for sums of samples and for live views
     open_jobs, series                     which process has which scene open
     renderer, starter_client              the node's side of a renderer process and of its starter
     hang_detection, exit_status           whether a renderer is still working, and how it ended
@@ -20,6 +22,7 @@ and exchanges messages with that process over pipes.
     protocol, launch, sandbox_paths       the messages, the environment and the readable paths
     starter, child                        the fork server, and a renderer's main loop
     scene, pieces, programs, memory       opening a scene, post-processing, external programs, memory errors
+    sample_worker, slices                 render ranges of samples in short slices, and end them on time
     finished                              packs the files that a renderer wrote into a payload
     writer, writer_client                 assembles and encodes frames for the command that collects them
     display, display_protocol             makes thumbnails and display images for the node

@@ -41,7 +41,8 @@ if TYPE_CHECKING:  # brings numpy
 CONTRACT_VERSION = 2
 """The version of this contract. It rises when engines get something new to rely on, and older engines keep working.
 
-Version 1 is the contract of release 03456bd. Version 2 adds jobs with inputs (`Session.process`).
+Version 1 is the contract of release 03456bd. Version 2 adds jobs with inputs (`Session.process`), and progressive stills and
+live views (`mesh.engines.sampling`).
 """
 
 Options = TypeVar("Options")
@@ -99,6 +100,11 @@ class Wish(Generic[Options]):
     """A file with the content to render in place of the scene file's own. Only set if the engine `takes_snapshots`."""
     builds: tuple[Build, ...] | None = None
     """This machine's builds, if the scene is planned in a sandbox, where they cannot be detected."""
+    progressive: bool = field(default=False, kw_only=True)
+    """Plan a progressive still, and refuse by name whatever cannot be summed. `Picture.planes` must then have at least
+    as many planes as the sums. Only set if the engine `sums_samples`."""
+    live: bool = field(default=False, kw_only=True)
+    """Plan a live view, which needs no camera and writes no files. Only set if the engine `renders_live`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -362,6 +368,12 @@ class Engine(ABC, Generic[Options]):
     """It can report the path of one sample: see `retrace`."""
     bakes: ClassVar[bool] = False
     """`mesh bake` takes its scenes. Its options then have the fields `scene`, `blender` and `allow_scripts`."""
+    sums_samples: ClassVar[bool] = False
+    """It renders progressive stills: its sessions derive from `mesh.engines.sampling.SummingSession`."""
+    sample_step: ClassVar[int] = 1
+    """A power of two. A slice of samples costs as much as if it began at the previous multiple of this."""
+    renders_live: ClassVar[bool] = False
+    """It renders live views: its sessions derive from `mesh.engines.sampling.LiveSession`."""
 
     @abstractmethod
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:

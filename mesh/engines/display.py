@@ -16,7 +16,7 @@ from pathlib import Path, PurePosixPath
 import numpy as np
 
 from mesh.engines import writer
-from mesh.engines.display_protocol import IMAGE_FILE, ImageMade, MakeImage, MergeImages
+from mesh.engines.display_protocol import IMAGE_FILE, ImageMade, MakeImage, MergeImages, ReadViewTable
 from mesh.engines.finished import Packed, copy_bytes, read_table
 from mesh.engines.launch import at_home
 from mesh.engines.protocol import WriteFailed, answers_out, frame, read_message
@@ -25,7 +25,7 @@ from mesh.engines.starter import serve
 from mesh.errors import ExitCode, MeshError
 from mesh.media import display, passes
 from mesh.media.display import ShownImage
-from mesh.media.frames import MAX_SIDE, group_channels
+from mesh.media.frames import MAX_SIDE, group_channels, read_view_table
 from mesh.media.passes import Colors
 from mesh.media.settings import ViewTransform
 from mesh.media.views import Floats
@@ -34,6 +34,7 @@ from mesh.model.previews import IMAGE_EXTENSIONS, MAX_LAYER_NAME, MAX_LAYERS, MO
 from mesh.model.units import Rect
 from mesh.render.ocio import to_display_by_ocio
 from mesh.render.pixels import BadPixels, unfold
+from mesh.sums.codec import MARK, decode_sums
 from mesh.system import resources, sandbox
 from mesh.wire.base import Message
 
@@ -47,8 +48,15 @@ def answer(request: Message, folder: Path) -> Message:
     try:
         if isinstance(request, MergeImages):
             return _save(display.merged([folder / name for name in request.files]), MAX_SIDE, folder)
+        if (
+            isinstance(request, ReadViewTable)
+            and (table := read_view_table(request.view, folder)) is not None
+        ):
+            (folder / IMAGE_FILE).write_bytes(table.astype("<f4").tobytes())
+            return request
         if isinstance(request, MakeImage):
             show = _show_files if request.picture.files else _show_pixels
+            show = _show_sums if _holds_sums(folder / request.files[0]) else show
             return _save(show(request, folder), request.options.side, folder)
     except MeshError as error:
         return WriteFailed(str(error), int(error.exit_code))
@@ -114,11 +122,33 @@ def _show_pixels(request: MakeImage, folder: Path) -> ShownImage:
                 area = _sampled(rect, step)
                 values[area] = bucket[-rect.y0 % step :: step, -rect.x0 % step :: step, planes]
                 covered[area] = True
-    exposure = request.look.exposure + request.look.metered(suits) + options.exposure
-    light = partial(_with_look, request.look, min(max(exposure, -MOST_STOPS), MOST_STOPS))
+    light = partial(_with_look, request.look, _exposure(request, suits))
     channels = [picture.planes[plane] for plane in planes]
     colors = passes.show_pass(layer, channels, values, options.exposure, light)
     return ShownImage(colors * covered, (picture.width, picture.height), passes.worth_listing(groups))
+
+
+def _holds_sums(payload: Path) -> bool:
+    with payload.open("rb") as file:
+        return file.read(len(MARK)) == MARK
+
+
+def _show_sums(request: MakeImage, folder: Path) -> ShownImage:
+    """Show the samples of a progressive still in the view of its finished frame, but without post-processing."""
+    picture, options = request.picture, request.options
+    size = picture.width, picture.height
+    sums = decode_sums((folder / request.files[0]).read_bytes(), size, max(4, len(picture.planes)))
+    step = display.sampling_step(size, options.side)
+    light = sums.mean("RGB")[::step, ::step]
+    if picture.files:
+        view = replace(request.view, exposure=request.view.exposure + options.exposure)
+        return ShownImage(display.show_light(view, read_view_table(view, folder), light), size)
+    return ShownImage(_with_look(request.look, _exposure(request, sums.exposure), light), size)
+
+
+def _exposure(request: MakeImage, metered: float | None) -> float:
+    exposure = request.look.exposure + request.look.metered(metered) + request.options.exposure
+    return min(max(exposure, -MOST_STOPS), MOST_STOPS)
 
 
 def _sampled(rect: Rect, step: int) -> tuple[slice, slice]:

@@ -47,6 +47,13 @@ class MergeImages(Message):
 
 
 @dataclass(frozen=True, slots=True)
+class ReadViewTable(Message):
+    """Asks for the lookup table of `view` as little-endian floats in `IMAGE_FILE`. The answer repeats the request."""
+
+    view: ViewTransform
+
+
+@dataclass(frozen=True, slots=True)
 class ImageMade(Message):
     width: Side
     height: Side

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import posixpath
 import re
 import unicodedata
 from collections import deque
@@ -22,6 +23,7 @@ from mesh.blocks.errors import BadTree
 from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
 from mesh.blocks.tree import check_path
 from mesh.errors import MeshError
+from mesh.system import paths as system_paths
 
 MAP_FILE = ".mesh-files.json"
 STORED_FOLDER = ".mesh-files"
@@ -51,7 +53,10 @@ class FilesNotUploaded(MeshError):
 
 @dataclass(frozen=True, slots=True)
 class FileMap:
-    """Paths are absolute paths on the submitter's machine. In `absent` and `probed`, `#` can stand for a number."""
+    """Paths are absolute paths on the submitter's machine, in their portable form (`/C$/film` for a drive of Windows).
+
+    In `absent` and `probed`, `#` can stand for a number.
+    """
 
     home: str
     """The folder that is the root of the tree."""
@@ -68,7 +73,7 @@ class FileMap:
     inventory: dict[str, list[str]] = field(default_factory=dict)
     """The content of some folders, as digests of paths and names, which keep the names private."""
     mapped: dict[str, str] = field(default_factory=dict)
-    """The prefixes by which the scene names shared volumes on other systems, each with the submitter's path for the volume."""
+    """The prefixes by which the scene names drives, and shared volumes on other systems, each with the submitter's path."""
 
     def encode(self) -> bytes:
         return json.dumps(asdict(self), sort_keys=True, separators=(",", ":")).encode()
@@ -78,7 +83,7 @@ class FileMap:
         if matches(path, self.absent):
             return True
         while path != "/":
-            path, name = os.path.split(path)
+            path, name = posixpath.split(path)
             if (names := self.inventory.get(_digest(path))) is not None:
                 return _digest(fold(name)) not in names
         return False
@@ -156,7 +161,7 @@ class TreeNames:
         """Return the file's path below `home` if every system allows it there, and otherwise a name that is made up."""
         name = path.removeprefix(self._prefix)
         if not self._is_free(name):
-            readable = re.sub(r"[^A-Za-z0-9.]+", "_", os.path.basename(path))[-60:].rstrip(".")
+            readable = re.sub(r"[^A-Za-z0-9.]+", "_", posixpath.basename(path))[-60:].rstrip(".")
             name = self.stored[path] = f"{STORED_FOLDER}/{_digest(path)}-{readable}"
         self._take(name)
         return name
@@ -180,7 +185,8 @@ def take_inventory(folders: Iterable[str]) -> dict[str, list[str]]:
     queue, room = deque(folders), MAX_LISTED
     while queue and room > 0:
         folder = queue.popleft()
-        if _digest(folder) in inventory:
+        key = _digest(system_paths.portable(folder))
+        if key in inventory:
             continue
         try:
             with os.scandir(folder) as listing:
@@ -189,7 +195,7 @@ def take_inventory(folders: Iterable[str]) -> dict[str, list[str]]:
             continue  # renderers ask the submitter about files in a folder that is not listed
         room -= len(entries)
         if room >= 0:
-            inventory[_digest(folder)] = sorted(_digest(fold(entry.name)) for entry in entries)
+            inventory[key] = sorted(_digest(fold(entry.name)) for entry in entries)
             visible = (entry for entry in entries if not entry.name.startswith("."))
             queue += sorted(entry.path for entry in visible if entry.is_dir(follow_symlinks=False))
     return inventory
@@ -204,7 +210,7 @@ def matches(path: str, patterns: Container[str]) -> bool:
 
 
 def normalized(path: str) -> str:
-    return "/" + os.path.normpath(path).lstrip("/")
+    return "/" + posixpath.normpath(path).lstrip("/")
 
 
 def fold(name: str) -> str:

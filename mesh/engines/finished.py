@@ -21,6 +21,7 @@ from mesh.engines.contract import File
 from mesh.engines.protocol import MOST_FILES, Existing
 from mesh.errors import MeshError
 from mesh.system import files as system_files
+from mesh.system import paths
 
 MARK = b"MFF1"
 _COUNT = struct.Struct("<4sI")
@@ -36,6 +37,12 @@ _NOTES = (".txt", ".log", ".json", ".csv")
 
 class BadFiles(MeshError):
     """The files of a rendered frame are damaged: {reason}. They must be rendered again."""
+
+    kind = "BadFiles"
+
+
+class FileNameRefused(BadFiles):
+    """{name!r} cannot be written in {folder}: {reason}. Collect this job on another machine, or rename that output and render again."""
 
     kind = "BadFiles"
 
@@ -135,7 +142,7 @@ def unpack(
         with payload.open("rb") as source:
             for number, file in enumerate(read_table(source)):
                 target = place_of(harmless_name(file.name, promised), frame)
-                _check_place(target)
+                _check_place(target, frame.parent)
                 files.append(target)
                 if existing is Existing.SKIP and is_complete(target):
                     continue
@@ -154,11 +161,14 @@ def unpack(
     return {file: file in ready for file in files}
 
 
-def _check_place(target: Path) -> None:
+def _check_place(target: Path, folder: Path) -> None:
     """Raises BadFiles where no file can be: that is to hold up this frame alone."""
     if any(len(os.fsencode(part)) > _FILE_NAME_MAX for part in target.parts):
         raise BadFiles(reason=f"a name in {str(target)[:200]!r} is too long")
-    if target.is_dir() or any(folder.is_file() for folder in target.parents):
+    name = target.relative_to(folder).as_posix()
+    if reason := paths.problem(folder.absolute(), name):
+        raise FileNameRefused(name=name, folder=folder, reason=reason)
+    if target.is_dir() or any(parent.is_file() for parent in target.parents):
         raise BadFiles(reason=f"{target} uses a file as a folder, or a folder as a file")
 
 

@@ -43,6 +43,7 @@ from mesh.engines.protocol import (
 from mesh.engines.renderer import Renderer
 from mesh.engines.starter_client import Starter
 from mesh.engines.task import Task
+from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.status import Stage
@@ -130,10 +131,14 @@ class EngineHost:
         scene_dir: Path,
         pieces: Sequence[Path] = (),
         submitter: NodeId | None = None,
+        work: SampleWork | None = None,
     ) -> None:
-        """Ask for a unit; for a frame's last step alone with the files of its pieces, which this owns from now on. Answered by
-        EngineDone or EngineFailed, unless `stop` comes first."""
-        task = self._tasks[attempt] = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter)
+        """Queue a unit, which counts buckets unless there is other `work`. The host takes ownership of the files `pieces`.
+
+        The answer is EngineDone or EngineFailed, unless `stop` comes first.
+        """
+        task = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work)
+        self._tasks[attempt] = task
         self._waiting.append(task)
         self._hand_out()
 
@@ -194,7 +199,7 @@ class EngineHost:
     def _give(self, task: Task, job: OpenJob) -> None:
         task.job, renderer = job, job.renderer
         pieces = tuple(name for name in map(renderer.give, task.pieces) if name is not None)
-        renderer.say(RenderUnit(task.attempt, task.unit, task.target, pieces))
+        renderer.say(RenderUnit(task.attempt, task.unit, task.target, pieces, task.work))
         if task.limit < task.unit.stop:
             renderer.say(Shorten(task.attempt, task.limit))
 
@@ -329,9 +334,9 @@ class EngineHost:
                 raise BadMessage(f"the renderer sent an unexpected {type(message).__name__} message")
 
     def _done(self, task: Task, job: OpenJob, done: Done) -> None:
-        asked, unit, payload = task.unit, done.unit, done.payload
-        if (unit.frame, unit.start) != (asked.frame, asked.start) or not unit.start < unit.stop <= asked.stop:
-            raise BadMessage(f"the renderer was asked for {asked} but returned {unit}")
+        unit, payload = done.unit, done.payload
+        if not task.accepts(unit):
+            raise BadMessage(f"the renderer was asked for {task.unit} but returned {unit}")
         result: Path | bytes | None = payload
         if payload is None:
             result = job.renderer.take(task.target, self._spool / task.target)

@@ -17,6 +17,7 @@ import trio
 from mesh.engines.contract import Build
 from mesh.engines.events import EngineDone, EngineEvent, EngineFailed
 from mesh.engines.host import STOP_SECONDS, EngineHost
+from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest
@@ -34,6 +35,7 @@ class _Task:
     scene_dir: Path
     pieces: Sequence[Path]
     submitter: NodeId | None
+    work: SampleWork | None
     lanes: int
     """So many units of its kind are rendered at the same time."""
     limit: int
@@ -101,10 +103,11 @@ class EngineHosts:
         scene_dir: Path,
         pieces: Sequence[Path] = (),
         submitter: NodeId | None = None,
+        work: SampleWork | None = None,
     ) -> None:
         build = self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
         lanes = max(1, len(places_for(manifest, build.lanes)))
-        self._tasks[attempt] = _Task(manifest, unit, scene_dir, pieces, submitter, lanes, unit.stop)
+        self._tasks[attempt] = _Task(manifest, unit, scene_dir, pieces, submitter, work, lanes, unit.stop)
         self._waiting.append(attempt)
         self._hand_out()
 
@@ -135,7 +138,9 @@ class EngineHosts:
                 if lane is None:
                     return
                 task.host = host = self._host_of(lane)
-                host.render(attempt, task.manifest, task.unit, task.scene_dir, task.pieces, task.submitter)
+                host.render(
+                    attempt, task.manifest, task.unit, task.scene_dir, task.pieces, task.submitter, task.work
+                )
                 if task.limit < task.unit.stop:
                     host.shorten(attempt, task.limit)
             self._waiting.popleft()

@@ -18,7 +18,7 @@ import psutil
 from mesh.engines.contract import Control, FailedHere, GivenUp
 from mesh.engines.exit_status import describe_exit
 from mesh.model.units import Unit
-from mesh.system import processes
+from mesh.system import commands, processes
 
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
@@ -51,7 +51,11 @@ def run(
     name = Path(command[0]).name
     try:
         process = processes.start(
-            command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+            commands.runnable(command),
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
         )
     except OSError as error:
         raise ProgramMissing(program=name, reason=error.strerror or error) from error

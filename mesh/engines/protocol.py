@@ -19,7 +19,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import IO, Annotated, Any, BinaryIO
 
-from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages
+from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages, ReadViewTable
+from mesh.engines.work import SampleWork
 from mesh.model.bounds import AtMost, Range
 from mesh.model.lineage import Lineage
 from mesh.model.look import Look, Remark
@@ -77,6 +78,8 @@ class RenderUnit(Message):
     unit: Unit
     target: Text
     pieces: Annotated[tuple[Text, ...], AtMost(MAX_PIECES)] = ()
+    work: SampleWork | None = None
+    """What to do instead of rendering buckets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -342,6 +345,7 @@ _TYPES: tuple[type[Message], ...] = (
     MakeImage,
     MergeImages,
     ImageMade,
+    ReadViewTable,
 )
 _NUMBERS = {cls: number for number, cls in enumerate(_TYPES)}
 

@@ -2,7 +2,7 @@
 
 Loading an engine takes up to a second, so the starter does it once. Forking a renderer then takes
 milliseconds, and all renderers share the loaded code. The starter never sees a job or a scene, so no job's
-data can leak to another.
+data can leak to another. On a system that cannot fork, the node runs this module once for each renderer.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import sys
 import traceback
 from collections.abc import Callable
 from pathlib import Path
+from typing import NoReturn
 
 from mesh.engines.child import render
 from mesh.engines.launch import CACHE, at_home
@@ -30,7 +31,9 @@ def main() -> None:
 
 
 def serve(run: Callable[[], None]) -> None:
-    """Call `run` in a new process whenever the node asks for one."""
+    """Call `run` in a new process whenever the node asks for one, or in this one if the system cannot fork."""
+    if forking is None:
+        _run_directly(run)
     gc.collect()
     gc.freeze()  # otherwise each renderer's garbage collector would touch, and so copy, most shared pages
     forking.serve(
@@ -38,6 +41,15 @@ def serve(run: Callable[[], None]) -> None:
         started=lambda pid: frame(Begun(pid)),
         ended=lambda pid, status: frame(Ended(pid, status)),
     )
+
+
+def _run_directly(run: Callable[[], None]) -> NoReturn:
+    # On Windows, a library that inspects standard input as it loads would wait for the thread that reads requests.
+    sys.stdin = os.fdopen(os.dup(0), encoding="utf-8")
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    run()
+    sys.stderr.flush()
+    os._exit(1)
 
 
 def _load(name: str) -> str:
@@ -51,7 +63,9 @@ def _load(name: str) -> str:
         return traceback.format_exc()
     finally:
         del os.environ[_THREADS_OF_NUMPY]
-    return f"the engine {name} started threads while it was being loaded\n" if forking.has_threads() else ""
+    if forking is not None and forking.has_threads():
+        return f"the engine {name} started threads while it was being loaded\n"
+    return ""
 
 
 def _run_renderer(trouble: str) -> None:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from mesh.engines.open_jobs import OpenJob
+from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
@@ -27,6 +28,7 @@ class Task:
     """Of a frame's last step alone: the files that it is made of. They go with the task."""
     submitter: NodeId | None = None
     """The node that signed the job."""
+    work: SampleWork | None = None
     job: OpenJob | None = None
     """Whose process has it; None while it waits for one."""
     fraction: float | None = None
@@ -36,12 +38,19 @@ class Task:
 
     @property
     def silent(self) -> bool:
-        """It is at what renderers may never tell of how far it is: a frame that is not cut, or a last step."""
+        """Whether the renderer may report no progress for a long time, as in an uncut frame, a sample or post-processing."""
+        if self.work is not None:
+            return True
         picture = self.manifest.picture
         done = self.unit.start + round((self.fraction or 0.0) * self.unit.size)
         if picture.has_last_step and done >= picture.grid.count:
             return True
         return not picture.bucket and self.fraction is None
+
+    def accepts(self, done: Unit) -> bool:
+        """Whether a result may cover `done`, which must be the beginning of the unit."""
+        same_start = (done.frame, done.start) == (self.unit.frame, self.unit.start)
+        return same_start and self.unit.start < done.stop <= self.unit.stop
 
     @property
     def stopping(self) -> bool:

@@ -77,7 +77,7 @@ def sign_claim(claim: Claim, keys: Keys) -> Record:
         claim = replace(claim, meta=replace(claim.meta, doing=(), transfer=None, relay_traffic=0))
         data = encode_record(claim)
     if len(data) > MAX_CLAIM:
-        data = encode_record(replace(claim, meta=replace(claim.meta, release="")))
+        data = encode_record(replace(claim, meta=replace(claim.meta, release="", live=(), lent_to=())))
     return Record(data, keys.public_key, keys.warrant, keys.sign(b"claim" + data))
 
 

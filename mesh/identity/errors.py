@@ -21,8 +21,8 @@ class AlreadyInMesh(MeshError):
 
 
 class IdentityExposed(MeshError):
-    """{path} holds secrets, but other users of this machine can access it (mode {mode}). Run `chmod {wanted}
-    {path}`. If you do not trust those users, also remove identity and identity.key from the data folder, and join
+    """{path} holds secrets, but other users of this machine can access it ({rights}). Run `{remedy}`.
+    If you do not trust those users, also remove identity and identity.key from the data folder, and join
     the mesh again with a new invite."""
 
     kind = "IdentityExposed"

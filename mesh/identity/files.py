@@ -1,4 +1,4 @@
-"""Files that hold secrets: mode 0600 in a folder of mode 0700, replaced whole or not at all."""
+"""Files that hold secrets: only their owner can use them, and they are replaced atomically."""
 
 from __future__ import annotations
 
@@ -8,12 +8,9 @@ from mesh.config.aside import clear_way, make_folder
 from mesh.identity.errors import IdentityBroken, IdentityExposed
 from mesh.system import files
 
-FILE_MODE = files.PRIVATE_FILE
-FOLDER_MODE = files.PRIVATE_FOLDER
-
 
 def make_private_folder(folder: Path) -> None:
-    make_folder(folder, FOLDER_MODE)
+    make_folder(folder, files.PRIVATE_FOLDER)
     files.make_private(folder)
 
 
@@ -26,22 +23,22 @@ def write_private(path: Path, data: bytes) -> None:
     with files.create_private(temporary) as file:
         file.write(data)
         files.sync_file(file)
-    temporary.replace(path)
+    files.replace(temporary, path)
     files.sync(path.parent)
 
 
 def read_private(path: Path) -> bytes:
     """The content of a file only its owner may read. Raises IdentityExposed and IdentityBroken."""
     try:
-        check_private(path, FILE_MODE)
+        check_private(path)
         return path.read_bytes()
     except OSError as error:
         reason = "it is missing" if isinstance(error, FileNotFoundError) else str(error.strerror)
         raise IdentityBroken(path=path, reason=reason, folder=path.parent) from None
 
 
-def check_private(path: Path, wanted: int) -> None:
+def check_private(path: Path) -> None:
     """Raises IdentityExposed when anybody but the owner has rights on `path`."""
-    mode = files.exposed_mode(path)
-    if mode is not None:
-        raise IdentityExposed(path=path, mode=f"{mode:04o}", wanted=f"{wanted:o}")
+    if found := files.exposure(path):
+        rights, remedy = found
+        raise IdentityExposed(path=path, rights=rights, remedy=remedy)

@@ -42,7 +42,7 @@ from mesh.identity.errors import (
     RootKeyBroken,
     Untrusted,
 )
-from mesh.identity.files import FOLDER_MODE, check_private, make_private_folder, read_private, write_private
+from mesh.identity.files import check_private, make_private_folder, read_private, write_private
 from mesh.identity.identity import (
     ISSUER_FILE,
     KEY_SIZE,
@@ -140,7 +140,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
         former.rename(folder)  # a power cut came before the other one had its place
     if not folder.exists():
         raise NoMeshHere(folder=folder)
-    check_private(folder, FOLDER_MODE)
+    check_private(folder)
     now = now or utc_now()
     (root,) = load_certificates(folder / "root.crt", 1)
     own_issuer = _load_own_issuer(folder)

@@ -8,7 +8,13 @@ from enum import StrEnum
 from importlib import metadata
 from typing import Literal
 
-HOW_TO_INSTALL = "Install PyAV with `pipx inject render-mesh av`, or with pip if you installed mesh that way, and restart the node."
+from mesh.config.extension import FULL_INSTALLATION, runtime_name
+
+HOW_TO_INSTALL = (
+    f"The Blender extension does not include PyAV. {FULL_INSTALLATION}"
+    if runtime_name()
+    else "Install PyAV with `pipx inject render-mesh av`, or with pip if you installed mesh that way, and restart the node."
+)
 
 
 def codec_version() -> str:

@@ -57,6 +57,10 @@ class Feature(IntEnum):
     """The node fetches and keeps single parts of a scene (docs/design/scene-parts.md). No job needs this."""
     VOLUME_OUTPUT = 1 << 17
     """The node knows the edit that names a job's output folder on a shared volume. No job needs this."""
+    PROGRESSIVE = 1 << 19
+    """The node renders and merges sums of sample ranges, for progressive stills."""
+    LIVE = 1 << 21
+    """The node renders and merges the pictures of live sessions (docs/design/live.md). No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -24,6 +24,8 @@ class Hold(IntEnum):
     RESTARTING = 7
     RECONFIGURING = 8
     """It finishes its frame before its renderers restart with new settings."""
+    LIVE = 9
+    """A live session has borrowed it. Any other hold takes precedence, and ends the loan."""
 
 
 _TEXTS: dict[int, tuple[str, str]] = {
@@ -36,6 +38,7 @@ _TEXTS: dict[int, tuple[str, str]] = {
     Hold.STOPPING: ("stopping", ""),
     Hold.RESTARTING: ("restarting", ""),
     Hold.RECONFIGURING: ("changing its settings", ""),
+    Hold.LIVE: ("rendering a live view", ""),
 }
 
 

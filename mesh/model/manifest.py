@@ -20,6 +20,7 @@ from mesh.model.legacy import (
     EngineName,  # noqa: F401 - public in b57ee70
     RenderSettings,  # noqa: F401 - public in b57ee70
 )
+from mesh.model.progressive import Progressive
 from mesh.model.traits import (
     FRAME_IN_MEMORY,  # noqa: F401 - public in b57ee70
     MAX_OPTIONS,
@@ -60,6 +61,7 @@ class Manifest(Extensible):
     """The features that the job uses in its manifest, options or policy. Only nodes that have them all take part."""
     inputs: Inputs | None = added(None, Feature.INPUTS)
     """The results of another job that this one processes."""
+    progressive: Progressive | None = added(None, Feature.PROGRESSIVE)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "frames", FrameSet.of(self.frames))
@@ -69,11 +71,22 @@ class Manifest(Extensible):
         return self.picture.grid
 
     @property
+    def is_progressive(self) -> bool:
+        """Whether nodes render ranges of samples instead of buckets. Only a single frame can be progressive."""
+        is_possible = len(self.frames) == 1 and self.traits.samples > 0 and self.inputs is None
+        return self.progressive is not None and is_possible
+
+    @property
+    def divisions(self) -> int:
+        """What the units of a frame count: its buckets, or the samples of a progressive still."""
+        return self.traits.samples if self.is_progressive else self.grid.count
+
+    @property
     def engine_build(self) -> str:
         """The name of `build` in release b57ee70."""
         return self.build
 
     @property
     def audited(self) -> bool:
-        """Whether its results can be held against what another node renders of the same."""
-        return self.traits.tolerance is not None
+        """Whether other nodes check its results by rendering a bucket again. A sum has no part that is that cheap."""
+        return self.traits.tolerance is not None and not self.is_progressive

@@ -11,10 +11,12 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
+from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
-from mesh.model.words import duration
+from mesh.model.words import duration, percent
 
 
 class NodeState(StrEnum):
@@ -130,6 +132,8 @@ class NodeStatus:
     """The memory that it offers to renderers."""
     transfer: TransferStatus | None = None
     """The scene that it is storing, fetching or unpacking, if that takes more than a moment."""
+    system: str = ""
+    """Its operating system: `Linux`, `Windows` or `macOS`."""
 
     @property
     def builds(self) -> tuple[tuple[str, str, frozenset[str]], ...]:
@@ -287,6 +291,26 @@ class JobStatus:
     """The revision that the scene was checked out from, if any."""
     ticket: str = ""
     """The text by which the submitting program recognises the job."""
+    progressive: ProgressiveStatus | None = None
+    """Set for a progressive still. Its `shares` and activities then count samples instead of buckets."""
+
+    @property
+    def sample_rows(self) -> list[tuple[str, ...]]:
+        """For a table of a progressive still: each node's name, samples, share and render time."""
+        still, seconds = self.progressive, {share.node: share.seconds for share in self.shares}
+        return (
+            [
+                (
+                    one.name,
+                    str(one.samples),
+                    percent(one.samples / still.samples),
+                    duration(seconds.get(one.node)),
+                )
+                for one in still.shares
+            ]
+            if still
+            else []
+        )
 
     @property
     def hidden(self) -> bool:
@@ -349,6 +373,8 @@ class MeshStatus:
     """The uncompressed size of the scene files and results that this node has fetched from others since it started."""
     volume_bytes: int = 0
     """The size of the files that it has read from shared volumes instead."""
+    live: tuple[LiveStatus, ...] = ()
+    """The live sessions of the farm, this node's first."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ it, and that component feeds the result back as a new event. The components make
 **Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
 
     doctor                            checks this machine and the farm
+    live                              live sessions: their state machine, renderers and pictures
     previews                          thumbnails, display images and flags of frames
     journal                           notifications and history
     status                            snapshots and diagnostics for the control API

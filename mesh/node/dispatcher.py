@@ -13,6 +13,7 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.sites import events as sites
 from mesh.wire.effects import (
     Compare,
+    MergeSums,
     Notify,
     Persist,
     Pin,
@@ -62,6 +63,8 @@ class EffectDispatcher:
                 self._rendering.stop(effect)
             case Shorten():
                 self._rendering.shorten(effect)
+            case MergeSums():
+                self._rendering.merge(effect)
             case Persist():
                 self._disk.persist(effect)
             case Compare():
@@ -70,8 +73,8 @@ class EffectDispatcher:
                 self._disk.store_blob(effect)
             case Pin(job=job, root=root):
                 self._disk.blob_writer.pin(job, root)
-            case Unpin(job=job):
-                self._disk.blob_writer.unpin(job)
+            case Unpin(job=job, root=only):
+                self._disk.blob_writer.unpin(job, only)
             case blocks.AskLocal():
                 self._disk.ask_local(effect)
             case blocks.SaveBlock():

@@ -55,7 +55,8 @@ from mesh.node.presence.announcer import Announcer
 from mesh.node.presence.metadata import NodeMetadata
 from mesh.node.rendering.engine_discovery import EngineDiscovery
 from mesh.node.rendering.executor import RenderExecutor
-from mesh.node.rendering.installed import Installed, withheld
+from mesh.node.rendering.installed import Installed
+from mesh.node.rendering.permission import OwnersPermission
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.order_file import load_orders
 from mesh.node.storage.stores import Stores
@@ -120,9 +121,9 @@ class NodeParts(ABC):
 
     def _create_presence(self) -> None:
         """Find the installed engines, and describe this node."""
-        self._withheld = withheld(unconfined=self.config.unconfined, settings=self.config.engines)
+        self.permission = OwnersPermission(self.paths, self.config, self._permission_changed)
         self._engine_discovery = EngineDiscovery(
-            settings=self.config.engines, without=self._withheld, offer=self._offer
+            settings=self.config.engines, without=self.permission.withheld, offer=self._offer
         )
         self.presence = NodeMetadata(self.config, self._engine_discovery.installed)
 
@@ -182,7 +183,7 @@ class NodeParts(ABC):
             node_name=self.directory.node_name,
             author=self.directory.author,
             job_name=self.directory.job_name,
-            buckets=self.directory.buckets,
+            manifest=self.core.scheduler.views.manifest,
         )
 
     def _create_rendering(self, resources: ExitStack) -> None:
@@ -319,6 +320,10 @@ class NodeParts(ABC):
         return self.credentials.identity
 
     @property
+    def announcer(self) -> Announcer:
+        return self._announcer
+
+    @property
     def transport(self) -> Transport:
         return self._transport
 
@@ -398,6 +403,9 @@ class NodeParts(ABC):
 
     def _on_room(self) -> None:
         self._announcer.room_changed()
+
+    def _permission_changed(self) -> None:
+        self._offer(self._engine_discovery.withhold(self.permission.withheld))
 
     def _offer(self, engines: Sequence[Installed]) -> None:
         self._announcer.offer(engines)

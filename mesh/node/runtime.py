@@ -81,8 +81,8 @@ class Node(NodeParts):
             nursery.cancel_scope.cancel()
 
     def _begin(self) -> None:
-        if self._withheld:
-            self.event_log.warn("unconfined", why_withheld(self._withheld, self.paths.config_file))
+        if withheld := self.permission.withheld:
+            self.event_log.warn("unconfined", why_withheld(withheld, self.paths.config_file))
         with self.event_formatter.silent():
             self.feed(sched.Restore(tuple(self._stores.restored())))
             self.feed(self.presence.capacity())

@@ -65,11 +65,9 @@ def prune(base: Path, used: Path, now: float) -> None:
     # Where the disk refuses, or another process was faster, there is nothing to be done, and no need to.
     with contextlib.suppress(OSError):
         used.mkdir(parents=True, exist_ok=True)
-        opened = os.open(used, os.O_RDONLY)  # a confined process sets the dates of no path
-        try:
-            os.utime(opened, (now, now))
-        finally:
-            os.close(opened)
+        # A sandboxed process cannot set the folder's time, but creating a file in it does.
+        (used / "used").unlink(missing_ok=True)
+        (used / "used").write_bytes(b"")
         for folder in base.iterdir():
             named = re.fullmatch("[0-9a-f]{24}", folder.name) and folder != used
             if named and now - folder.lstat().st_mtime > UNUSED_SECONDS:

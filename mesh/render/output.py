@@ -33,6 +33,7 @@ from mesh.render.ocio import to_display_by_ocio
 from mesh.render.pixels import BadPixels, Notes, Payload
 from mesh.render.remarks import remark_on_light, remark_on_picture
 from mesh.render.views import to_display
+from mesh.system import files
 
 F32 = NDArray[np.float32]
 
@@ -185,9 +186,9 @@ def _write(path: Path, spec: OpenImageIO.ImageSpec, pixels: NDArray[np.float32] 
     try:
         _write_image(temporary, path, spec, pixels)
         _check_whole(temporary, path)
-        make_durable(temporary)
+        files.sync(temporary)
         os.replace(temporary, path)
-        make_durable(path.parent)
+        files.sync(path.parent)
     except OSError as error:
         raise FrameNotWritten(path=path, reason=error.strerror or str(error)) from error
     finally:
@@ -235,12 +236,3 @@ def _why_cut_off(path: Path, words: str) -> str:
     if shutil.disk_usage(path.parent).free < _NEARLY_FULL:
         return "the disk is full"
     return words.strip().rstrip(".") or "the file is cut off"
-
-
-def make_durable(path: Path) -> None:
-    """Wait until a file or folder is on the disk."""
-    handle = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)

@@ -10,7 +10,8 @@ from pathlib import Path
 from PIL import Image
 
 from mesh.model.unfinished import unfinished
-from mesh.render.output import FrameNotWritten, make_durable
+from mesh.render.output import FrameNotWritten
+from mesh.system import files
 
 _LARGEST_SIDE = 640
 
@@ -34,7 +35,7 @@ def write_preview(frames: Sequence[Path], path: Path, fps: float) -> None:
             loop=0,
             quality=80,
         )
-        make_durable(temporary)
+        files.sync(temporary)
         os.replace(temporary, path)
     except OSError as error:
         raise FrameNotWritten(path=path, reason=error.strerror or str(error)) from error

@@ -20,8 +20,8 @@ def project_of(scene: Path, above: int = 0) -> Path:
 
 def is_inside(folder: Path, path: str) -> bool:
     """Return whether `path` is below `folder` and not hidden. Links count as what they lead to."""
-    place, real = os.path.realpath(folder).rstrip("/"), os.path.realpath(path)
-    return f"{real}/".startswith(f"{place}/") and "/." not in real[len(place) :]
+    place, real = os.path.realpath(folder).rstrip(os.sep), os.path.realpath(path)
+    return (real + os.sep).startswith(place + os.sep) and f"{os.sep}." not in real[len(place) :]
 
 
 def holds_anything(folder: Path) -> bool:

@@ -57,5 +57,6 @@ class Answers:
         self._components.copies.on_blob(root, here=here)
         for job, position, teller in self._components.gathering.on_blob(root, here=here):
             self._components.last_steps.give_back(job, position, teller)
+        self._components.merger.on_blob(root, here=here)
         self._components.audits.on_blob(root, here=here)
         self._components.scrub.on_blob(root, here=here)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from mesh.sched.consequences import Consequences
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.lifecycle import Lifecycle
+from mesh.sched.progressive.limits import StillLimits
+from mesh.sched.progressive.merging import SumMerger
 from mesh.sched.recovery.imports import Imports
 from mesh.sched.recovery.migration import Migration
 from mesh.sched.recovery.restore import Recovery
@@ -67,6 +69,8 @@ class Components:
         )
         self.dispatch = InputDispatch(core, self.recorder, self.ranking, self.gathering, self.sources.want)
         self.last_steps = LastSteps(core, self.gathering)
+        self.limits = StillLimits(core, self.dissemination)
+        self.merger = SumMerger(core, self.recorder, self.copies)
         self.speculation = Speculation(core, self.recorder, self.work_hints)
         self.adoption = Adoption(core)
         self.victim = Victim(core, self.adoption, self.ranking, self.speculation, self.runner)

@@ -62,7 +62,8 @@ class Consequences:
         job.work.release([span])
         job.trade.begun(*span)
         known = job.facts.result(len(job.facts.results) - 1)
-        self._core.notify(ResultKnown(job.id, known))
+        if not job.layout.is_sum(fact.unit):
+            self._core.notify(ResultKnown(job.id, known))
         self._copies.recall(job, known)
 
     def _failed(self, job: Job, author: NodeId, fact: FailureFact) -> None:

@@ -35,6 +35,7 @@ from mesh.wire.effects import (
     BlobReady,
     Compared,
     Effect,
+    MergeFailed,
     MessageReceived,
     Notify,
     RenderDone,
@@ -45,6 +46,7 @@ from mesh.wire.effects import (
     RenderProgress,
     SendFailed,
     SetTimer,
+    SumsMerged,
     TimerFired,
     Together,
 )
@@ -59,6 +61,8 @@ SchedEvent = (
     | BlobComing
     | BlobFailed
     | Compared
+    | SumsMerged
+    | MergeFailed
     | ev.Start
     | ev.Restore
     | ev.SubmitJob
@@ -265,6 +269,8 @@ class Scheduler:
                 self._components.scenes.on_coming(root, seconds)
             case Compared():
                 self._components.audits.on_compared(event)
+            case SumsMerged() | MergeFailed():
+                self._components.merger.on_merged(event)
             case ev.Start(unix_ms, others):
                 core.knows_others = others
                 core.unix_offset_ms = unix_ms - round(core.now * 1000)

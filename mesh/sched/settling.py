@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from mesh.model.ids import JobId
 from mesh.sched.components import Components
+from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.stored import SceneState
 from mesh.sched.sync.durations import publish_duration
 
 
@@ -41,12 +43,15 @@ class Settling:
 
     def _settle_job(self, job: Job) -> None:
         core = self._core
+        self._components.recorder.add_up_sums(job)
         self._components.sources.update(job)
         self._components.ranking.note_change(job)
         self._components.lifecycle.update(job)
         self._components.replication.take_role(job)
         self._components.replication.plan_pulse(job)
         self._components.audits.choose(job)
+        if job.sums is not None:
+            self._settle_still(job, job.sums)
         if job.ended:
             publish_duration(core, self._components.dissemination, job)
             self._components.scenes.let_go(job)
@@ -61,3 +66,12 @@ class Settling:
         self._components.part_copies.spread(job)
         if core.keeps(job):
             core.wake((Alarm.PATROL, job.id), core.now + core.config.settle_seconds / 2)
+
+    def _settle_still(self, job: Job, facts: SumFacts) -> None:
+        """Nodes that render a progressive still or hold its sums follow its ledger, to learn which sums they can free."""
+        components = self._components
+        takes_part = job.stored.scene is SceneState.HERE or job.stored.copies or components.copies.busy
+        if takes_part and not job.ended:
+            components.replication.watch(job)
+        components.limits.update(job, facts)
+        components.merger.update(job, facts)

@@ -10,9 +10,11 @@ from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
+from mesh.model.progressive import Progressive, StillStage, StopReason
 from mesh.model.provenance import SourceRevision
 from mesh.model.status import JobState
 from mesh.model.units import Unit
+from mesh.sched.notifications import JobResult
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,6 +174,26 @@ class WaitView:
 
 
 @dataclass(frozen=True, slots=True)
+class StillView:
+    """The current picture of a progressive still, as in `mesh.model.progressive.ProgressiveStatus`."""
+
+    stage: StillStage
+    fraction: float
+    """The progress towards the nearest limit."""
+    samples: int
+    noise: float | None
+    seconds: float
+    limits: Progressive
+    stopped_by: StopReason
+    picture: JobResult | None
+    shares: tuple[tuple[NodeId, int], ...]
+
+    @property
+    def version(self) -> str:
+        return "" if self.picture is None else self.picture.pixels[:8].hex()
+
+
+@dataclass(frozen=True, slots=True)
 class JobView:
     job: JobId
     manifest: Manifest
@@ -235,3 +257,4 @@ class JobView:
     has_added_files: bool = False
     warnings: tuple[tuple[str, NodeId], ...] = ()
     """The warnings of renderers, each with the node that reported it."""
+    still: StillView | None = None

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.live_status import LiveNotice
 from mesh.model.manifest import Manifest
+from mesh.model.policy import JobPolicy
 from mesh.model.rerenders import Rerender
+from mesh.sched.events import PeerInfo
+from mesh.sched.fairness.lending import LiveShare, live_share
 from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_ledger import FrameLedger
@@ -15,6 +19,7 @@ from mesh.sched.frame_views import frame_views
 from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
+from mesh.sched.progressive.figures import with_figures
 from mesh.sched.state.constraints import (
     may_have,
     memory_of,
@@ -96,7 +101,10 @@ class Views:
     def job(self, job_id: JobId, *, shares: bool = True) -> JobView | None:
         """Without `shares`, the view leaves out each node's share, which is most of its cost on a large farm."""
         job = self._core.jobs.get(job_id)
-        return None if job is None else self._view(job, shares)
+        if job is None:
+            return None
+        view = self._view(job, shares)
+        return view if job.sums is None else with_figures(view, job, job.sums)
 
     def manifest(self, job_id: JobId) -> Manifest | None:
         """What was submitted: one look, where a whole view counts everything."""
@@ -175,7 +183,10 @@ class Views:
         if job is None:
             return after, ()
         until = min(len(job.facts.results), after + most)
-        counted = (index for index in range(after, until) if job.facts.counts(index))
+        pixels = (
+            index for index in range(after, until) if not job.layout.is_sum(job.facts.results[index][1].unit)
+        )
+        counted = filter(job.facts.counts, pixels)
         return max(after, until), tuple(map(job.facts.result, counted))
 
     def edits(self, job_id: JobId) -> tuple[Edit, ...]:
@@ -446,6 +457,14 @@ class Views:
             core.site_of(job.submitter) != core.capacity.site and core.i_can_render(job) for job in jobs
         )
 
+    def myself(self) -> PeerInfo:
+        return self._core.myself()
+
+    def live_share(
+        self, manifest: Manifest, policy: JobPolicy, lent: Collection[NodeId], rivals: Sequence[LiveNotice]
+    ) -> LiveShare:
+        return live_share(self._core, manifest, policy, lent, rivals)
+
     def renders(self) -> bool:
         """Return whether the engine has any unit."""
         return bool(self._core.audits_running) or any(job.work.runs for job in self._core.jobs.values())
@@ -459,7 +478,7 @@ class Views:
         return any(job.stored.scene is SceneState.FETCHING for job in self._core.jobs.values())
 
     def _activities(self, job: Job) -> list[ActivityView]:
-        core, size = self._core, job.manifest.grid.count
+        core, size = self._core, job.manifest.divisions
         here = [
             ActivityView(job.id, core.me, job.layout.unit(run.start, run.stop), size, run.fraction)
             for run in job.work.runs.values()

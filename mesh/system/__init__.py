@@ -5,16 +5,19 @@ Import an area and call it, without knowing the platform:
     from mesh.system import files
     files.sync(folder)
 
-**Areas.** `interface.py` specifies each one as a protocol, and `linux/` implements each one as a module:
+**Areas.** `interface.py` specifies each one as a protocol. `linux/`, `macos/` and `windows/` implement each one as a
+module, and `posix/` has what the first two share.
 
     clocks       a clock that counts during suspend
-    commands     the shell, and the commands that `mesh doctor` proposes
+    commands     the shell, quoting, and the commands that `mesh doctor` proposes
+    console      the standard streams, and arguments that the shell does not expand
     file_access  noticing the files that a child program looks for
     files        private files and folders, syncing, unbuffered reads and writes
-    forking      the fork server that starts renderer processes
+    forking      the fork server that starts renderer processes, or None where they are started directly
     keyboard     single key presses on a terminal
     locations    where programs and shared files are installed
     locks        file locks that end with their process
+    paths        the portable form of paths, names that the system refuses, links
     pipes        waiting for data on a pipe
     power        keeping the machine awake
     processes    starting and killing processes, process groups, signals
@@ -24,8 +27,7 @@ Import an area and call it, without knowing the platform:
     sockets      the local control socket, and TCP and UDP options
     user_input   the time since the last keyboard or mouse input
 
-An area is loaded when it is first imported, so a command pays only for the areas that it uses. To support another
-platform, add a package beside `linux/` with the same modules, and select it in `_PLATFORM`.
+An area is loaded when it is first imported, so a command pays only for the areas that it uses.
 
 This package imports nothing else from `mesh`. `tests/test_layers.py` checks that other packages use only the interface
 and make no platform-specific calls. Code that runs inside Blender cannot import this package.
@@ -33,18 +35,21 @@ and make no platform-specific calls. Code that runs inside Blender cannot import
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING
 
 __all__ = [
     "clocks",
     "commands",
+    "console",
     "file_access",
     "files",
     "forking",
     "keyboard",
     "locations",
     "locks",
+    "paths",
     "pipes",
     "power",
     "processes",
@@ -55,47 +60,44 @@ __all__ = [
     "user_input",
 ]
 
-_PLATFORM = "linux"
+_PLATFORM = {"win32": "windows", "darwin": "macos"}.get(sys.platform, "linux")
+_SAME_ON_POSIX = ("console", "files", "keyboard", "locks", "paths", "pipes")
 
 if TYPE_CHECKING:
-    # These assignments make mypy check each Linux module against its protocol.
-    import mesh.system.linux.clocks
-    import mesh.system.linux.commands
-    import mesh.system.linux.file_access
-    import mesh.system.linux.files
-    import mesh.system.linux.forking
-    import mesh.system.linux.keyboard
-    import mesh.system.linux.locations
-    import mesh.system.linux.locks
-    import mesh.system.linux.pipes
-    import mesh.system.linux.power
-    import mesh.system.linux.processes
-    import mesh.system.linux.resources
-    import mesh.system.linux.sandbox
-    import mesh.system.linux.services
-    import mesh.system.linux.sockets
-    import mesh.system.linux.user_input
     from mesh.system import interface
 
-    clocks: interface.Clocks = mesh.system.linux.clocks
-    commands: interface.Commands = mesh.system.linux.commands
-    file_access: interface.FileAccess = mesh.system.linux.file_access
-    files: interface.FileSystem = mesh.system.linux.files
-    forking: interface.Forking = mesh.system.linux.forking
-    keyboard: interface.Keyboard = mesh.system.linux.keyboard
-    locations: interface.Locations = mesh.system.linux.locations
-    locks: interface.Locks = mesh.system.linux.locks
-    pipes: interface.Pipes = mesh.system.linux.pipes
-    power: interface.Power = mesh.system.linux.power
-    processes: interface.Processes = mesh.system.linux.processes
-    resources: interface.Resources = mesh.system.linux.resources
-    sandbox: interface.Sandbox = mesh.system.linux.sandbox
-    services: interface.Services = mesh.system.linux.services
-    sockets: interface.Sockets = mesh.system.linux.sockets
-    user_input: interface.UserInput = mesh.system.linux.user_input
+    if sys.platform == "win32":
+        from mesh.system import windows as platform
+    elif sys.platform == "darwin":
+        from mesh.system import macos as platform
+    else:
+        from mesh.system import linux as platform
+
+    # These assignments make mypy check each module against its protocol.
+    clocks: interface.Clocks = platform.clocks
+    commands: interface.Commands = platform.commands
+    console: interface.Console = platform.console
+    file_access: interface.FileAccess = platform.file_access
+    files: interface.FileSystem = platform.files
+    forking: interface.Forking | None = platform.forking
+    keyboard: interface.Keyboard = platform.keyboard
+    locations: interface.Locations = platform.locations
+    locks: interface.Locks = platform.locks
+    paths: interface.PathRules = platform.paths
+    pipes: interface.Pipes = platform.pipes
+    power: interface.Power = platform.power
+    processes: interface.Processes = platform.processes
+    resources: interface.Resources = platform.resources
+    sandbox: interface.Sandbox = platform.sandbox
+    services: interface.Services = platform.services
+    sockets: interface.Sockets = platform.sockets
+    user_input: interface.UserInput = platform.user_input
 else:
 
     def __getattr__(name: str) -> object:
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return import_module(f"{__name__}.{_PLATFORM}.{name}")
+        if name == "forking" and _PLATFORM != "linux":
+            return None
+        package = "posix" if _PLATFORM != "windows" and name in _SAME_ON_POSIX else _PLATFORM
+        return import_module(f"{__name__}.{package}.{name}")

@@ -6,6 +6,10 @@ from dataclasses import dataclass
 
 _SIGNALS_SCOPED = 6
 """The first Landlock version that restricts signals."""
+_RESTRICTED = 1
+"""The byte for `restricted`. Older nodes read it as "not confined", because it has no Landlock version."""
+_SEATBELT = 127 << 1
+"""The byte for `seatbelt`. Older nodes read it as a late Landlock version, and so as "confined"."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,27 +21,41 @@ class Confined:
     seccomp: bool
     wrapped: bool = False
     """Whether renderers that can run programs are also wrapped in bubblewrap."""
+    restricted: bool = False
+    """Whether renderers have the reduced rights that Windows offers, which are less than a sandbox."""
+    seatbelt: bool | None = None
+    """Whether renderers run in the sandbox of macOS. None on other systems."""
 
     @classmethod
     def from_byte(cls, byte: int) -> Confined:
+        if byte == _RESTRICTED:
+            return cls(0, seccomp=False, restricted=True)
+        if byte == _SEATBELT:
+            return cls(0, seccomp=False, seatbelt=True)
         return cls(byte >> 1, seccomp=byte > 1, wrapped=bool(byte & 1))
 
     def to_byte(self) -> int:
         """Encode the protections for the node's gossip metadata."""
-        return min(self.landlock, 127) << 1 | self.wrapped if self.whole else 0
+        if self.seatbelt:
+            return _SEATBELT
+        return min(self.landlock, 126) << 1 | self.wrapped if self.whole else _RESTRICTED * self.restricted
 
     @property
     def whole(self) -> bool:
         """Whether the sandbox is strong enough to run untrusted programs."""
-        return self.landlock > 0 and self.seccomp
+        return bool(self.seatbelt) or (self.landlock > 0 and self.seccomp)
 
     @property
     def keeps_signals(self) -> bool:
         """Whether a renderer is also unable to signal other processes of its user."""
-        return self.landlock >= _SIGNALS_SCOPED
+        return bool(self.seatbelt) or self.landlock >= _SIGNALS_SCOPED
 
     def __str__(self) -> str:
         """Return a phrase that completes `renderers are ...`."""
+        if self.restricted:
+            return "not confined, because Windows can only reduce their rights"
+        if self.seatbelt is False:
+            return "not confined, because Python does not start under sandbox-exec here"
         if not self.whole:
             return "not confined, because that needs Landlock and seccomp (Linux 5.13 on x86-64)"
         words = "confined to their scene"

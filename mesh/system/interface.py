@@ -34,12 +34,43 @@ class Commands(Protocol):
 
     SYNC_CLOCK: str
     """The command with which a user makes the clock follow a time server."""
+    HAS_UNIX_TOOLS: bool
+    """Whether a proposed command may use patterns, `sort` and `xargs`."""
+    SANDBOX_ADVICE: str
+    """A sentence on what to do if this machine cannot sandbox renderers."""
+    TRACER_ADVICE: str
+    """A sentence on how to find out which access the sandbox has refused."""
+
+    def quote(self, word: str, /) -> str:
+        """Quote one argument of a printed command for the user's shell."""
+
+    def join(self, words: Iterable[str], /) -> str:
+        """Return a command that the user can paste into a shell."""
+
+    def runnable(self, command: Sequence[str]) -> tuple[str, ...]:
+        """Return a user's command in the form that starts its program. Refuses arguments that a shell would interpret."""
 
     def in_shell(self, line: str) -> tuple[str, ...]:
         """Return the program and arguments that run `line` in the system's shell."""
 
     def open_port(self, protocol: str, port: int) -> str:
         """Return the command with which a user opens a `tcp` or `udp` port in this machine's firewall. This may block."""
+
+
+class Console(Protocol):
+    """Makes up for what a system's shells and terminals do not do for a program."""
+
+    def prepare(self) -> None:
+        """Make the standard streams carry any text, show colours, and raise BrokenPipeError if their reader is gone."""
+
+    def expand_home(self, arguments: Sequence[str]) -> list[str]:
+        """Replace a leading `~` in this program's arguments, unless the shell does that."""
+
+    def quoting_warning(self, arguments: Sequence[str]) -> str:
+        """Return a warning if the system has probably misread the quotes on the command line, or else ""."""
+
+    def expand_wildcards(self, path: str) -> list[str]:
+        """Return the files that an argument matches, unless the shell does that. Without a match, return the argument."""
 
 
 class FileObserver(Protocol):
@@ -87,8 +118,17 @@ class FileSystem(Protocol):
     def create_private(self, path: Path) -> BinaryIO:
         """Create a file that only its owner can use, and open it for writing. The file must not exist."""
 
-    def exposed_mode(self, path: Path) -> int | None:
-        """Return the mode of `path` if other users have any access to it, or else None."""
+    def exposure(self, path: Path) -> tuple[str, str] | None:
+        """If other users have any access to `path`, return a description of its rights and a command that corrects them."""
+
+    def replace(self, source: Path, target: Path) -> None:
+        """Rename a file over another in one step. Raises IsADirectoryError if `target` is a folder.
+
+        On a system that cannot replace open files, this waits briefly for them to be closed.
+        """
+
+    def remove(self, path: Path) -> None:
+        """Delete a file if it exists. This waits and raises as `replace` does."""
 
     def sync(self, path: Path) -> None:
         """Make a file's content, or a folder's entries, survive a power cut."""
@@ -171,14 +211,21 @@ class Keyboard(Protocol):
 class Locations(Protocol):
     SYSTEM: str
     """The key of this system in `[[paths]]`: `linux`, `macos` or `windows`."""
+    PROGRAM_SUFFIX: str
+    """The file extension of executables, if they have one."""
     BLENDERS: tuple[str, ...]
     """Glob patterns for the usual places of a Blender executable."""
+    BLENDER_PLACES: str
+    """Where a user should install Blender, such as `in PATH or under /opt`."""
     FLATPAKS: tuple[str, ...]
     """The folders of Flatpak installations."""
     STEAMS: tuple[str, ...]
     """The folders in which Steam may be installed."""
     SHARED_FOLDERS: tuple[str, ...]
     """Folders with fonts and with the files of installed programs."""
+
+    def registered_blenders(self) -> tuple[Path, ...]:
+        """Return the executables of the Blenders in the system's list of installed programs. They may be gone."""
 
     def python_of(self, environment: Path) -> Path:
         """Return the interpreter of a virtual environment."""
@@ -192,6 +239,9 @@ class Locations(Protocol):
 
 class Locks(Protocol):
     """Advisory locks on file descriptors. Closing the descriptor, or the end of the process, releases the lock."""
+
+    INHERITED: bool
+    """Whether a child process that inherits the descriptor also holds the lock."""
 
     def open_lock(self, path: Path, *, private: bool = True) -> int:
         """Open a lock file, creating it if needed."""
@@ -214,6 +264,33 @@ class Locks(Protocol):
         """Return the first `size` bytes of the lock file."""
 
 
+class PathRules(Protocol):
+    """Names, path lengths and links."""
+
+    HAS_SYMLINKS: bool
+    """Whether `link` makes symbolic links, which can lead to any disk and cost nothing."""
+    ALLOW_LONG_PATHS: str
+    """The command with which a user lifts `max_length`."""
+
+    def portable(self, path: str) -> str:
+        """Return an absolute path in the form in which other nodes get it: below one root, with forward slashes."""
+
+    def native(self, path: str) -> str:
+        """Return the path of this machine for a result of `portable`."""
+
+    def max_length(self) -> int | None:
+        """Return the length of the longest path, if that limit is low enough to matter."""
+
+    def problem(self, folder: str | Path, name: str) -> str:
+        """Return why this system cannot have a file that others can, or an empty string. `name` has forward slashes."""
+
+    def link(self, target: str, place: str) -> None:
+        """Make a file or folder appear at `place` too. A relative `target` starts in the folder of `place`."""
+
+    def is_link(self, path: str) -> bool:
+        """Return whether `path` only leads to another path, so that `os.unlink` removes nothing but the link."""
+
+
 class Pipes(Protocol):
     def stream(self, pipe: int) -> trio.abc.Stream:
         """Wrap one end of a pipe for trio. The stream takes over the descriptor."""
@@ -221,11 +298,17 @@ class Pipes(Protocol):
     def close(self, stream: trio.abc.Stream) -> None:
         """Close a stream that `stream` returned, without waiting."""
 
+    def number_in_child(self, pipe: int) -> int:
+        """Return the number by which a child knows a pipe that it inherits: a descriptor, or on Windows a handle."""
+
     def read_within(self, pipe: int, size: int, seconds: float) -> bytes | None:
         """Read up to `size` bytes. Returns None on timeout, and no bytes at the end of the stream."""
 
-    async def wait_for_end_of_input(self) -> None:
+    def discard_input(self) -> None:
         """Discard standard input until it is closed."""
+
+    async def wait_for_end_of_input(self) -> None:
+        """Like `discard_input`, under trio."""
 
 
 class Power(Protocol):
@@ -236,9 +319,20 @@ class Power(Protocol):
         """Prevent sleep within the block. If the system refuses, `refused` gets its error message."""
 
 
+class RendererProcess(Protocol):
+    pid: int
+
+    def wait(self) -> int:
+        """Wait for the process to end, and return its exit status."""
+
+
 class Processes(Protocol):
     STOP_SIGNALS: tuple[signal.Signals, ...]
     """The signals that ask a program to stop."""
+    SYSTEM_VARIABLES: tuple[str, ...]
+    """The environment variables without which programs do not work. They hold no secrets."""
+    HOME_VARIABLES: tuple[str, ...]
+    """The environment variables that decide where programs write their temporary files and settings."""
 
     def start(
         self,
@@ -255,6 +349,14 @@ class Processes(Protocol):
         """Start a child process that inherits the descriptors in `inherit`.
 
         A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it.
+        """
+
+    def start_renderer(
+        self, command: Sequence[str], streams: Sequence[int], env: Mapping[str, str], cwd: Path, niceness: int
+    ) -> RendererProcess:
+        """Start a renderer with these three standard streams, at low priority, as the leader of a process group.
+
+        This is used where there is no `forking`. Keep the result for as long as the group may run.
         """
 
     def kill(self, process: subprocess.Popen[bytes]) -> None:
@@ -316,7 +418,13 @@ class Sandbox(Protocol):
         """Return the protections that `confine` would apply on this machine."""
 
     def confine(
-        self, read: Iterable[Path], write: Iterable[Path], *, programs: bool = False, gpu: bool = False
+        self,
+        read: Iterable[Path],
+        write: Iterable[Path],
+        *,
+        programs: bool = False,
+        gpu: bool = False,
+        writes_code: bool = False,
     ) -> Confined:
         """Restrict this process and its descendants to these paths and the usual system files, without a network.
 
@@ -324,7 +432,8 @@ class Sandbox(Protocol):
 
         Set `programs` if scenes are opened only by programs that `processes.start` starts, never by this process.
         Each of those programs can then inspect itself, for example to read its own memory map. `gpu` adds the access
-        that graphics drivers need.
+        that graphics drivers need. Set `writes_code` if other processes execute what this one writes, so that other
+        confined processes must not gain access to `write`.
         """
 
     def can_wrap(self) -> bool:
@@ -349,6 +458,9 @@ class Sandbox(Protocol):
 class Services(Protocol):
     """Background services that run as the current user. The text of an OSError is the service manager's message."""
 
+    BOOT_ADVICE: str
+    """What a user must know before installing a service with `system`. It is empty or begins with a space."""
+
     def available(self) -> bool:
         """Return whether a supported service manager is running."""
 
@@ -371,10 +483,13 @@ class Sockets(Protocol):
     LOOPBACK_INTERFACE: str
 
     def listen_local(self, path: Path) -> AbstractContextManager[socket.socket]:
-        """Listen for local clients at `path`, without blocking. Only users who can enter its folder can connect.
+        """Listen for local clients at `path`, without blocking. Pass each connection to `admit_local`.
 
         A file at `path` is replaced. It exists while the block runs, and stays only if the process dies.
         """
+
+    async def admit_local(self, path: Path, stream: trio.SocketStream) -> bool:
+        """Return whether a new connection to the listener at `path` comes from a user who can enter its folder."""
 
     def connect_local(self, path: Path, timeout: float) -> socket.socket:
         """Connect to the listener at `path`."""
@@ -384,6 +499,9 @@ class Sockets(Protocol):
 
     def share_port(self, datagrams: trio.socket.SocketType) -> None:
         """Let several processes bind one UDP port and all receive its multicast and broadcast datagrams."""
+
+    def interface_index(self, name: str) -> int:
+        """Return the number of the network interface that psutil lists under `name`."""
 
     def keep_alive(self, stream: trio.SocketStream, idle: int, interval: int, probes: int) -> None:
         """Enable TCP keepalive: probe after `idle` seconds, then every `interval`, and give up after `probes`."""

@@ -14,6 +14,8 @@ class ServiceDefinition:
     environment: Mapping[str, str]
     final_exit_code: int
     """An exit code after which restarting cannot help."""
+    stop_command: tuple[str, ...] = ()
+    """Asks the service to stop, on systems that cannot send it a signal."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -123,6 +123,8 @@ def activity_cells(
         return Text(f"dead, last seen {duration(node.seen_seconds)} ago", "red"), nothing
     if node.out_of_reach:
         return Text("its site is out of reach", "yellow"), nothing
+    if node.hold == "live":
+        return Text(f"{node.hold_text}, and finishing a frame" if activities else node.hold_text), nothing
     if node.hold and not activities:
         return Text(node.at_rest, "yellow"), nothing
     if not activities:

@@ -12,6 +12,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
+from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ActivityStatus, EventStatus, JobStatus, MeshStatus, NodeState, NodeStatus
 from mesh.model.words import duration, percent, picture, plural
 from mesh.ui.pieces import (
@@ -48,6 +49,8 @@ def render_progress(
     style = JOB_STYLES[job.state]
     overall = Text.assemble(bar(job.fraction, max(10, width - len(tail) - 2), style), tail)
     parts: list[RenderableType] = [title, overall]
+    if job.progressive:
+        parts.append(Text(job.progressive.summary))
     if job.waiting or held_up:
         parts.append(Text(f"waiting: {job.waiting or held_up}", "yellow"))
     parts += [Text(), _workers(job, mesh, width)]
@@ -78,6 +81,10 @@ def _workers(job: JobStatus, mesh: MeshStatus, width: int) -> RenderableType:
     for node in nodes[:_MAX_NODES]:
         share = done.get(node.node)
         count = plural(share.frames, "frame") if share else ""
+        if job.progressive:
+            count = "".join(
+                plural(one.samples, "sample") for one in job.progressive.shares if one.node == node.node
+            )
         mine = _for(job, node)
         doing = activity_cells(node, mine or node.activities, 10 if width < 100 else 24, with_job=not mine)
         table.add_row(node_dot(node.state), Text(node.name), *doing, Text(count, QUIET))
@@ -97,4 +104,14 @@ def shares_table(job: JobStatus) -> RenderableType:
         table.add_column(title, justify="right")
     for share in sorted(job.shares, key=lambda share: (-share.buckets, share.name)):
         table.add_row(Text(share.name), *share.cells)
+    return table
+
+
+def samples_table(job: JobStatus) -> RenderableType:
+    """Each node's share of a progressive still, the largest first."""
+    table = Table(box=None, padding=(0, 2, 0, 0), header_style=QUIET)
+    for title in SAMPLE_COLUMNS:
+        table.add_column(title, justify="left" if title == "node" else "right")
+    for row in job.sample_rows:
+        table.add_row(*map(Text, row))
     return table

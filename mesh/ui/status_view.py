@@ -25,6 +25,7 @@ from mesh.model.status import (
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
 from mesh.ui.delivered import STYLES, delivered_cell
+from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
     ACCENT,
     JOB_STYLES,
@@ -64,7 +65,9 @@ def render_status(
     busiest nodes and newest jobs first. Without, everything is shown. `selected` is the id of the highlighted row."""
     nodes = _by_interest(status.nodes)
     sites = _sites(status.nodes, width)
+    live = live_lines(status.live, None if height is None else _REASONS)
     jobs, events = _listed_jobs(status), list(status.events)
+    stills = _stills(jobs)
     reasons = _reasons(jobs, width, None if height is None else max(_REASONS, height // 8))
     key_trouble = [node.key_trouble for node in nodes if node.key_trouble][
         : None if height is None else _EXPIRING
@@ -81,7 +84,9 @@ def render_status(
             - 2 * (sum(len(node.distrusted) for node in nodes) + len(key_trouble))
             - len(alone)
             - len(sites)
+            - len(live)
             - len(reasons)
+            - len(stills)
             - (3 if jobs else 1)
             - min(len(events), _EVENTS)
         )
@@ -101,10 +106,12 @@ def render_status(
         *(Text(f" {sentence}.", "yellow") for sentence in key_trouble),
         *(Text(f" {line}", "yellow") for line in alone),
         Text(),
+        *live,
     ]
     if jobs:
         parts += [
             jobs_table(jobs, width, hidden=len(_listed_jobs(status)) - len(jobs), selected=selected),
+            *(Text(f" {line}", no_wrap=True, overflow="ellipsis") for line in stills),
             *(Text(f" {line}", "yellow", no_wrap=True, overflow="ellipsis") for line in reasons),
             Text(),
         ]
@@ -123,6 +130,15 @@ def rows_of(status: MeshStatus) -> list[NodeStatus | JobStatus]:
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
     jobs = (job for job in status.jobs if not job.hidden)
     return sorted(jobs, key=lambda job: job.state in ENDED and job.delivery not in UNDER_WAY)
+
+
+def _stills(jobs: Sequence[JobStatus]) -> list[str]:
+    """The figures of the first progressive stills that are being refined."""
+    return [
+        f"{job.name}: {still.summary}; by {still.shares_text()}"
+        for job in jobs
+        if (still := job.progressive) and still.samples and job.state not in ENDED
+    ][:_REASONS]
 
 
 def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[str]:
@@ -214,11 +230,14 @@ def nodes_table(
     """The table of nodes and what each is rendering."""
     wide, narrow = width >= WIDE, width < _NARROW
     with_sites = wide or (not narrow and len({node.site for node in nodes}) > 1)
+    with_systems = not narrow and len({node.system for node in nodes}) > 1
     table = _table(width)
     table.add_column("", no_wrap=True)
     if with_sites:
         table.add_column("site", no_wrap=True, max_width=20 if wide else 12)
     table.add_column("node", no_wrap=True, max_width=30 if wide else 18)
+    if with_systems:
+        table.add_column("system", no_wrap=True)
     if wide:
         table.add_column("engine", no_wrap=True, max_width=20)
         table.add_column("ping", justify="right", no_wrap=True)
@@ -237,7 +256,7 @@ def nodes_table(
         if with_sites:  # name each site only in its first row
             cells.append("" if node.site == before else Text(node.site))
             before = node.site
-        cells.append(name)
+        cells += [name, node.system] if with_systems else [name]
         if wide:
             ping = "" if node.rtt_ms is None else f"{node.rtt_ms:.1f} ms"
             cells += [Text(engine_words(node.engines)), ping]

@@ -180,6 +180,26 @@ class Compared:
 
 
 @dataclass(frozen=True, slots=True)
+class SumsMerged:
+    """The result of `MergeSums` is on this node's disk as the blob `pixels`."""
+
+    job: JobId
+    attempt: Attempt
+    pixels: Digest
+    size: int
+    noise: float | None
+
+
+@dataclass(frozen=True, slots=True)
+class MergeFailed:
+    job: JobId
+    attempt: Attempt
+    reason: str = ""
+    """Empty if another attempt may succeed, for example because the disk was full."""
+    culprit: Digest | None = None
+
+
+@dataclass(frozen=True, slots=True)
 class Together:
     """Several events that are there at once, in order. A machine takes them in one by one, and looks at what
     follows from them once."""
@@ -201,6 +221,8 @@ Event = (
     | BlobComing
     | BlobFailed
     | Compared
+    | SumsMerged
+    | MergeFailed
     | Together
 )
 
@@ -291,6 +313,10 @@ class Render:
     """For a job with inputs, `pieces` are results of its source, and these are their frames."""
     parts: int = ALL_PARTS
     """The parts of the scene that the renderer needs. They are here."""
+    seconds: float | None = None
+    """Set if the unit counts samples. The engine returns their sum after about this time, even if some are left."""
+    time_left: float | None = None
+    """The seconds until a progressive still is expected to reach its time limit, if it has one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -330,6 +356,23 @@ class Compare:
 
 
 @dataclass(frozen=True, slots=True)
+class MergeInput:
+    pixels: Digest
+    samples: tuple[tuple[int, int], ...]
+    """The ranges that the ledger states for it."""
+
+
+@dataclass(frozen=True, slots=True)
+class MergeSums:
+    """Add up sums of a progressive still, which are on this disk. Answered by SumsMerged or MergeFailed."""
+
+    job: JobId
+    manifest: Manifest
+    attempt: Attempt
+    inputs: tuple[MergeInput, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Pin:
     """Keep the blob `root` from being evicted on behalf of `job`."""
 
@@ -339,9 +382,10 @@ class Pin:
 
 @dataclass(frozen=True, slots=True)
 class Unpin:
-    """Let everything pinned on behalf of `job` go."""
+    """Remove all pins of `job`, or only the one of `root`. That blob is then the first to be evicted."""
 
     job: JobId
+    root: Digest | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -367,6 +411,7 @@ Effect = (
     | Shorten
     | StopRender
     | Compare
+    | MergeSums
     | Pin
     | Unpin
     | Persist

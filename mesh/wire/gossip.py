@@ -13,6 +13,7 @@ from mesh.model.bounds import SITE_FORM, AtMost, Range, Time
 from mesh.model.extensible import added
 from mesh.model.features import Features
 from mesh.model.ids import Boot, JobId
+from mesh.model.live_status import MAX_SESSIONS, LiveNotice, SessionNumber
 from mesh.wire.base import Message
 from mesh.wire.fields import HostPort
 
@@ -143,6 +144,12 @@ class Meta:
     transfer: Transfer | None = added(None)
     relay_traffic: Byte = added(0)
     """As a relay: its traffic between sites, on the scale of `mesh/node/network/relay_traffic.py`."""
+    live: Annotated[tuple[LiveNotice, ...], AtMost(MAX_SESSIONS)] = added(())
+    """The live sessions that it views."""
+    lent_to: Annotated[tuple[SessionNumber, ...], AtMost(MAX_SESSIONS)] = added(())
+    """The live sessions that it renders for."""
+    system: Byte = added(0)
+    """Its operating system (`mesh/model/systems.py`)."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -52,9 +52,13 @@ class EditName(OpenEnum):
     VOLUME_OUTPUT = "volume-output", Feature.VOLUME_OUTPUT
     SOURCE = "source", Feature.PROVENANCE  # words: the four fields of a `SourceRevision`
     TICKET = "ticket", Feature.PROVENANCE  # words: one, see `JobTerms.ticket`
+    # These three are described in `mesh/sched/ledger/sessions.py`.
+    FINISH = "finish", Feature.PROGRESSIVE  # nothing: a user stops a progressive still
+    LIMIT_REACHED = "limit-reached", Feature.PROGRESSIVE  # words: the limit and the epoch
+    CONTINUE = "continue", Feature.PROGRESSIVE  # words: the new time and noise limits
 
 
-REVIVING = (EditName.RETRY, EditName.RERENDER)
+REVIVING = (EditName.RETRY, EditName.RERENDER, EditName.CONTINUE)
 """Edits that bring back a job that some nodes have forgotten, if they were written after it ended."""
 
 BOOKKEEPING = frozenset(

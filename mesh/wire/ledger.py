@@ -52,6 +52,21 @@ def is_named(piece: Digest, names: bytes) -> bool:
     return any(names.startswith(piece[:_NAME], at) for at in range(0, len(names), _NAME))
 
 
+MAX_SUM_RANGES = 256
+"""The separate ranges of samples in a merged sum, which has to fit into an entry."""
+
+
+@dataclass(frozen=True, slots=True)
+class MergedSum:
+    """Describes a result of a progressive still that adds up earlier ones. The result's unit is its first range."""
+
+    samples: Annotated[tuple[Annotated[int, Range(0, 1 << 24)], ...], AtMost(2 * MAX_SUM_RANGES)]
+    """Start, stop, start, stop and so on."""
+    noise: Annotated[float, Range(0, 1)] | None
+    seconds: Seconds
+    """The time that counted towards the time limit when it was merged."""
+
+
 @dataclass(frozen=True, slots=True)
 class ResultFact:
     """The author rendered `unit`; the pixels are durable with the author and with `holders`."""
@@ -68,6 +83,7 @@ class ResultFact:
     log: Digest | None = added(None)
     """The blob with the renderer's output. It is apart from the pixels, whose digest must not depend on who rendered them."""
     phases: UnitPhases = added(NO_PHASES)
+    merged: MergedSum | None = added(None, Feature.PROGRESSIVE)
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,7 @@ ones go to the end of a range.
 160-169  orders        mesh/wire/orders.py
 170-179  journal       mesh/wire/journal.py
 180-184  previews      mesh/wire/previews.py
+190-209  live          mesh/wire/live.py
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from mesh.wire.blocks import BLOCK_MESSAGES
 from mesh.wire.codec import Codec
 from mesh.wire.gossip import GOSSIP_MESSAGES
 from mesh.wire.journal import DOCTOR_MESSAGES, JOURNAL_MESSAGES
+from mesh.wire.live import LIVE_MESSAGES
 from mesh.wire.orders import ORDER_MESSAGES
 from mesh.wire.previews import PREVIEW_MESSAGES
 from mesh.wire.relays import RELAY_MESSAGES
@@ -44,6 +46,7 @@ MESSAGES: dict[int, type[Message]] = {
     **JOURNAL_MESSAGES,
     **DOCTOR_MESSAGES,
     **PREVIEW_MESSAGES,
+    **LIVE_MESSAGES,
 }
 
 _CODEC = Codec(MESSAGES)

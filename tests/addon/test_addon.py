@@ -64,14 +64,17 @@ def test_the_command_writes_an_add_on_that_knows_where_the_mesh_is(tmp_path: Pat
     done = mesh_command(home, "addon", "-o", str(tmp_path / "addon.zip"))
     assert done.returncode == 0, done.stderr
     with zipfile.ZipFile(tmp_path / "addon.zip") as archive:
-        names = {Path(name).name for name in archive.namelist()}
-        assert names == {path.name for path in ADDON.iterdir() if path.is_file()} | {
+        names = {name.removeprefix("render_mesh/") for name in archive.namelist()}
+        assert names == {path.relative_to(ADDON).as_posix() for path in ADDON.rglob("*.py")} | {
+            "LICENSE",
             "installed.json",
             "attach.py",
         }
         installed = json.loads(archive.read("render_mesh/installed.json"))
     assert Path(installed["program"]).exists()
     assert installed["control"] == str(Paths.locate({"MESH_HOME": str(home)}).control)
+    panel = done.stdout.rpartition("Properties > Render > ")[2].rstrip(".\n")
+    assert f'bl_label = "{panel}"' in (ADDON / "panel.py").read_text("utf-8")
 
 
 def test_a_file_that_cannot_be_written_is_named(tmp_path: Path) -> None:
@@ -80,7 +83,7 @@ def test_a_file_that_cannot_be_written_is_named(tmp_path: Path) -> None:
     assert "nowhere/addon.zip: No such file" in done.stderr
 
 
-@pytest.mark.parametrize("path", sorted(ADDON.glob("*.py")), ids=lambda path: path.name)
+@pytest.mark.parametrize("path", sorted(ADDON.rglob("*.py")), ids=lambda path: path.name)
 def test_it_is_the_python_of_the_oldest_blender_that_it_is_for(path: Path) -> None:
     ast.parse(path.read_text(), feature_version=(3, 10))
     assert path.read_text().startswith("# SPDX-License-Identifier: GPL-3.0-or-later\n")

@@ -142,6 +142,16 @@ def test_what_is_pinned_stays_even_beyond_the_cap(tmp_path: Path) -> None:
         assert store.usage().bytes <= 400_000
 
 
+def test_an_expired_blob_is_evicted_before_older_ones_and_other_pins_stay(tmp_path: Path) -> None:
+    with BlockStore(tmp_path, 450_000, HastyDisk()) as store:
+        old, pinned, expired = (store.put_blob([noise(130_000, seed)])[0] for seed in range(3))
+        store.pin_all([(b"job", pinned), (b"job", expired)])
+        store.expire(b"job", expired)
+        store.put_blob([noise(100_000, 9)])
+        assert [bool(store.missing(root)) for root in (old, pinned, expired)] == [False, False, True]
+        assert store.owners() == (b"job",)
+
+
 def test_a_blob_longer_than_the_cap_is_stored_whole(tmp_path: Path) -> None:
     with BlockStore(tmp_path, 1_000_000, HastyDisk()) as store:
         root, _ = store.put_blob(noise(1_000_000, seed) for seed in range(12))

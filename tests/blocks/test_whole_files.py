@@ -155,7 +155,7 @@ def test_a_damaged_file_is_never_linked_and_is_repaired_in_one_fetch(source, tmp
     if damage == "deleted":
         file.unlink()
     elif damage == "overwritten":
-        os.utime(file, ns=(0, before.st_mtime_ns + 1))
+        os.utime(file, ns=(0, before.st_mtime_ns + 100))  # the resolution of NTFS
     else:
         os.utime(file, ns=(0, before.st_mtime_ns))
         store.close()

@@ -63,7 +63,7 @@ def test_successful_attempts_are_told_one_by_one() -> None:
 def test_a_frame_given_up_names_the_command_that_tells_why() -> None:
     event_log = EventLog()
     event_formatter = EventFormatter(
-        event_log, lambda _node: "two", lambda _said: "two", lambda _job: "film", lambda _job: 40
+        event_log, lambda _node: "two", lambda _said: "two", lambda _job: "film", lambda _job: None
     )
     event_formatter.tell(FrameGivenUp(JOB, 12, "a damaged image"))
     (said,) = event_log.newest(5)

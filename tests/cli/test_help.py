@@ -43,6 +43,7 @@ def test_the_options_of_submit_stand_under_headings() -> None:
         "Layers, noise, lens and motion:",
         "Job:",
         "Movie:",
+        "Progressive still:",
         "Scheduling:",
         "Output:",
         "Existing files and scripting:",

@@ -8,6 +8,7 @@ from mesh.config.load import load_config
 from mesh.config.volumes import Volume, foreign_prefixes, local_path, on_volume
 from mesh.engines.blender.inside import volumes as in_blender
 from mesh.errors import MeshError
+from mesh.system import locations
 
 TABLE = r"""
 [[paths]]
@@ -61,7 +62,8 @@ def test_a_name_is_the_same_however_its_accents_are_encoded(tmp_path) -> None:
 
 
 def test_a_file_belongs_to_the_innermost_volume() -> None:
-    outer, inner = Volume("outer", ("/mnt/a",)), Volume("inner", ("/mnt/b", "/mnt/a/b"))
+    outer = Volume("outer", **{locations.SYSTEM: ("/mnt/a",)})
+    inner = Volume("inner", **{locations.SYSTEM: ("/mnt/b", "/mnt/a/b")})
 
     assert on_volume("/mnt/a/b/c.png", (outer, inner)) == (inner, "c.png")
     assert on_volume("/mnt/ab/c.png", (outer, inner)) is None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import http.client
+import os
 import socket
 import stat
 from collections.abc import Iterator
@@ -28,6 +29,7 @@ from mesh.errors import ExitCode
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, short
 from tests.support.fake_service import FakeService, ask, free_port, serving
+from tests.support.platforms import posix_only
 from tests.support.statuses import mesh_status, node_status
 from tools.harness.jobs import traced_parts
 
@@ -193,6 +195,7 @@ def test_without_a_node_the_client_says_how_to_start_one(paths: Paths) -> None:
     assert error.value.exit_code == ExitCode.NO_MESH
 
 
+@posix_only
 def test_what_a_killed_node_left_behind_is_no_node_and_in_nobody_s_way(
     service: FakeService, paths: Paths
 ) -> None:
@@ -206,6 +209,7 @@ def test_what_a_killed_node_left_behind_is_no_node_and_in_nobody_s_way(
         assert client.status() == service.status()
 
 
+@posix_only
 def test_only_the_node_s_user_reaches_it_and_nothing_is_left_of_it(
     service: FakeService, paths: Paths
 ) -> None:
@@ -215,6 +219,7 @@ def test_only_the_node_s_user_reaches_it_and_nothing_is_left_of_it(
     assert list(paths.home.rglob("*")) == [paths.control]
 
 
+@posix_only
 def test_another_user_is_told_whose_node_it_is(node: Paths, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_arguments: object, **_options: object) -> int:
         raise PermissionError(13, "Permission denied")
@@ -244,10 +249,15 @@ def test_no_name_of_anybody_s_commands_a_terminal(service: FakeService, paths: P
 def test_two_nodes_cannot_serve_one_port(service: FakeService, port: int, tmp_path: Path) -> None:
     other = Paths.locate({"MESH_HOME": str(tmp_path / "other")})
     taken = load_config(None, {"control.port": port})
-    with pytest.raises(ControlPortInUse, match="Address already in use"), serving(service, other, taken):
+    reason = "Address already in use" if os.name == "posix" else str(port)  # Windows translates its messages
+    with (
+        pytest.raises(ControlPortInUse, match=reason),
+        serving(service, other, taken),
+    ):
         pass
 
 
+@posix_only
 def test_the_token_lets_a_browser_in_and_is_its_owner_s_alone(port: int, paths: Paths) -> None:
     assert stat.S_IMODE(paths.control_token.stat().st_mode) == 0o600
     status, answer = ask(browser(port), "GET", "/v1/status", bearer(paths))

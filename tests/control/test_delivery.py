@@ -211,6 +211,24 @@ def test_a_successor_replaces_the_files_of_the_job_that_it_succeeds(desk: Desk) 
     assert (desk.files(), desk.state(new)) == ({"1.png": b"x", "2.png": b"y"}, ("delivered", 2))
 
 
+def test_a_second_successor_writes_the_frames_that_a_cancelled_one_left(desk: Desk) -> None:
+    old = desk.submit(2, desk.destination(), "old")
+    desk.render(b"a", b"b")
+    desk.wait()
+    first = desk.submit(2, None, "first")
+    desk.call(desk.deliveries.inherit, first, old)
+    desk.render(b"f")
+    desk.bench.tell(ActOnJob(first, EditName.CANCELLED, number=1))
+    desk.wait()
+
+    second = desk.submit(2, None, "second")
+    desk.call(desk.deliveries.inherit, second, old)
+    desk.render(b"x", b"y")
+    desk.wait()
+
+    assert desk.files() == {"1.png": b"f", "2.png": b"y"}
+
+
 def test_frames_that_a_command_wrote_count_and_the_node_writes_none_itself(desk: Desk) -> None:
     job = desk.submit(2, desk.destination(deliver=False))
     desk.render(b"a")
@@ -232,6 +250,21 @@ def test_a_copy_elsewhere_does_not_move_or_end_a_delivery(desk: Desk) -> None:
     desk.call(desk.deliveries.note_written, job, WrittenFrames(Destination(str(desk.out / "copy")), "1"))
     desk.wait()
     assert desk.files() == {"1.png": b"a"}
+
+
+def test_a_copy_elsewhere_does_not_move_a_destination_whose_frame_is_rendered_again(desk: Desk) -> None:
+    job = desk.submit(1, desk.destination(deliver=False))
+    desk.render(b"a")
+    desk.call(desk.deliveries.note_written, job, WrittenFrames(desk.destination(), "1"))
+    desk.bench.tell(RerenderFrames(job, "1"))
+    desk.bench.wait(5.0)
+    desk.wait()
+
+    desk.render(b"b")
+    desk.call(desk.deliveries.note_written, job, WrittenFrames(Destination(str(desk.out / "copy")), "1"))
+    desk.wait()
+
+    assert desk.files() == {"1.png": b"b"}
 
 
 def test_a_deleted_job_leaves_its_files_and_no_record(desk: Desk) -> None:

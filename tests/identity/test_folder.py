@@ -28,6 +28,7 @@ from mesh.identity.folder import complete_join, damage, found_mesh, load, own_ke
 from mesh.identity.identity import Identity, MeshKey, key_file, peer_of, verify
 from mesh.identity.keys import key_pem, take_away
 from mesh.model.ids import NodeId
+from tests.support.platforms import posix_only
 
 
 @pytest.fixture
@@ -52,6 +53,7 @@ def test_a_founded_mesh_is_what_is_loaded_afterwards(founder: Identity) -> None:
     assert loaded.can_issue
 
 
+@posix_only
 def test_every_file_and_folder_is_private(founder: Identity) -> None:
     assert stat.S_IMODE(founder.folder.stat().st_mode) == 0o700
     assert {stat.S_IMODE(path.stat().st_mode) for path in founder.folder.iterdir()} == {0o600}
@@ -66,6 +68,7 @@ def test_a_joined_node_belongs_to_the_mesh_but_cannot_issue(founder: Identity, t
         bob.issue(bob.public_key, "eve", Role.ADMIN)
 
 
+@posix_only
 def test_a_node_keeps_its_key_whatever_mesh_it_is_in(founder: Identity, tmp_path: Path) -> None:
     folder = tmp_path / "bob" / "identity"
     first = own_key(folder).private_bytes_raw()
@@ -103,8 +106,8 @@ def test_where_there_is_no_identity_the_error_says_what_to_run(tmp_path: Path) -
 @pytest.mark.parametrize(
     ("damage", "error", "words"),
     [
-        (lambda folder: key_file(folder).chmod(0o640), IdentityExposed, "chmod 600"),
-        (lambda folder: folder.chmod(0o755), IdentityExposed, "chmod 700"),
+        pytest.param(lambda folder: key_file(folder).chmod(0o640), IdentityExposed, "chmod 600", marks=posix_only),
+        pytest.param(lambda folder: folder.chmod(0o755), IdentityExposed, "chmod 700", marks=posix_only),
         (lambda folder: key_file(folder).unlink(), KeyBroken, "identity.key, .* cannot be used: it is missing"),
         (lambda folder: key_file(folder).write_bytes(b"x"), KeyBroken, "no private key"),
         (lambda folder: (folder / "node.crt").write_bytes(b"x"), IdentityBroken, "no certificate"),

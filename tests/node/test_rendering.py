@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+from dataclasses import replace
 from pathlib import Path
 from typing import cast
 
@@ -13,9 +15,12 @@ from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
 from mesh.blocks.split import FRAMES_FILE
 from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing
 from mesh.engines.protocol import Failed, OpenRefused
+from mesh.engines.work import SumSamples
 from mesh.errors import MeshError
 from mesh.model.ids import JobId, NodeId
+from mesh.model.progressive import Progressive
 from mesh.model.scene_parts import ALL_PARTS
+from mesh.model.traits import Traits
 from mesh.model.units import Unit
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.storage.disk import NodeDisk
@@ -137,3 +142,18 @@ def test_a_placeholder_that_was_read_is_no_failure_unless_the_unit_had_all_files
 
     assert heard(tmp_path, read, parts=0b1)[-1].needs_all
     assert not heard(tmp_path, read)[-1].needs_all
+
+
+def test_the_renderer_gets_the_deadline_of_a_progressive_still(tmp_path: Path, monkeypatch) -> None:
+    still = replace(sleeping_job(), frames=(1,), traits=Traits(samples=8), progressive=Progressive(60.0))
+    monkeypatch.setattr(time, "monotonic", lambda: 1000.0)
+    asked = []
+
+    async def main() -> None:
+        made = rendering(tmp_path, [])
+        monkeypatch.setattr(made.host, "render", lambda *arguments: asked.append(arguments[-1]))
+        async with trio.open_nursery() as made._nursery:
+            made.render(Render(JOB, still, UNIT, Attempt(1), NodeId(bytes(32)), seconds=10.0, time_left=7.0))
+
+    trio.run(main)
+    assert asked == [SumSamples(10.0, deadline=1007.0)]

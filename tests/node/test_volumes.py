@@ -17,15 +17,19 @@ from mesh.blocks.split import VOLUMES_FILE
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.config.volumes import Volume
-from mesh.control.delivery.direct import DirectFrame, write_frame
+from mesh.control.delivery.direct import DirectFrame, has_frame_files, write_frame
 from mesh.control.delivery.receipts import FrameReceipt, Receipts
 from mesh.engines.contract import File
 from mesh.engines.finished import pack
 from mesh.model.ids import JobId, NodeId
+from mesh.model.progressive import Progressive
 from mesh.model.scene_parts import FileSelection
+from mesh.model.traits import Picture, Traits
+from mesh.model.units import Unit
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.volumes import reader
 from mesh.node.storage.volumes.proofs import Proofs
+from tests.support.engine_lab import sleeping_job
 from tests.support.store_lab import ROOMY, noise
 
 ADA, EVE = NodeId(b"a" * 32), NodeId(b"e" * 32)
@@ -188,3 +192,12 @@ def test_a_receipt_cannot_name_files_outside_the_destination(studio) -> None:
     receipts.complete(7, rendered(studio).pixels, {"../maps/wood": ""})
 
     assert receipts.take(7) == FrameReceipt()
+
+
+def test_only_the_finished_frame_of_a_progressive_still_is_written_directly():
+    picture = Picture(64, 64, files=("*.png",), has_last_step=True)
+    plain = replace(sleeping_job(), frames=(1,), picture=picture, traits=Traits(samples=8))
+    still = replace(plain, progressive=Progressive())
+    units = Unit(1, 0, 1), Unit(1, 0, 2), Unit(1, 1, 2), Unit(1, 2, 8), Unit(1, 8, 9)
+    assert [unit for unit in units if has_frame_files(still, unit)] == [Unit(1, 8, 9)]
+    assert [unit for unit in units[:3] if has_frame_files(plain, unit)] == [Unit(1, 0, 2), Unit(1, 1, 2)]

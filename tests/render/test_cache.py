@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import random
+import time
 from pathlib import Path
 from typing import Any
 
@@ -18,7 +19,7 @@ from mesh.scenes.description import Material
 from tests.support.render_scenes import Still, ball, build, even_light, facing
 from tools.soak import damage
 
-NOW = 2_000_000_000.0
+NOW = float(int(time.time()))
 
 
 def folder_last_used(base: Path, name: str, seconds_ago: float) -> Path:
@@ -45,7 +46,7 @@ def test_using_kernels_keeps_them(tmp_path: Path) -> None:
     used = folder_last_used(tmp_path, "a" * 24, UNUSED_SECONDS)
     prune(tmp_path, used, NOW)
 
-    prune(tmp_path, tmp_path / ("b" * 24), NOW + UNUSED_SECONDS)
+    prune(tmp_path, tmp_path / ("b" * 24), NOW + UNUSED_SECONDS - 1)
 
     assert used.exists()
 

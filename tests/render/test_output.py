@@ -119,7 +119,7 @@ def test_a_full_disk_leaves_nothing_behind(
     def full(_path: Path) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    monkeypatch.setattr(output, "make_durable", full)
+    monkeypatch.setattr(output.files, "sync", full)
 
     with pytest.raises(FrameNotWritten, match="No space left"):
         write_frame(frame(), tmp_path / name)

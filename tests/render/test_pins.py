@@ -84,6 +84,17 @@ def test_libraries_with_other_pixels_share_jobs_only_with_their_like(
     assert "with pillow 11.0.0, the built-in renderer's textures differ" in caplog.text
 
 
+def test_another_platform_shares_jobs_only_after_every_stage_is_checked(tmp_path, monkeypatch):
+    monkeypatch.setattr("sysconfig.get_platform", lambda: "macosx-11.0-universal2")
+    monkeypatch.setattr("platform.machine", lambda: "arm64")
+    libraries = installed_libraries()
+
+    assert libraries["platform"] == "macosx-arm64"
+    assert SHARED not in checked(libraries, tmp_path / "a", *printing(json.dumps({"frames": PINS["frames"]})))
+    assert SHARED not in checked(libraries, tmp_path / "b", *printing(json.dumps(PINS | {"geometry": "0"})))
+    assert SHARED in checked(libraries, tmp_path / "c", *printing(json.dumps(PINS)))
+
+
 @pytest.mark.parametrize("command", [printing("ImportError: libjpeg"), printing("{}"), ("/no/such/program",)])
 def test_a_failed_self_check_is_reported_and_proves_nothing(
     tmp_path: Path, command: tuple[str, ...], caplog: pytest.LogCaptureFixture

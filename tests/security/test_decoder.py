@@ -17,7 +17,7 @@ from mesh.wire.previews import PlaybackFileRequest
 def test_the_decoder_reads_only_the_files_that_it_is_given(tmp_path):
     private = tmp_path / "private.jpg"
     Image.new("RGB", (8, 4), "white").save(private)
-    decoder = FrameDecoder(tmp_path / "spool", unconfined=False)
+    decoder = FrameDecoder(tmp_path / "spool", unconfined=lambda: False)
 
     async def decode(name):
         async with decoder.scratch() as scratch:

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from mesh.config.consent import consent
+from mesh.config.load import load_config
 from mesh.engines import finished
 from mesh.engines.command import Options
 from mesh.engines.options import pack
@@ -130,6 +132,23 @@ def test_without_landlock_scenes_run_only_where_the_owner_allows_it(tmp_path: Pa
         status = job_once(nodes["ada"], job, lambda one: is_over(one) or "command" in one.waiting)
         assert status.state is (JobState.DONE if allowed else JobState.WAITING)
         assert ("`unconfined = true`" in nodes["ada"].log()) != allowed
+
+
+def test_the_owners_answer_applies_at_once_and_is_kept(tmp_path: Path) -> None:
+    (tmp_path / "ada").mkdir()
+    (tmp_path / "ada" / "mesh.toml").write_text(PYTHON)
+    with running_mesh(tmp_path, ("ada",), program="tests.security.without_landlock") as nodes:
+        ada = nodes["ada"]
+        job = submit(ada, b"import sys; open(sys.argv[1], 'w')", PARTS)
+        job_once(ada, job, lambda one: "command" in one.waiting)
+        with ada.connect() as client:
+            assert (client.consent().needed, client.consent().answer) == (True, None)
+            assert client.set_consent(allow=True).answer
+            assert job_once(ada, job, is_over).state is JobState.DONE
+            assert client.set_consent(allow=False).answer is False
+            later = submit(ada, b"import sys; open(sys.argv[1], 'x')", PARTS)
+            assert job_once(ada, later, lambda one: "command" in one.waiting).state is JobState.WAITING
+    assert consent(ada.paths, load_config()) is False
 
 
 def test_folders_of_any_depth_that_a_scene_leaves_are_removed(ada: NodeProcess) -> None:

@@ -13,9 +13,9 @@ PATIENCE = float(os.environ.get("MESH_TEST_PATIENCE", "150"))
 """Seconds after which a wait fails. It is long enough for any machine; lower it to see a failure sooner while debugging."""
 
 
-def wait_for(client: Client, wanted: Callable[[MeshStatus], bool]) -> MeshStatus:
-    """The first status that is as wanted."""
-    deadline = time.monotonic() + PATIENCE
+def wait_for(client: Client, wanted: Callable[[MeshStatus], bool], seconds: float = PATIENCE) -> MeshStatus:
+    """Return the first status that is as wanted."""
+    deadline = time.monotonic() + seconds
     status = client.status()
     while not wanted(status):
         assert time.monotonic() < deadline, f"never came to be: {status}"

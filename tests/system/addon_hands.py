@@ -5,6 +5,7 @@ They are generators: at each `yield` Blender goes on for a moment.
 
 import json
 import os
+import subprocess
 import sys
 import time
 import traceback
@@ -16,7 +17,7 @@ import bpy
 
 ARCHIVE = Path(sys.argv[-1])
 FOLDER = ARCHIVE.parent
-PATIENCE = 120
+PATIENCE = float(os.environ.get("MESH_TEST_PATIENCE", "120"))
 Steps = Iterator[None]
 
 
@@ -65,6 +66,17 @@ def go_to(frame: int) -> Steps:
     """Directly, because nothing confirms that Blender has acted on a simulated arrow key."""
     bpy.context.scene.frame_current = frame
     yield
+
+
+def screenshot(name: str, area: Any) -> Steps:
+    """Not by Blender's own operator, which has garbled the window when a timer called it."""
+    for _ in ("front buffer", "back buffer"):
+        area.tag_redraw()
+        yield
+    screen = ("-f", "x11grab", "-draw_mouse", "0", "-i", os.environ["DISPLAY"])
+    subprocess.run(
+        ["ffmpeg", "-nostdin", "-v", "error", *screen, "-frames:v", "1", FOLDER / name], check=True
+    )
 
 
 def keep(name: str) -> None:

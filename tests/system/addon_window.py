@@ -2,7 +2,6 @@
 
 import os
 import signal
-import subprocess
 import sys
 import time
 from contextlib import suppress
@@ -12,7 +11,7 @@ from unittest.mock import patch
 import bpy
 
 sys.path.append(os.path.dirname(__file__))
-from addon_hands import FOLDER, Steps, button, go_to, install, is_idle, keep, key, play, until
+from addon_hands import FOLDER, Steps, button, go_to, install, is_idle, keep, key, play, screenshot, until
 
 scene = bpy.context.scene
 facts: dict[str, Any] = {}
@@ -87,17 +86,6 @@ def f12_in_an_animation(mesh: Any) -> Steps:
     yield from f12("something moved")
 
 
-def screenshot(name: str) -> Steps:
-    """Not by Blender's own operator, which has garbled the window when a timer called it."""
-    for _ in ("front buffer", "back buffer"):
-        render_window().tag_redraw()
-        yield
-    screen = ("-f", "x11grab", "-draw_mouse", "0", "-i", os.environ["DISPLAY"])
-    subprocess.run(
-        ["ffmpeg", "-nostdin", "-v", "error", *screen, "-frames:v", "1", FOLDER / name], check=True
-    )
-
-
 def pieces(mesh: Any) -> Steps:
     """The window with all pieces in it, and with the finished frame. The nodes render with 4.5, for this Blender cannot cut."""
     scene.render.resolution_x, scene.render.resolution_y = 384, 256
@@ -116,16 +104,16 @@ def pieces(mesh: Any) -> Steps:
             yield from button(bpy.ops.render_mesh.frame)
         # Between two looks it fetches what there is.
         yield from until(lambda: len(looks) > 1 and mesh.sent[0].buckets.empty())
-        yield from screenshot("pieces.png")
+        yield from screenshot("pieces.png", render_window())
         assert mesh.sent[0].shown_pass == "Combined"
         with patch("render_mesh.window._shown_pass", return_value="Normal"):  # no script can choose it
             render_window().tag_redraw()
             yield from until(lambda: mesh.sent[0].shown_pass == "Normal")
             looks.clear()
             yield from until(lambda: len(looks) > 1 and mesh.sent[0].buckets.empty())
-            yield from screenshot("normals.png")
+            yield from screenshot("normals.png", render_window())
     yield from until(is_idle)
-    yield from screenshot("finished.png")
+    yield from screenshot("finished.png", render_window())
     yield from button(bpy.ops.wm.window_close, window=-1)
     yield from button(bpy.ops.render_mesh.show)
     yield from until(lambda: len(bpy.context.window_manager.windows) > 1 and is_idle())

@@ -47,6 +47,11 @@ def press(command: list[str | Path], folder: Path, environment: Mapping[str, str
         timeout=400,
         check=False,
     )
+    return printed_json(done)
+
+
+def printed_json(done: subprocess.CompletedProcess[str]) -> Any:
+    """Return the script's result. Blender prints lines of its own around it, on Windows even after `os._exit`."""
     assert done.returncode == 0, done.stderr[-2000:]
     said = [line for line in done.stdout.splitlines() if line.startswith("{")]
     assert said, done.stdout[-2000:]

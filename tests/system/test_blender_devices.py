@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
+import pytest
+
+from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from tests.system.test_blender import ENGINE
 
@@ -113,3 +118,14 @@ def test_grease_pencil_makes_a_cycles_scene_need_a_graphics_driver(blender: Path
     done = subprocess.run(command, capture_output=True, text=True, check=False)
 
     assert re.findall("^draws (.*)", done.stdout, re.MULTILINE) == ["False", "True"], done.stderr
+
+
+@pytest.mark.needs("blender")
+def test_debians_blender_is_probed_although_another_python_comes_first_in_path(tmp_path, monkeypatch):
+    for name in ("bin/python3.11", "lib/python3.11/os.py"):
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).touch(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}/bin:{os.environ['PATH']}")
+
+    with Program(shutil.which("blender"), "machine", tmp_path) as blender:
+        assert blender.ask("devices") == {}

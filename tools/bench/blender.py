@@ -102,7 +102,7 @@ os._exit(0)
 def run() -> list[Case]:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        _, sample, _ = _timed_on_both_cores(_make(folder / "trial.blend", 128))[0]
+        _, sample, _ = _timed_on_both_cores(make_scene(folder / "trial.blend", 128))[0]
         return [
             *(_animation(folder / "animation") if "animation" in CASES else ()),
             *(_still(folder / "still", STILL_SECONDS / sample) if "still" in CASES else ()),
@@ -111,14 +111,14 @@ def run() -> list[Case]:
 
 
 def _animation(folder: Path) -> list[Case]:
-    before, sample, after = _timed(_make(folder / "trial.blend", 16, props=PROPS))
+    before, sample, after = _timed(make_scene(folder / "trial.blend", 16, props=PROPS))
     samples = max(1, round((FRAME_SECONDS - before - after) / sample))
-    scene = _make(folder / "turning.blend", samples, props=PROPS)
+    scene = make_scene(folder / "turning.blend", samples, props=PROPS)
     alone = _seconds(lambda: _blender("render", scene, folder / "alone", 2, 1, FRAMES))
     chunks = _seconds(lambda: _in_chunks(scene, folder / "chunks"))
     with blender_mesh(folder, set_up(), _NODES) as nodes:
         mesh = _seconds(
-            lambda: _submit(nodes["ada"], scene, "--frames", f"1-{FRAMES}", "-o", folder / "mesh")
+            lambda: submit_job(nodes["ada"], scene, "--frames", f"1-{FRAMES}", "-o", folder / "mesh")
         )
     ours, theirs = _a_frame(folder / "mesh", len(_NODES)), _a_frame(folder / "alone", 1)
     return [
@@ -148,7 +148,7 @@ def _make_still(folder: Path, work: float) -> tuple[Path, int]:
     it is not cut."""
     samples = 1 << max(0, round(math.log2(work / 4)))
     percent = round(100 * math.sqrt(work / samples))
-    return _make(folder / "still.blend", samples, percent, denoised=True), samples
+    return make_scene(folder / "still.blend", samples, percent, denoised=True), samples
 
 
 def _still(folder: Path, work: float) -> list[Case]:
@@ -157,8 +157,8 @@ def _still(folder: Path, work: float) -> list[Case]:
     with blender_mesh(folder, set_up(), _NODES) as nodes, nodes["ada"].connect() as client:
 
         def render(samples: int) -> float:
-            job = _submit(nodes["ada"], scene, "--frames", 1, "--samples", samples, "--detach")
-            return _until_done(client, job)
+            job = submit_job(nodes["ada"], scene, "--frames", 1, "--samples", samples, "--detach")
+            return until_done(client, job)
 
         render(max(1, samples // 8))
         together, last_steps = [], []
@@ -175,7 +175,7 @@ def _still(folder: Path, work: float) -> list[Case]:
     return [cost(case, shared, (sampling / 2 + last_step) / 0.9, "half and the last step, at 90 %", "s")]
 
 
-def _until_done(client: Client, job: str) -> float:
+def until_done(client: Client, job: str) -> float:
     """Seconds from when it was made, by its submitter's own count: to ask often would take a part of what is measured."""
     while (status := client.job(job).status).state not in ENDED:
         time.sleep(_LOOK_SECONDS)
@@ -201,7 +201,7 @@ def _button(folder: Path, work: float) -> list[Case]:
     ]
 
 
-def _submit(node: NodeProcess, *arguments: object) -> str:
+def submit_job(node: NodeProcess, *arguments: object) -> str:
     """The job."""
     command = (sys.executable, "-m", "mesh.cli", "submit", *map(str, arguments), "--json")
     done = subprocess.run(command, env=dict(node.environment), check=True, stdout=subprocess.PIPE)
@@ -210,7 +210,9 @@ def _submit(node: NodeProcess, *arguments: object) -> str:
     )
 
 
-def _make(scene: Path, samples: int, percent: int = 100, *, denoised: bool = False, props: int = 0) -> Path:
+def make_scene(
+    scene: Path, samples: int, percent: int = 100, *, denoised: bool = False, props: int = 0
+) -> Path:
     scene.parent.mkdir(exist_ok=True)
     _blender("make", scene, samples, percent, int(denoised), props)
     return scene

@@ -32,12 +32,12 @@ class NodeProcess:
     def paths(self) -> Paths:
         return Paths(self.home, self.home)
 
-    def connect(self) -> Client:
+    def connect(self, client: type[Client] = Client) -> Client:
         """Waits until the node answers. Raises RuntimeError with its last words where it does not."""
         deadline = time.monotonic() + START_SECONDS
         while time.monotonic() < deadline and self.process.poll() is None:
             try:
-                return Client.connect(self.paths)
+                return client.connect(self.paths)
             except NoNode:
                 time.sleep(0.02)
         raise RuntimeError(f"{self.name} did not start:\n{self.log()}")

@@ -44,18 +44,26 @@ def blender_mesh(
 ) -> Iterator[dict[str, NodeProcess]]:
     """Nodes of one thread each, once the first knows that all have found this Blender; the `idle` one does not render."""
     for name in names:
-        (folder / name).mkdir()
-        (folder / name / "mesh.toml").write_text(
-            f'threads = 1\n[engines.blender]\nprograms = ["{blender}"]\n'
-        )
+        configure_blender(folder / name, blender)
     with running_mesh(folder, names, {idle: ("--no-render",)}) as nodes:
-        with nodes[names[0]].connect() as client:
-            status, deadline = client.status(), time.monotonic() + START_SECONDS
-            while not all(
-                node.name == idle
-                or any(name == "blender" and build.startswith(USUAL) for name, build, _ in node.builds)
-                for node in status.nodes
-            ):
-                assert time.monotonic() < deadline, "not all nodes have found their Blender"
-                status = client.wait_status(status.revision, 1.0)
+        wait_for_blender(nodes[names[0]], idle)
         yield nodes
+
+
+def configure_blender(home: Path, blender: Path) -> None:
+    """Create the data folder of a node with one thread and this Blender."""
+    home.mkdir(parents=True)
+    (home / "mesh.toml").write_text(f'threads = 1\n[engines.blender]\nprograms = ["{blender}"]\n')
+
+
+def wait_for_blender(asked: NodeProcess, idle: str = "") -> None:
+    """Wait until a node knows that all but the `idle` one have found their Blender."""
+    with asked.connect() as client:
+        status, deadline = client.status(), time.monotonic() + START_SECONDS
+        while not all(
+            node.name == idle
+            or any(name == "blender" and build.startswith(USUAL) for name, build, _ in node.builds)
+            for node in status.nodes
+        ):
+            assert time.monotonic() < deadline, "not all nodes have found their Blender"
+            status = client.wait_status(status.revision, 1.0)

@@ -17,8 +17,8 @@ MUTANTS = (
     Mutant(
         "rerender-lost-at-restart",
         "sched/sync/recorder",
-        "        job.facts.rerender(job.edits.rerenders())\n        self._forgive(job)",
-        "        self._forgive(job)",
+        "        job.facts.rerender(_requests(job))\n        _read_session(job)",
+        "        _read_session(job)",
         f"{_STORY}[farm-rerender]",
     ),
     Mutant(

@@ -74,8 +74,8 @@ MUTANTS = (
     Mutant(
         "engine-not-told-of-the-cut",
         "sched/running/runner",
-        "self._core.out.append(Shorten",
-        "(lambda *_: None)(Shorten",
+        "self._core.out.append(Shorten(job.id, whole",
+        "(lambda *_: None)(Shorten(job.id, whole",
         _GRANTING,
     ),
     Mutant("whole-unit-after-late-cut", "sched/state/work", "min(run.stop, stop))", "stop)", _GRANTING),

@@ -22,7 +22,7 @@ from tools.screenshots.page import save_page
 
 IMAGES = Path(__file__).parents[2] / "docs" / "images"
 _NODES = ("workstation", "render-1", "render-2")
-_SCREEN = "1040x600x24"
+_SCREEN = "1040x760x24"
 _COLUMNS = 96
 
 

@@ -25,6 +25,7 @@ from mesh.wire.effects import (
     DropBlob,
     Effect,
     Fetch,
+    MergeSums,
     Persist,
     Pin,
     Render,
@@ -42,6 +43,7 @@ from tools.sim.host import Host
 from tools.sim.pixels import HashedPictures, Pictures, is_small
 from tools.sim.rendering import Rendering
 from tools.sim.simulation import Simulation
+from tools.sim.sums import SimulatedSums
 from tools.sim.transfers import Transfers
 
 PIXEL_BYTES = 100_000
@@ -53,6 +55,7 @@ _ROUNDING = 1e-6
 """Seconds; sums of less may not move the clock at all."""
 STORE_SECONDS = 0.005
 """From the end of rendering until the pixels are durable."""
+_MERGE_SECONDS = 0.1
 
 
 @dataclass(slots=True)
@@ -93,6 +96,7 @@ class FarmWorld:
     rendered: int = 0
     """Buckets, whether they were needed or not."""
     pictures: Pictures = field(default_factory=HashedPictures)
+    sums: SimulatedSums = field(default_factory=SimulatedSums)
     started: list[tuple[float, int, Unit]] = field(default_factory=list)
     disks: dict[int, Disk] = field(default_factory=dict)
     busy: dict[int, float] = field(default_factory=dict)
@@ -143,7 +147,8 @@ class FarmWorld:
             case Shorten(_, unit, attempt, stop):
                 rendering = self._engine(host).get(attempt)
                 if rendering is not None:
-                    rendering.stop = min(rendering.stop, max(stop, unit.start + rendering.done))
+                    in_hand = rendering.effect.seconds is not None  # a sample is always completed
+                    rendering.stop = min(rendering.stop, max(stop, unit.start + rendering.done + in_hand))
             case StopRender():
                 self._leave(simulation, host, effect.attempt)
             case Persist():
@@ -152,6 +157,10 @@ class FarmWorld:
                 equal = self.pictures.alike(effect)
                 found = Compared(effect.job, effect.renderer, effect.pixels, effect.piece, equal)
                 simulation.deliver(host, found)
+            case MergeSums():
+                simulation.deliver(host, self.sums.merge(effect, disk.blobs), _MERGE_SECONDS)
+            case Unpin(_, root) if root is not None:
+                disk.blobs.pop(root, None)
             case Pin() | Unpin():
                 pass
             case _:
@@ -290,7 +299,7 @@ class FarmWorld:
         effect = rendering.effect
         unit = effect.unit
         chunk = max(1, unit.size // self.steps) if self.steps else unit.size
-        count = min(chunk, rendering.left)
+        count = min(chunk, rendering.left) if effect.seconds is None else 1
         seconds = count * self.bucket_seconds(host.place.index, effect.job, unit.frame)
         if count and self._finishes(effect.manifest, unit.start + rendering.done + count - 1):
             seconds = seconds * (count - 1) / count + self.last_step_seconds
@@ -301,7 +310,8 @@ class FarmWorld:
             self.rendered += now_count
             self.busy[host.place.index] = self.busy.get(host.place.index, 0.0) + seconds
             self.spent[effect.job] = self.spent.get(effect.job, 0.0) + seconds
-            if rendering.left <= 0:
+            is_due = effect.seconds is not None and simulation.now - rendering.began >= effect.seconds
+            if rendering.left <= 0 or is_due:
                 self._finish(simulation, host, rendering)
                 return
             fraction = rendering.done / unit.size
@@ -312,7 +322,7 @@ class FarmWorld:
 
     def _finishes(self, of: Manifest, bucket: int) -> bool:
         """Whether it is the last step of a frame."""
-        return of.picture.has_last_step and bucket == of.picture.grid.count
+        return (of.picture.has_last_step or of.is_progressive) and bucket == of.divisions
 
     def _finish(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
         effect = rendering.effect
@@ -321,11 +331,13 @@ class FarmWorld:
             failed = RenderFailed(effect.job, unit, effect.attempt, "the disk is full", unstored=True)
             self._end(simulation, host, rendering, failed)
             return
-        pixels = self.pictures.render(effect, unit, false=self.lies(host.place.index, unit))
+        render = self.sums.render if effect.manifest.is_progressive else self.pictures.render
+        pixels = render(effect, unit, false=self.lies(host.place.index, unit))
         size, block = (SMALL_BYTES, b"root") if is_small(pixels) else (PIXEL_BYTES, b"")
-        simulation.deliver(host, RenderEnded(effect.job, unit, effect.attempt, size))
-        self.disk(host).blobs[pixels] = None
         seconds = simulation.now - rendering.began
+        measured = seconds if effect.manifest.is_progressive else 0.0
+        simulation.deliver(host, RenderEnded(effect.job, unit, effect.attempt, size, measured))
+        self.disk(host).blobs[pixels] = None
         lineage = self.lineage(host.place.index, effect)
         done = RenderDone(effect.job, unit, effect.attempt, pixels, size, seconds, block, lineage=lineage)
         self._leave(simulation, host, effect.attempt)

@@ -33,7 +33,7 @@ from mesh.wire.effects import (
     TimerFired,
 )
 from mesh.wire.gossip import GOSSIP_MESSAGES, Accusation, Claim, Record, handle_of
-from mesh.wire.jobs import Edit, EditName, JobOffer
+from mesh.wire.jobs import Edit, EditName, JobEdits, JobOffer
 from mesh.wire.ledger import AuditFact, Entry, LedgerDelta, LogHead, LogRun
 from mesh.wire.messages import MESSAGES, decode, encode
 from mesh.wire.records import EditsRecord
@@ -117,6 +117,7 @@ class HostileNode(WholeNode):
         self._heard: deque[Message] = deque(maxlen=200)
         self._types = cycle(rng.sample(list(MESSAGES.values()), len(MESSAGES)))
         self._registers = cycle(rng.sample(list(EditName), len(EditName)))
+        self._valid_registers = cycle(rng.sample(list(EditName), len(EditName)))
 
     def handle(self, event: object, now: float) -> list[Effect]:
         if isinstance(event, Mischief) or (
@@ -147,7 +148,19 @@ class HostileNode(WholeNode):
             elif _travels(message, ConnectionKind.CONTROL.limit):
                 return Send(victim.node_id, message)
 
+    def _edit_own_job(self) -> JobEdits | None:
+        """Write the next register in a way that others accept, so that no register is reached only by chance."""
+        views = self.core.scheduler.views
+        known = filter(None, (views.job(job, shares=False) for job in views.jobs()))
+        job = next((view.job for view in known if view.submitter == self._me.node_id), None)
+        if job is None:
+            return None
+        edit = Edit(next(self._valid_registers), b"", self._rng.randrange(1, 1000), self._me.node_id)
+        return JobEdits(job, (self._rights.sign_edit(job, self._fitting(edit)),))
+
     def _invent(self) -> Message:
+        if self._rng.random() < 0.03 and (edits := self._edit_own_job()):
+            return edits
         if self._heard and self._rng.random() < 0.5:
             message = self._rng.choice(self._heard)
             for _ in range(self._rng.choice((1, 1, 2, 3))):

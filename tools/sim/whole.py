@@ -190,6 +190,7 @@ def whole(
     rights: Callable[[Place], Rights] = lambda at: AllowAll(at.node),
     orders: Callable[[Place, Boot, Membership], Orders] = unused_orders,
     node: Callable[[Place, NodeCore, Disk], WholeNode] = lambda _place, core, disk: WholeNode(core, disk),
+    size_of: Callable[[Message], int] | None = None,
 ) -> Whole:
     """`nodes` whole nodes, or those of `cast`, that know the first three addresses and nothing else; nothing runs yet.
     `node` may put something else around a core."""
@@ -234,7 +235,7 @@ def whole(
         )
         return Birth(node(at, core, world.disk(host)), events)
 
-    simulation = Simulation(seed, birth, world=world, log=log, check_every=check_every)
+    simulation = Simulation(seed, birth, world=world, size_of=size_of, log=log, check_every=check_every)
     hosts.extend(simulation.add(each) for each in places)
     made = Whole(simulation, world, [])
 

@@ -24,15 +24,19 @@ def _parts():
         baking,
         busy_switch,
         caption,
+        consent,
         edits,
+        joining,
         missing_files,
         operators,
         panel,
+        progressive,
         session,
         settings,
         web_page,
         window,
     )
+    from .live import controls
 
     return (
         edits,
@@ -44,13 +48,23 @@ def _parts():
         baking,
         autostart_switch,
         busy_switch,
+        joining,
+        consent,
         missing_files,
         web_page,
         panel,
+        progressive,
+        controls,
     )
 
 
 def register():
+    import bpy
+
+    if hasattr(bpy.types.Scene, "render_mesh"):
+        raise RuntimeError(
+            "Another Render mesh add-on is enabled. Disable it in Preferences > Add-ons, then enable this one"
+        )
     for part in _parts():
         part.register()
 

@@ -28,7 +28,7 @@ class Autostart:
 
     def _run(self, *words):
         pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-        process = self._installation.start(["service", *words], text=True, **pipes)
+        process = self._installation.start(["service", *words], encoding="utf-8", errors="replace", **pipes)
         output, error = process.communicate()
         return output, error.strip().removeprefix("mesh: ") if process.returncode else ""
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Words at the foot of the render window: what the mesh is at, or why no picture comes. That window may cover the panel, and
-Blender itself writes into it only while it renders."""
+"""Text at the bottom of the render window: the farm's progress, or why no picture comes. That window may cover the panel, and
+Blender itself writes into it only while it renders. The live viewport draws its status in the same way."""
 
 import blf
 import bpy
@@ -28,27 +28,32 @@ def write(text, is_trouble):
 
 
 def _draw():
-    context = bpy.context
-    if not (_Shown.text and context.space_data in window.render_views()):
-        return
-    scale, width = context.preferences.system.ui_scale, context.region.width
-    lines = lines_of(_Shown.text, max(20, int(width / (LETTER * scale)) - 3))
-    _band(width, (len(lines) + 0.7) * LINE * scale, ALARM if _Shown.is_trouble else CALM)
+    if _Shown.text and bpy.context.space_data in window.render_views():
+        draw_band(_Shown.text, _Shown.is_trouble)
+
+
+def draw_band(text, is_trouble, compact=False):
+    """Draw text at the bottom of the current region. A `compact` band fills only the right corner."""
+    scale, room = bpy.context.preferences.system.ui_scale, bpy.context.region.width
+    lines = lines_of(text, max(20, int(room / (LETTER * scale)) - 3))
     blf.size(0, SIZE * scale)
+    width = max(blf.dimensions(0, line)[0] for line in lines) + 2 * LETTER * scale if compact else room
+    left = round(room - width)
+    _rectangle(left, width, (len(lines) + 0.7) * LINE * scale, ALARM if is_trouble else CALM)
     blf.color(0, 1, 1, 1, 1)
     for place, line in enumerate(reversed(lines)):
-        blf.position(0, LETTER * scale, (place + 0.6) * LINE * scale, 0)
+        blf.position(0, left + LETTER * scale, (place + 0.6) * LINE * scale, 0)
         blf.draw(0, line)
 
 
-def _band(width, height, colour):
+def _rectangle(left, width, height, colour):
     import gpu
     from gpu_extras.batch import batch_for_shader
 
     shader = gpu.shader.from_builtin("UNIFORM_COLOR")
     shader.bind()
     shader.uniform_float("color", colour)
-    corners = ((0, 0), (width, 0), (0, height), (width, height))
+    corners = ((left, 0), (left + width, 0), (left, height), (left + width, height))
     batch_for_shader(shader, "TRI_STRIP", {"pos": corners}).draw(shader)
 
 

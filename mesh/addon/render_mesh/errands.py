@@ -15,6 +15,7 @@ from .arrived import Arrived
 from .farm import NotStarted
 from .frames import buckets_of, planes_of
 from .node import NoNode, Refused
+from .runtime import CannotInstall
 from .words import at_words, for_blender, unforeseen
 
 COMING = 600.0
@@ -59,7 +60,7 @@ class Errand:
                 "The farm has stopped on this machine. "
                 "Its jobs continue on the other machines, or when you start it here again."
             )
-        except (Refused, NotStarted) as error:
+        except (Refused, NotStarted, CannotInstall) as error:
             self.trouble = for_blender(str(error))
         except OSError as error:
             self.trouble = f"{error.filename or 'Render farm'}: {error.strerror}"
@@ -192,7 +193,7 @@ class Sending(Errand):
                 return ""
             if job["state"] == "failed":
                 return " ".join(job["failures"]) or "The job failed."
-            if self.watched and job["buckets_total"] > 1:
+            if self.watched and job["buckets_total"] > 1 and not job.get("progressive"):
                 before, planes = planes, planes_of(self.shown_pass, self.content["picture"]["planes"])
                 if planes != before:
                     seen, due = 0, []
@@ -271,11 +272,11 @@ class Having(Errand):
         self.picture, self.is_over = picture, True
 
 
-class Starting(Errand):
-    """The node of this computer, in the mesh that it was in."""
+class Upgrading(Errand):
+    """Replaces the node of an older extension with this one's."""
 
     def do(self):
-        self._farm.start_node()
+        return self._farm.upgrade_node()
 
 
 class Asking(Errand):

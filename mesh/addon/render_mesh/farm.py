@@ -1,44 +1,49 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the mesh is at, brought up to date by a thread that follows the node of this computer. Knows nothing of Blender."""
+"""Follows this computer's node on a thread, and starts or upgrades it. This module does not use Blender."""
 
+import os
 import subprocess
-import tempfile
 import threading
 import time
+from contextlib import suppress
 
 from .node import Node, NoNode, Refused
-from .program import Lines
+from .program import Output
 
 PATIENCE = 20.0
-"""Seconds that one question for news may take."""
+"""Seconds that one request waits for a change of the status."""
 PAUSE = 0.2
-"""Between two of them at least: a mesh at work has news all the time."""
+"""The minimum time between two such requests, because a busy farm changes all the time."""
 AGAIN = 1.0
-"""Until a node is looked for again where none runs."""
+"""Seconds between two attempts to find a node."""
 START = 60.0
-"""That a node may take to start."""
+"""Seconds that a node may take to start."""
 
 
 class NotStarted(Exception):
-    """No node could be started here; says why."""
+    """No node could be started here. The message gives the reason."""
 
 
 class Farm:
-    """`status` is what the node answers at `/v1/status`; None where none runs. It is replaced and never changed, so that any
+    """`status` is the node's answer at `/v1/status`, or None if no node is running. It is replaced and never changed, so any
     thread may read it."""
 
     def __init__(self, installation):
         self.installation = installation
         self.node = Node(installation.control)
         self.status = None
+        self.consent = None
+        """The node's answer at `/v1/consent`, or None if there is none."""
         self.looked = False
-        """Whether it is known by now if a node runs."""
+        """Whether it is known yet if a node is running."""
         self.has_run = False
-        """Whether one was seen to."""
+        """Whether a node has answered at any time."""
         self.news = 0
-        """Grows whenever something is new."""
+        """Grows whenever something changes."""
         self.started = None
         """The process of the node that was started from here."""
+        self._starting = threading.Lock()
+        """Makes a button that is pressed during an upgrade wait for it."""
         self._changed = threading.Condition()
         self._left = threading.Event()
 
@@ -53,13 +58,17 @@ class Farm:
         """Whether `status` is no longer kept up to date."""
         return self._left.is_set()
 
+    @property
+    def is_starting(self):
+        return self._starting.locked()
+
     def wait(self, seconds):
-        """Until there is news, or so long. Not for Blender's own thread."""
+        """Wait for a change, at most `seconds`. Do not call it on Blender's main thread."""
         with self._changed:
             self._changed.wait(seconds)
 
     def job(self, name):
-        """What is known of the job with this id; None where nothing is."""
+        """Return the status of the job with this id, or None if it is unknown."""
         jobs = self.status["jobs"] if self.status else ()
         return next((job for job in jobs if job["job"] == name), None)
 
@@ -67,14 +76,20 @@ class Farm:
         """Whether a job uses files that its plan did not list. They may have changed since, so its frames are not reused."""
         return (self.job(name) or {}).get("has_added_files", False)
 
+    def answer_consent(self, allow):
+        self.consent = self.node.put("/v1/consent", {"allow": allow})
+
     def _watch(self):
         seen = 0
         while not self._left.is_set():
             try:
                 status = self.node.get("/v1/status", after=seen, wait=PATIENCE)
+                if not seen or (self.consent and self.consent["needed"]):
+                    with suppress(Refused):  # nodes before 0.2.0 do not ask
+                        self.consent = self.node.get("/v1/consent")
                 seen = status["revision"]
-            except (NoNode, Refused, OSError, ValueError, KeyError):  # whatever answers so is no node to us
-                status, seen = None, 0
+            except (NoNode, Refused, OSError, ValueError, KeyError):  # whatever answers like this is no node
+                status, self.consent, seen = None, None, 0
             with self._changed:
                 self.news += status is not None or self.status is not None or not self.looked
                 self.has_run |= status is not None
@@ -82,30 +97,48 @@ class Farm:
                 self._changed.notify_all()
             self._left.wait(PAUSE if status else AGAIN)
 
-    def _answers(self):
+    def _program(self):
         try:
-            self.node.get("/v1/program")
+            return self.node.get("/v1/program")
         except NoNode:
-            return False
-        return True
+            return None
 
-    def start_node(self, code=""):
-        """Start a node on this computer, which stays when Blender is closed; in the mesh that `code` lets it into, where there
-        is one. Returns once it answers. Raises NotStarted, OSError."""
-        if self._answers():
-            return
-        words = ["join", *(["--code"] if code else [])]
-        with tempfile.TemporaryFile() as told:
+    def upgrade_node(self):
+        """Replace the node of an older extension. Returns an error message or an empty string. Raises CannotInstall, OSError."""
+        with self._starting:
+            return self.installation.upgrade((self._program() or {}).get("runtime", ""))
+
+    def start_node(self, code="", address="", create=False):
+        """Start a node that outlives Blender, and return once it answers. Raises NotStarted, CannotInstall, OSError.
+
+        With an invite `code` it joins that farm, through `address` if there is one.
+        """
+        words = [
+            "join",
+            *["--code"] * bool(code),
+            *[f"--at={address}"] * bool(address),
+            *["--create"] * create,
+        ]
+        with self._starting, Output() as output:
+            if self._program():
+                return
+            # On Windows, the working folder of a process cannot be renamed or removed.
             self.started = process = self.installation.start(
-                words, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=told
+                words,
+                cwd=os.path.expanduser("~"),
+                stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL,
+                stderr=output.writer,
             )
-            with process.stdin as line:
+            with suppress(OSError), process.stdin as line:  # if it has exited already, its message says why
                 line.write(f"{code}\n".encode())
             deadline = time.monotonic() + START
             while time.monotonic() < deadline:
                 if process.poll() is not None:
-                    raise NotStarted(" ".join(Lines(told).fresh()).replace("mesh: ", ""))
-                if self._answers():
+                    raise NotStarted(
+                        output.error() or f"The farm stopped at once, with exit code {process.returncode}."
+                    )
+                if self._program():
                     return
                 time.sleep(PAUSE)
         raise NotStarted(f"The farm did not start on this machine within {START:.0f} s.")

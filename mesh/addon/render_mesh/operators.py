@@ -7,7 +7,7 @@ import time
 
 import bpy
 
-from . import edits, session
+from . import edits, joining, session, system
 from .frames import frame_set, output_pattern
 from .window import LOOK, hand_back
 from .words import unsaved_words
@@ -68,7 +68,7 @@ class Sender:
             return context.window_manager.invoke_props_dialog(self, width=420)
         return self.execute(context)
 
-    def draw(self, _context):
+    def draw(self, context):
         text = self.layout.column(align=True)
         text.label(
             text="The farm is not running on this machine. Click OK to start it.", icon="NETWORK_DRIVE"
@@ -78,6 +78,8 @@ class Sender:
         )
         self.layout.prop(self, "code")
         self.layout.label(text="Leave the code empty unless you were invited to a farm.", icon="INFO")
+        if joining.needs_online_access():
+            joining.draw_online_access(context, self.layout)
 
     def execute(self, context):
         if session.session.farm.installation.program is None:
@@ -88,6 +90,8 @@ class Sender:
             return {"CANCELLED"}
         scene = context.scene
         try:
+            if self.start:
+                joining.check_online_access()
             save = self.always_saves or scene.render_mesh.save_first
             words = [*scene_words(scene, save), "--scene", scene.name, *scene.render_mesh.words()]
             self.send(scene, words, {"start": self.start, "code": self.code.strip()})
@@ -105,6 +109,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
     def send(self, scene, words, start):
         words += ["--frames", str(scene.frame_current), "--file-format", "exr-layers"]
+        words += scene.render_mesh.progressive_words()
         session.session.send_frame(file_name(), words, scene, **start)
 
 
@@ -238,7 +243,7 @@ class RENDER_MESH_OT_invite(bpy.types.Operator):
         def copy(answer):
             context.window_manager.clipboard = answer["code"]
             session.session.word = (
-                "The invite code was copied. Paste it when Blender asks for it on the other machine."
+                "The invite code was copied. On the other machine, press “Join a Farm” and paste it."
             )
 
         session.session.ask("invite", "/v1/invites", {}, copy)
@@ -257,19 +262,8 @@ class RENDER_MESH_OT_copy(bpy.types.Operator):
         return properties.command
 
     def execute(self, context):
-        context.window_manager.clipboard = self.command
-        self.report({"INFO"}, "The command was copied. Paste it into a terminal")
-        return {"FINISHED"}
-
-
-class RENDER_MESH_OT_start(bpy.types.Operator):
-    """Start the farm on this machine again and continue its jobs"""
-
-    bl_idname = "render_mesh.start"
-    bl_label = "Start Again"
-
-    def execute(self, _context):
-        session.session.start_node()
+        context.window_manager.clipboard = session.session.farm.installation.for_terminal(self.command)
+        self.report({"INFO"}, f"The command was copied. Paste it into {system.TERMINAL}")
         return {"FINISHED"}
 
 
@@ -296,7 +290,6 @@ CLASSES = (
     RENDER_MESH_OT_act,
     RENDER_MESH_OT_invite,
     RENDER_MESH_OT_copy,
-    RENDER_MESH_OT_start,
     RENDER_MESH_OT_leave,
 )
 _keys = []

@@ -9,7 +9,7 @@ from itertools import zip_longest
 
 import bpy
 
-from . import autostart_switch, baking, busy_switch, edits, session
+from . import autostart_switch, baking, busy_switch, consent, edits, joining, session
 from .missing_files import draw_missing
 from .settings import checkbox
 from .words import (
@@ -46,8 +46,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
             _write(context, layout, farm_words(status), icon="NETWORK_DRIVE", room_for=longest)
         else:
             _write(context, layout, _why_none(mesh), icon="NETWORK_DRIVE")
-        if status is None and mesh.farm.has_run:
-            layout.operator("render_mesh.start", icon="PLAY")
+        joining.draw(context, layout, partial(_write, context, layout))
+        consent.draw_question(layout, partial(_write, context))
         buttons = layout.column(align=True)
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
@@ -164,6 +164,7 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
             column.prop(settings, name, text="")
         if session.session.farm.status:
             autostart_switch.draw(self.layout)
+            consent.draw_switch(self.layout)
             column = self.layout.column(align=True)
             column.operator("render_mesh.invite", icon="ADD")
             column.operator("render_mesh.leave", icon="QUIT")
@@ -187,6 +188,8 @@ def _draw_folders(context, layout, sending):
 def _why_none(mesh):
     if mesh.farm.installation.program is None:
         return "The `mesh` program was not found on this machine"
+    if mesh.farm.is_starting:
+        return "Starting the farm on this machine"
     if mesh.farm.has_run:
         return "The farm has stopped on this machine"
     return "The farm is not running on this machine yet" if mesh.farm.looked else "Looking for the farm"

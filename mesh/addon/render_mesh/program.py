@@ -1,60 +1,69 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The `mesh` program of this computer, and its commands: they go on when Blender is closed. Knows nothing of Blender."""
+"""Finds the `mesh` program and runs its commands, which continue if Blender is closed. It does not use Blender."""
 
 import json
 import os
 import shutil
 import subprocess
-import tempfile
+import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+from . import system
+from .runtime import HERE, Runtimes
+
 LOOK = 0.05
-"""Seconds between two looks at what a command has written."""
+"""Seconds between two checks of a command's output."""
 _PREFIX = "mesh: "
-"""Begins each sentence about what went wrong."""
+"""Every error message starts with this."""
 
 
 class Installation:
-    """Where the mesh is on this computer, as `mesh addon` wrote it down."""
+    """The mesh that is installed on this computer, at the paths that `mesh addon` recorded."""
+
+    runtimes = None
+    """Only the extension has these."""
 
     def __init__(self, said="", blender=""):
-        """`said` is the program that the user names; `blender` the one that runs, which the mesh may use too."""
+        """`said` is the program in the preferences. `blender` is the running Blender, which the node may render with."""
         try:
             with open(os.path.join(HERE, "installed.json"), encoding="utf-8") as file:
                 written = json.load(file)
         except OSError:
             written = {}
         self.program = next(filter(None, map(shutil.which, (said, written.get("program", ""), "mesh"))), None)
-        """None where there is none."""
-        self.home = os.environ.get("MESH_HOME") or written.get("home", "")
-        """MESH_HOME for commands; empty where it is not set."""
+        """None if it was not found."""
+        home = os.environ.get("MESH_HOME") or written.get("home", "")
+        self.home = home and os.path.abspath(home)
+        """MESH_HOME for commands. It is empty for the default data folder."""
         self.control = (
             os.path.join(self.home, "control")
             if self.home
-            else written.get("control") or os.path.expanduser("~/.local/share/mesh/control")
+            else written.get("control") or os.path.join(system.data_folder(), "control")
         )
         """The folder in which the node has its socket."""
-        self._blender = blender
+        self._search_first = [os.path.dirname(blender)] if blender else []
 
-    def start(self, words, **pipes):
-        """Begin a command, which is its own master. Raises OSError."""
-        # Blender's own Python settings are not for the Python that runs `mesh`.
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
-        if self.home:
-            environment["MESH_HOME"] = self.home
-        if self._blender:  # the mesh finds those on the PATH
-            environment["PATH"] = f"{os.path.dirname(self._blender)}{os.pathsep}{environment.get('PATH', '')}"
-        return subprocess.Popen([self.program, *words], env=environment, start_new_session=True, **pipes)
+    @property
+    def is_member(self):
+        """Whether this machine has been in a farm before."""
+        return os.path.isdir(os.path.join(os.path.dirname(self.control), "identity"))
+
+    def for_terminal(self, command):
+        """Return a command that a message proposes, in a form that works in this machine's terminal."""
+        return command
+
+    def start(self, words, **options):
+        """Start a command. Call it from a thread. Raises OSError, CannotInstall."""
+        return system.start_detached(self._command(words), env=self._environment(), **options)
 
     def run(self, words, hear, note, wanted):
-        """Run a command to its end. `hear` gets each JSON object that it prints, `note` each line for people, as they come;
-        once `wanted` says no, it is ended. Gives what went wrong in its own words, empty where nothing did.
-        Raises OSError."""
-        # Files and not pipes: a pipe would break when Blender is closed, and the command with it.
-        with tempfile.TemporaryFile() as said, tempfile.TemporaryFile() as told:
-            events, lines, complaints = Lines(said), Lines(told), []
-            process = self.start(words, stdin=subprocess.DEVNULL, stdout=said, stderr=told)
+        """Run a command to its end, and return its error message or an empty string. Raises as `start` does.
+
+        `hear` receives each JSON object that it prints, and `note` each progress line. It is stopped once `wanted` returns False.
+        """
+        with Output() as events, Output() as lines:
+            complaints = []
+            process = self.start(words, stdin=subprocess.DEVNULL, stdout=events.writer, stderr=lines.writer)
             while True:
                 ended = process.poll() is not None
                 for line in events.fresh():
@@ -73,19 +82,83 @@ class Installation:
             complaints.append(f"`mesh {words[0]}` exited with code {process.returncode}.")
         return " ".join(complaints)
 
+    def _command(self, words):
+        return [self.program, *words]
 
-class Lines:
-    """The lines of a file that another process writes."""
+    def _environment(self):
+        # Blender's own Python settings must not reach the Python that runs `mesh`.
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
+        environment["PYTHONIOENCODING"] = "utf-8"
+        if self.home:
+            environment["MESH_HOME"] = self.home
+        environment["PATH"] = os.pathsep.join([*self._search_first, environment.get("PATH", os.defpath)])
+        return environment
 
-    def __init__(self, file):
-        self._file = file.fileno()
-        self._at = 0
+
+class BundledInstallation(Installation):
+    """The mesh that the extension carries. It is unpacked when the first command needs it."""
+
+    def __init__(self, blender="", extension=HERE):
+        """`blender` is empty if Blender is the Python module `bpy`."""
+        super().__init__()
+        self.program = sys.executable
+        blender = blender or sys.executable
+        self.runtimes = Runtimes(os.path.dirname(self.control), blender, extension)
+        self._search_first = system.library_folders(blender)
+
+    def for_terminal(self, command):
+        runtime = self.runtimes.current()
+        if runtime is None or not command.startswith("mesh "):
+            return command
+        return f"{system.call(runtime.python)} -P -m mesh.cli {command.removeprefix('mesh ')}"
+
+    def upgrade(self, running):
+        """Install this extension's node, and have it replace an older one. `running` names the node's runtime, if any.
+
+        Returns an error message, or an empty string. Raises as `start` does.
+        """
+        before = self.runtimes.current()
+        runtime = self.runtimes.prepare(self._environment())
+        if runtime == before and running in ("", runtime.name):
+            return ""
+        with Output() as output:
+            process = system.start_detached(
+                [runtime.python, "-P", "-m", "mesh.cli.handover"],
+                env=self._environment(),
+                cwd=os.path.expanduser("~"),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=output.writer,
+            )
+            if process.wait():
+                return output.error() or "The new version of the farm could not take over on this machine."
+        self.runtimes.remove_unused()
+        return ""
+
+    def _command(self, words):
+        return [self.runtimes.prepare(self._environment()).python, "-P", "-m", "mesh.cli", *words]
+
+
+class Output:
+    """Collects the lines that a command prints. It is a file, because a pipe would break when Blender is closed."""
+
+    def __init__(self):
+        self.writer, self._reader = system.output_file()
         self._rest = b""
 
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.writer.close()
+        self._reader.close()
+
     def fresh(self):
-        """Those that were finished since the last look."""
-        while data := os.pread(self._file, 1 << 16, self._at):
-            self._at += len(data)
-            self._rest += data
-        *whole, self._rest = self._rest.split(b"\n")
+        """Return the lines that were completed since the last call."""
+        *whole, self._rest = (self._rest + self._reader.readall()).split(b"\n")
         return [line.decode("utf-8", "replace").strip() for line in whole if line.strip()]
+
+    def error(self):
+        """Return the error message of a command that has failed, without the progress lines before it."""
+        text = " ".join(self.fresh())
+        return text[max(0, text.find(_PREFIX)) :].replace(_PREFIX, "")

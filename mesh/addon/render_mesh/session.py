@@ -11,11 +11,13 @@ import bpy
 
 from . import caption, edits, window
 from .animation import Animation
-from .errands import Asking, Finding, Having, Sending, Starting
+from .errands import Asking, Finding, Having, Sending, Upgrading
 from .farm import Farm
 from .frames import is_windows_path
 from .history import History
-from .program import Installation
+from .program import BundledInstallation, Installation
+from .runtime import is_extension
+from .stills import Continuing, ProgressiveSending
 from .words import unforeseen
 
 INTERVAL = 0.25
@@ -45,12 +47,9 @@ class Session:
 
     def send_frame(self, name, words, scene, **start):
         """Have the mesh render the current frame, and show it where that is wanted. Raises RuntimeError where Blender refuses."""
-        self.word = ""
-        as_result = scene.render_mesh.wait and window.holds_passes(scene)
-        if as_result:
-            window.check_free()
+        kind = ProgressiveSending if "--progressive" in words else Sending
         picture = self._new_file("exr")
-        sending = Sending(
+        sending = kind(
             self.farm,
             name,
             words,
@@ -59,7 +58,20 @@ class Session:
             history=_history(scene),
             earlier=self.sent[:],
             **start,
-        ).begin()
+        )
+        self._begin_frame(sending, scene)
+
+    def continue_still(self, earlier, limits, scene):
+        """Add samples to a progressive still that has stopped. Raises RuntimeError if Blender refuses."""
+        self._begin_frame(Continuing(self.farm, earlier, self._new_file("exr"), limits), scene)
+        self.sent.remove(earlier)
+
+    def _begin_frame(self, sending, scene):
+        self.word = ""
+        as_result = scene.render_mesh.wait and window.holds_passes(scene)
+        if as_result:
+            window.check_free()
+        sending.begin()
         self._remember(sending, scene)
         if as_result:
             try:
@@ -173,10 +185,6 @@ class Session:
         """Begin an errand that shows its own error, and call `do` when it has ended in any way."""
         self._followed_up.append((errand.begin(), do))
 
-    def start_node(self):
-        self.word = "Starting the farm on this machine."
-        self.wait_for(Starting(self.farm, "start"))
-
     def cancel(self, sending):
         if sending.job:
             self.ask(sending.name, f"/v1/jobs/{sending.job}/cancel")
@@ -277,8 +285,14 @@ def begin():
     global session  # noqa: PLW0603 - one Blender has one
     leave()
     said = bpy.context.preferences.addons[__package__].preferences.program
-    session = Session(Installation(said, bpy.app.binary_path))
+    blender = bpy.app.binary_path
+    installation = (
+        BundledInstallation(blender) if is_extension() and not said else Installation(said, blender)
+    )
+    session = Session(installation)
     session.farm.watch()
+    if installation.runtimes and installation.runtimes.installed():  # the first use installs it
+        session.wait_for(Upgrading(session.farm, "upgrade"))
 
 
 def leave():

@@ -2,6 +2,8 @@
 """What may be set: of this computer in the preferences, of a job beside the buttons, where the .blend keeps it. What a file
 is trusted with is kept in no file: a stranger's would come with all of it allowed."""
 
+import math
+
 import bpy
 
 from . import session
@@ -24,7 +26,7 @@ class RenderMeshPreferences(bpy.types.AddonPreferences):
 
     program: bpy.props.StringProperty(
         name="Program",
-        description="Path of the `mesh` program. Leave it empty to use the one that created this add-on",
+        description="Path of the `mesh` program. Leave it empty to use the one that this add-on came with",
         subtype="FILE_PATH",
         update=lambda _self, _context: session.begin(),
     )
@@ -77,6 +79,33 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
     allow_missing: bpy.props.BoolProperty(
         name="Allow Missing Files", description="Render even if textures or other files are missing"
     )
+    progressive: bpy.props.BoolProperty(
+        name="Progressive",
+        description="Render Frame shows the whole picture at once, and refines it until a limit is reached or you finish it",
+    )
+    time_limit: bpy.props.FloatProperty(
+        name="Time Limit",
+        description="Stop adding samples after this time. 0 means no limit",
+        min=0,
+        step=1000,
+        unit="TIME_ABSOLUTE",
+    )
+    noise_limit: bpy.props.FloatProperty(
+        name="Noise Level",
+        description="Stop adding samples when the estimated noise falls to this level, such as 0.01. 0 means no limit",
+        min=0,
+        max=0.5,
+        step=0.1,
+        precision=3,
+    )
+
+    def progressive_words(self):
+        """The arguments of `mesh submit` that apply only to a single frame."""
+        if not self.progressive:
+            return []
+        words = ["--progressive"]
+        words += ["--time-limit", str(math.ceil(self.time_limit))] if self.time_limit else []
+        return words + (["--noise-limit", f"{self.noise_limit:.4g}"] if self.noise_limit else [])
 
     def words(self):
         """As `mesh submit` is told."""

@@ -2,9 +2,10 @@
 """What the mesh says, in words for people who sit before Blender. Pure."""
 
 import re
-import shlex
 import textwrap
 import time
+
+from . import system
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
@@ -12,6 +13,12 @@ SETTINGS = {
     "--allow-outside": "Allow Outside Files",
 }
 """What options of `mesh submit` are called in the panel."""
+_BUTTONS = {
+    "run `mesh invite` on an admin's machine and `mesh join --code` here": (
+        "ask one of its admins for an invite code and press “Join a Farm”"
+    ),
+    "run `mesh join --create`": "press “Start a New Farm”",
+}
 ENDED = ("done", "failed", "cancelled")
 UNDER_WAY = ("pending", "held")
 """The states of a delivery in which a node still has frames to write."""
@@ -26,7 +33,9 @@ _ICONS = {
 
 
 def for_blender(text):
-    """A sentence of the program, which names options, for somebody who has buttons."""
+    """Replace the options and commands in a message of the program by the panel's checkboxes and buttons."""
+    for advice, button in _BUTTONS.items():
+        text = text.replace(advice, button)
     for option, name in SETTINGS.items():
         text = text.replace(option, f"“{name}”")
     return text
@@ -43,14 +52,14 @@ def with_commands(text, folder=""):
     words, _, command = text.partition(" with: ")
     if not re.fullmatch(r"""ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""", command):
         return text, re.findall(r"`(mesh [\w .-]+)`", text)
-    return f"{words} with this command:", [f"cd {shlex.quote(folder)} && {command}" if folder else command]
+    return f"{words} with this command:", [system.in_folder(folder, command) if folder else command]
 
 
 def lines_of(text, width):
     """Broken between words; a path that is too long for a line, after its slashes."""
     lines = []
     for word in text.split():
-        parts = [word] if len(word) <= width else re.findall(r"[^/]*/|[^/]+", word)
+        parts = [word] if len(word) <= width else re.findall(r"[^/\\]*[/\\]|[^/\\]+", word)
         gap = " "
         for piece in (piece for part in parts for piece in textwrap.wrap(part, width)):
             if lines and len(lines[-1] + gap + piece) <= width:

@@ -138,6 +138,6 @@ def _names_file(option: click.Option) -> bool:
 def _path(text: str, key: JobKey) -> str:
     """Expand `~` as a shell would, and accept the separators of Windows."""
     try:
-        return os.path.expanduser(on_this_machine(text).replace("\\", "/"))
+        return os.path.expanduser(on_this_machine(text).replace("\\", os.sep))
     except click.BadParameter as error:
         raise BadJobFile(key.place, f"{error.message}.") from None

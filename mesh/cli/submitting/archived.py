@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from pathlib import Path
@@ -27,6 +26,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.model.features import SUPPORTED
 from mesh.model.frames import format_frames, parse_frames
 from mesh.model.words import harmless
+from mesh.system import commands
 
 
 class ArchiveNeedsPermission(MeshError):
@@ -76,7 +76,12 @@ def prepare_archived(target: SceneTarget, flags: SubmitFlags) -> Prepared:
         needs=job.needs,
     )
     terms = replace(flags.terms, source=job.source, memory_bytes=flags.terms.memory_bytes or job.memory_bytes)
-    words = harmless(shlex.join(_as_words(options)))
+    if terms.progressive and not job.progressive:
+        raise click.UsageError(
+            f"The job in {file} is not progressive. To change that, unpack it and submit its scene."
+        )
+    terms = replace(terms, progressive=terms.progressive or job.progressive)
+    words = harmless(commands.join(_as_words(options)))
     return Prepared(name, renderer, plan, files, (f"{file.name} sets {words}",) if words else (), terms)
 
 
@@ -84,9 +89,9 @@ def _check_options(file: Path, renderer: Engine[Any], archived: Any, typed: Any,
     if allows_scripts(archived) and not allows_scripts(typed):
         raise ArchiveNeedsPermission(file=file, what="the scene's scripts", option="--allow-scripts")
     if runs_template(renderer.name) and typed.template != archived.template:
-        what = harmless(f"a command template ({shlex.join(_as_words(archived))})")
+        what = harmless(f"a command template ({commands.join(_as_words(archived))})")
         raise ArchiveNeedsPermission(
-            file=file, what=what, option=harmless(f"--template {shlex.quote(archived.template)}")
+            file=file, what=what, option=harmless(f"--template {commands.quote(archived.template)}")
         )
     changes = any(
         getattr(typed, one.name) not in (one.default, getattr(archived, one.name)) for one in _options(typed)

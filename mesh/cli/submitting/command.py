@@ -15,8 +15,15 @@ import click
 
 from mesh.cli.common import Sectioned
 from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
+from mesh.cli.progressive import PROGRESSIVE_OPTIONS
 from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
-from mesh.cli.submitting.words import ARCHIVE, files_of_type, split_job_files, with_guessed_url
+from mesh.cli.submitting.words import (
+    ARCHIVE,
+    files_of_type,
+    split_job_files,
+    with_guessed_url,
+    with_wildcards_expanded,
+)
 from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
@@ -76,7 +83,16 @@ class Resolution(click.ParamType[tuple[int, int]]):
 _OF_PIXELS = ("formats", "view", "exposure", "denoise", "ocio", "display", "exr_bits")
 """Options that cannot affect files the renderer writes itself. They are refused unless the engine has one of that name."""
 _MOVIE = ("movie_file", "movie_preset", "movie_fps", "movie_sound", "movie_burn_in")
-_YIELDING = (*_MOVIE, "extra", "deliver", "unlisted", "scene_output", "snapshot", *REPOSITORY_OPTIONS)
+_YIELDING = (
+    *_MOVIE,
+    "extra",
+    "deliver",
+    "unlisted",
+    "scene_output",
+    "snapshot",
+    *REPOSITORY_OPTIONS,
+    *PROGRESSIVE_OPTIONS,
+)
 """Options that are newer than some engines. An engine's own option of the same name takes their place."""
 
 
@@ -95,6 +111,7 @@ class SubmitCommand(Sectioned):
         "frames": "What to render",
         "name": "Job",
         "movie_file": "Movie",
+        "progressive": "Progressive still",
         "priority": "Scheduling",
         "output": "Output",
         "overwrite": "Existing files and scripting",
@@ -104,6 +121,7 @@ class SubmitCommand(Sectioned):
         try:
             if ctx.obj is FROM_JOB_FILE:  # its renderer is chosen already
                 return super().parse_args(ctx, args)
+            args = with_wildcards_expanded(args, self.params)
             choose_renderer(ctx, args)
             args = with_guessed_url(args, self.get_params(ctx))
             if not ctx.resilient_parsing:

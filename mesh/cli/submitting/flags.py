@@ -11,6 +11,7 @@ import click
 
 from mesh.cli.collect import existing_policy
 from mesh.cli.look import read_look
+from mesh.cli.progressive import read_progressive
 from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
 from mesh.cli.terms import read_terms
 from mesh.control.outputs import Format
@@ -78,7 +79,9 @@ class SubmitFlags:
 
 def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
     """Parse the options. An invalid one is added to `mistakes` and replaced by a default, so that checking can continue."""
-    frames, look, existing = None, Look(), Existing.SKIP
+    frames, look, existing, progressive = None, Look(), Existing.SKIP, None
+    with mistakes:
+        progressive = read_progressive(given)
     with mistakes:
         frames = None if given["frames"] is None else parse_frames(given["frames"])
     with mistakes:
@@ -99,7 +102,7 @@ def read_flags(given: dict[str, Any], mistakes: Mistakes) -> SubmitFlags:
         detach=given["detach"] or bool(given.get("deliver")),
         deliver=bool(given.get("deliver")),
         scene_output=bool(given.get("scene_output")),
-        terms=replace(read_terms(given), unlisted=bool(given.get("unlisted"))),
+        terms=replace(read_terms(given), unlisted=bool(given.get("unlisted")), progressive=progressive),
         extra=given.get("extra", ()),
         output=given["output"],
         formats=given["formats"],

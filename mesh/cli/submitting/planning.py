@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from mesh.cli.common import connect, telling
-from mesh.cli.engine_options import chosen_engine, chosen_scenes, read_options
+from mesh.cli.engine_options import chosen_engine, chosen_scenes, is_specified, read_options
 from mesh.cli.look import check_look
 from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
 from mesh.cli.solo import is_farm_member
@@ -28,6 +28,7 @@ from mesh.control.delivery.place import check_within
 from mesh.control.errors import NoNode
 from mesh.control.movies.wish import BadMovie, MovieWish
 from mesh.control.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
+from mesh.control.stills.planning import with_default_total
 from mesh.control.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.engines.contract import Wish
 from mesh.engines.job_names import scene_job_name
@@ -171,9 +172,11 @@ def _request(target: SceneTarget, flags: SubmitFlags) -> JobWish:
         # The file cannot be asked yet whether it has other scenes.
         name = scene_job_name(scene.stem, target.scene)
     config = load_config(Paths.locate().config_file)
+    options = read_options(renderer, flags.given, target.scene)
+    has_samples = is_specified(click.get_current_context(), "samples")
     wish = Wish(
         scene,
-        read_options(renderer, flags.given, target.scene),
+        with_default_total(options, flags.terms.progressive, has_samples=has_samples),
         flags.frames,
         flags.resolution,
         flags.folder,

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import posixpath
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from mesh.engines.job_names import scene_job_name
+from mesh.system import paths
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +47,14 @@ def _distinct_stems(files: Sequence[Path]) -> dict[Path, str]:
     counts = Counter(path.stem for path in unique)
     stems = {}
     for path, file in unique.items():
-        alike = [other.parent for other in unique if other.stem == path.stem] if counts[path.stem] > 1 else []
-        folders = path.parent.relative_to(os.path.commonpath(alike)).parts if alike else ()
+        alike = (
+            [_folder(other) for other in unique if other.stem == path.stem] if counts[path.stem] > 1 else []
+        )
+        folders = _folder(path).relative_to(posixpath.commonpath(alike)).parts if alike else ()
         stems[file] = "-".join((*folders, path.stem))
     return stems
+
+
+def _folder(file: Path) -> PurePosixPath:
+    """In the portable form, a drive is a folder like any other."""
+    return PurePosixPath(paths.portable(str(file.parent)))

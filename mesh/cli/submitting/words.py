@@ -13,6 +13,7 @@ from mesh.cli.engine_options import options_of
 from mesh.cli.submitting.repository import GUESS
 from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
+from mesh.system import console
 
 JOB_FILE, ARCHIVE = ".toml", ".zip"
 
@@ -55,6 +56,15 @@ def with_guessed_url(words: Sequence[str], params: Sequence[click.Parameter]) ->
         f"{word}={GUESS}" if word in flags and (following.startswith("--") or _is_scene(following)) else word
         for word, following in pairwise((*words, "--"))
     ]
+
+
+def with_wildcards_expanded(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+    """Expand patterns among the scenes if the shell has not. The values of options stay as they are."""
+    matches = {word: console.expand_wildcards(word) for word in words}
+    if all(found == [word] for word, found in matches.items()):
+        return list(words)
+    scenes = _arguments(words, params)
+    return [one for word in words for one in (matches[word] if word in scenes else [word])]
 
 
 def _arguments(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:

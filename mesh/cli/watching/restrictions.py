@@ -95,7 +95,7 @@ def _outside(
         if name in _PATHS:
             for path in value if isinstance(value, tuple) else (value,):
                 if checks_out and name in _INPUTS:
-                    leaves = os.path.isabs(path) or ".." in Path(path).parts
+                    leaves = bool(Path(path).anchor) or ".." in Path(path).parts
                 else:
                     leaves = not Path(os.path.realpath(entry.folder / path)).is_relative_to(
                         os.path.realpath(root)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from mesh.model.progressive import Progressive
 from mesh.model.provenance import SourceRevision
 from mesh.model.traits import Picture
 
@@ -33,3 +34,4 @@ class ArchivedJob:
     features: int = 0
     memory_bytes: int = 0
     source: SourceRevision | None = None
+    progressive: Progressive | None = None

@@ -128,6 +128,7 @@ def _describe(plan: JobPlan, detail: JobDetail) -> ArchivedJob:
         manifest.features,
         detail.status.memory_bytes,
         detail.status.source,
+        manifest.progressive,
     )
 
 

@@ -126,7 +126,11 @@ async def _run(command: str | tuple[str, ...], variables: dict[str, str]) -> str
         # A file, because a pipe would stay open if the command leaves a process in the background.
         with tempfile.TemporaryFile() as output, trio.fail_after(COMMAND_SECONDS):
             done = await trio.run_process(
-                words, stdout=output, stderr=subprocess.STDOUT, env=os.environ | variables, check=False
+                commands.runnable(words),
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                env=os.environ | variables,
+                check=False,
             )
             output.seek(max(0, output.seek(0, os.SEEK_END) - _OUTPUT_SHOWN))
             end = harmless(" ".join(output.read(_OUTPUT_SHOWN).decode("utf-8", "replace").split()))

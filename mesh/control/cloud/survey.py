@@ -38,7 +38,7 @@ def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
 
 
 def is_working(member: Member) -> bool:
-    return bool(member.meta.doing) or member.meta.stage in _PREPARING
+    return bool(member.meta.doing) or member.meta.stage in _PREPARING or bool(member.meta.lent_to)
 
 
 def _is_present(member: Member) -> bool:
@@ -78,7 +78,7 @@ def _demand(job: JobView) -> JobDemand:
     if job.limit:
         left = min(left, per_frame * sum(map(len, parse_ranges(job.limit))))
     rendered = sum(share.buckets for share in job.shares)
-    if rendered:
+    if rendered and job.still is None:
         seconds: float | None = left * sum(share.seconds for share in job.shares) / rendered
     else:
         seconds = None if job.eta is None else job.eta * len({one.node for one in job.activities})

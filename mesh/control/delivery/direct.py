@@ -25,9 +25,12 @@ from mesh.engines.finished import unpack
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId
+from mesh.model.manifest import Manifest
+from mesh.model.units import Unit
 from mesh.node.runtime import Node
 from mesh.node.storage.volumes.mounts import resolve_inside
 from mesh.system import files as system_files
+from mesh.system import paths
 from mesh.wire.effects import RenderDone
 
 _MAX_WAITING = 1000
@@ -66,10 +69,9 @@ class DirectWriter:
         place, manifest = output_on_volume(views, event.job), views.manifest(event.job)
         if place is None or manifest is None or place[0] not in self._queues or views.cancelled(event.job):
             return
-        picture = manifest.picture
-        if picture.files and unit.stop == picture.positions and (picture.has_last_step or not unit.start):
+        if has_frame_files(manifest, unit):
             with suppress(trio.WouldBlock):
-                frame = DirectFrame(event.job, unit.frame, event.pixels, picture.files, *place[1:])
+                frame = DirectFrame(event.job, unit.frame, event.pixels, manifest.picture.files, *place[1:])
                 self._queues[place[0]][0].send_nowait(frame)
 
     async def _serve(self, name: str) -> None:
@@ -89,14 +91,29 @@ class DirectWriter:
                     failed = frame.job
 
 
+def has_frame_files(manifest: Manifest, unit: Unit) -> bool:
+    """Return whether a unit's result holds the files of a finished frame."""
+    picture = manifest.picture
+    if manifest.is_progressive:  # its units count samples, and post-processing comes after the last one
+        return bool(picture.files) and unit.start == manifest.divisions
+    return (
+        bool(picture.files) and unit.stop == picture.positions and (picture.has_last_step or not unit.start)
+    )
+
+
 def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path) -> None:
     """Write a frame unless another node has claimed it, or one of its files exists. Raises OSError and MeshError."""
     folder = resolve_inside(mount, frame.folder)
     name = OutputPattern(Path(), frame.stem, ()).name(frame.frame)
-    if name.name != str(name) or name.name.startswith(".") or not (name.name and name.name.isprintable()):
+    if (
+        name.name != str(name)
+        or paths.problem("", name.name)
+        or name.name.startswith(".")
+        or not (name.name and name.name.isprintable())
+    ):
         raise OSError(None, "the file name is not valid")
     receipts = Receipts(folder, frame.job)
-    resolve_inside(folder, receipts.folder)
+    resolve_inside(folder, receipts.folder.relative_to(folder).as_posix())
     with (
         tempfile.TemporaryDirectory(dir=receipts.folder) as staging,
         tempfile.TemporaryDirectory(dir=scratch) as local,

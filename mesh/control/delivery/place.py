@@ -115,9 +115,12 @@ class Place:
                 continue
 
     def _check_mounted(self) -> None:
-        """Without this check, the frames would fill the disk below an empty mount point, and be hidden by the next mount."""
+        """Without this check, the frames would fill the disk below an empty mount point, and be hidden by the next mount.
+
+        It also stops a data folder that was moved from another system from writing to a path that only looks alike.
+        """
         os.path.exists(self.folder)  # an automounter mounts it now
-        if not os.path.ismount(self.mount):
+        if not (Path(self.mount).is_absolute() and os.path.ismount(self.mount)):
             raise NotMounted(mount=self.mount, folder=self.folder)
 
 
@@ -135,7 +138,7 @@ def locate(destination: Destination, name: str, frames: int, finished: Sequence[
 
 def check_destination(destination: Destination) -> None:
     """Checks what does not depend on the job or the disk. Raises BadDestination, BadOutput."""
-    if not os.path.isabs(destination.output) or "\0" in destination.output:
+    if not Path(destination.output).is_absolute() or "\0" in destination.output:
         raise BadOutput(text=destination.output, reason="the node needs an absolute path")
     if not set(destination.formats) <= set(Format):
         raise BadDestination(reason=f"its formats must be among {', '.join(Format)}")

@@ -156,8 +156,13 @@ class Deliveries:
         if "#" not in before.place.stem and tuple(frames) != tuple(before.chosen(old.frames)):
             return  # that file is for one frame only
         record = DeliveryRecord(job, replace(before.destination, deliver=deliver, frames=""), before.place)
-        record = record.with_outdated(before.own().intersection(frames))
-        record = record.ceding(frame for frame in frames_in(before.ceded) if frame in frames)
+        replaceable, ceded = before.own(), set(frames_in(before.ceded))
+        for other in self._rivals(old):
+            view = self._host.views.job(other.record.job)
+            if view is not None and view.delivery.state not in UNDER_WAY:  # it will not write what it took
+                replaceable |= ceded & other.due & other.record.own()
+                ceded -= other.due
+        record = record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))
         await self._install(Deliverer(self._depot, record, frames))
 
     async def note_written(self, job: JobId, report: WrittenFrames) -> None:
@@ -179,6 +184,7 @@ class Deliveries:
             record = deliverer.record
         elif (
             deliverer.record.destination.deliver
+            or deliverer.due  # the node is replacing frames that were rendered again
             or record.destination.frames
             or len(frames) <= len(frames_in(deliverer.record.written))
         ):

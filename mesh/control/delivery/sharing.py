@@ -85,7 +85,7 @@ class SharedWriting:
     def _move(self, record: DeliveryRecord, old: Sequence[str] | None, new: Sequence[str] | None) -> None:
         for volume in self._volumes:
             if old and volume.name == old[0]:
-                Receipts(Path(volume.mount(), old[1]), record.job).remove()
+                Receipts(Path(f"{volume.mount()}/", old[1]), record.job).remove()
         if new:
             record.place.open(record.job)
             Receipts(Path(record.place.folder), record.job).create()

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from mesh.control.convert import Json, schema
 from mesh.control.machines.bodies import MachineEntry
+from mesh.model.live_status import LiveStatus
 from mesh.model.status import EventStatus, JobStatus, NodeStatus
 
 FEED_PATH = "/v1/feed"
@@ -25,6 +26,7 @@ class FarmSummary:
     name: str
     frames_a_minute: float
     alone: str
+    live: tuple[LiveStatus, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ from mesh.control.machines.service import MachineService
 from mesh.control.pending import PendingJobs
 from mesh.gossip import events as gossip
 from mesh.model.ids import JobId, NodeId
+from mesh.model.live_status import LiveStatus
 from mesh.model.status import ENDED, EventStatus, JobState, JobStatus, NodeStatus
 from mesh.model.units import Unit
 from mesh.node.runtime import Node
@@ -52,12 +53,14 @@ class NodeSource:
         pending: PendingJobs,
         machines: MachineService,
         describe: Callable[[JobStatus], JobStatus],
+        live_sessions: Callable[[], tuple[LiveStatus, ...]],
     ) -> None:
         """`describe` adds what only the control API's services know about a job."""
         self._node = node
         self._views = node.core.scheduler.views
         self._pending = pending
         self._describe = describe
+        self._live_sessions = live_sessions
         self._reasons = reasons(
             node, lambda job: self._running.get(job) or self._views.job(job, shares=False)
         )
@@ -118,7 +121,10 @@ class NodeSource:
     def summary(self) -> FarmSummary:
         node = self._node
         return FarmSummary(
-            node.identity.mesh_name, pace(self._jobs.first_group()), node.network_monitor.alone
+            node.identity.mesh_name,
+            pace(self._jobs.first_group()),
+            node.network_monitor.alone,
+            self._live_sessions(),
         )
 
     def recent_events(self) -> list[EventStatus]:
@@ -189,7 +195,7 @@ class NodeSource:
                 one.job,
                 node,
                 Unit(one.frame, one.start, one.stop),
-                self._node.directory.buckets(one.job),
+                manifest.divisions if (manifest := self._views.manifest(one.job)) else 1,
                 one.fraction / 255,
             )
             for one in meta.doing

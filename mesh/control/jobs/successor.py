@@ -31,7 +31,7 @@ def successor_request(
         files=plan.all_files,
         entry=old.entry,
         frames=frames,
-        picture=picture_for(renderer, options, old.picture, build),
+        picture=old.picture if old.progressive else picture_for(renderer, options, old.picture, build),
         engine=old.engine,
         build=build,
         options=old.options,
@@ -55,4 +55,5 @@ def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:
         site=old.policy.site,
         memory_bytes=old.policy.memory_bytes,
         source=old.source,
+        progressive=old.manifest.progressive,
     )

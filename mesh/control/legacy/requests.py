@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from mesh.control.bodies import PendingRequest, SceneFile, SubmitRequest
+from mesh.control.errors import BadRequest
 from mesh.control.legacy.settings import to_options
 from mesh.control.terms import JobTerms
 from mesh.engines.options import pack
@@ -30,6 +31,8 @@ class SettingsSubmitRequest:
         """The same request in today's form, for this node's build of the renderer. Raises BadRequest."""
         settings, options = self.settings, to_options(self.engine, self.settings)
         renderer = engine(self.engine)
+        if not (builds := renderer.builds({})):
+            raise BadRequest(reason=f"this node does not have the {self.engine} renderer")
         return SubmitRequest(
             name=self.name,
             submitter=self.submitter,
@@ -38,7 +41,7 @@ class SettingsSubmitRequest:
             frames=self.frames,
             picture=Picture(settings.width, settings.height, settings.bucket, channels_of(options.layers)),
             engine=self.engine,
-            build=renderer.builds({})[0].name,
+            build=builds[0].name,
             options=pack(options),
             traits=renderer.traits(options),
             terms=self.terms,

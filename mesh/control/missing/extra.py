@@ -14,6 +14,7 @@ from mesh.control.missing.lookup import files_below
 from mesh.engines.contract import Needed, Plan, Wish
 from mesh.engines.file_map import TreeNames
 from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.system import paths
 
 
 class NoExtraFile(MeshError):
@@ -52,9 +53,14 @@ def with_extra(plan: Plan[Any], extra: tuple[Path, ...]) -> Plan[Any]:
     if not files:
         return plan
     scene = plan.files[0]
-    home = Path(os.path.abspath(scene.local).removesuffix(scene.name))
-    tree = TreeNames(str(home), (file.name for file in plan.files))
-    names = (tree.add(str(file if file.is_relative_to(home) else home / file.name)) for file in files)
+    home = Path(os.path.abspath(scene.local).removesuffix(str(Path(scene.name))))
+    tree = TreeNames(paths.portable(str(home)), (file.name for file in plan.files))
+    names = (
+        tree.add(
+            paths.portable(str(home / (file.relative_to(home) if file.is_relative_to(home) else file.name)))
+        )
+        for file in files
+    )
     added = (Needed(name, file, by_hand=True) for name, file in zip(names, files, strict=True))
     return replace(plan, files=(*plan.files, *added))
 

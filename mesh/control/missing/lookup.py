@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
@@ -14,6 +14,7 @@ from mesh.control.outside import files_outside
 from mesh.engines.file_map import normalized
 from mesh.scenes.pack import on_disk
 from mesh.scenes.project import is_inside
+from mesh.system import paths
 
 MAX_FOLDER_FILES = 1000
 """A folder with more files is not uploaded without asking."""
@@ -36,18 +37,28 @@ class LocalMatch:
         return MissingState.FOLDER if self.is_large_folder else None
 
 
-def look_up(path: str, source: Source | None, libraries: Iterable[str]) -> LocalMatch:
+def look_up(path: str, source: Source | None, libraries: Collection[str]) -> LocalMatch:
     """Look for a file, or the files of a folder. Without a `source`, everything counts as outside the project."""
     if path != normalized(path):
         return LocalMatch({})
+    named_here = Path(paths.native(path))
+    below_root = "/".join(named_here.parts[1:])
+    if not named_here.is_absolute() or paths.problem("", below_root):
+        return LocalMatch({})
+    known = (source.project, *libraries) if source else ()
+    if _is_on_share(named_here) and not any(
+        Path(one).drive.lower() == named_here.drive.lower() for one in known
+    ):
+        # Merely looking would log the user in at any server that another member names.
+        return LocalMatch({path: str(named_here)}, is_outside=True)
     try:
-        local = str(on_disk(Path("/"), path[1:]))
+        local = str(on_disk(Path(named_here.anchor), below_root))
     except OSError:
         return LocalMatch({})
     files = files_below(local, FILES_MAX + 1)
     if not files:
         return LocalMatch({})
-    named = {path + file[len(local) :]: file for file in files}
+    named = {path + file[len(local) :].replace(os.sep, "/"): file for file in files}
     if source is None:
         return LocalMatch(named, is_outside=True)
     project = Path(source.project)
@@ -57,6 +68,10 @@ def look_up(path: str, source: Source | None, libraries: Iterable[str]) -> Local
         is_outside=not source.allow_outside and bool(files_outside(files, project, libraries)),
         is_large_folder=files != [local] and not is_small,
     )
+
+
+def _is_on_share(path: Path) -> bool:
+    return path.drive.startswith(os.sep)
 
 
 def files_below(path: str, limit: int) -> list[str]:

@@ -32,6 +32,7 @@ from mesh.node.errors import NotYourJob
 from mesh.node.runtime import Node
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
+from mesh.system import paths as system_paths
 
 logger = logging.getLogger(__name__)
 
@@ -94,7 +95,7 @@ class Supplier:
         return MissingList(
             tuple(
                 MissingFile(
-                    path,
+                    system_paths.native(path),
                     format_frames(sorted(frames[path])),
                     tuple(map(self._node.directory.node_name, nodes[path])),
                     states.get(path, default),
@@ -125,7 +126,7 @@ class Supplier:
                 mistakes.add(UploadOutside(path=path, name=name))
         mistakes.tell()
         await self._continue_with(job, found.values(), without)
-        return FilesDecided(tuple(upload), tuple(without))
+        return FilesDecided(*(tuple(map(system_paths.native, paths)) for paths in (upload, without)))
 
     # --- what the node does by itself -----------------------------------------------------------------
 
@@ -261,7 +262,7 @@ def _waited_for(view: JobView, named: Collection[str], mistakes: Mistakes) -> li
     reported = dict.fromkeys(path for report in view.missing for path in report.paths)
     chosen: dict[str, None] = {}
     for name in named:
-        folder = name.rstrip("/")
+        folder = system_paths.portable(name).rstrip("/")
         matching = [path for path in reported if folder and f"{path}/".startswith(f"{folder}/")]
         if not matching:
             mistakes.add(NotWaitedFor(name=view.manifest.name, path=name, job=short(view.job)))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from functools import partial
 from pathlib import Path
@@ -98,7 +97,7 @@ class NodeMovies:
         async def read(blob: Digest) -> bytes:
             return b"".join([chunk async for chunk in self._service.get_blob(blob, source.job, LONG_WAIT)])
 
-        if request.output and (not os.path.isabs(request.output) or "\0" in request.output):
+        if request.output and (not Path(request.output).is_absolute() or "\0" in request.output):
             raise BadMovie(file=request.output, reason="the node needs an absolute path")
         frames = planned_frames(detail, source, request.frames, lambda blob: trio.from_thread.run(read, blob))
         wish = MovieWish(

@@ -65,6 +65,8 @@ class NodePreviews:
         self._views, self._name = node.core.scheduler.views, node.directory.node_name
         self._previews = PreviewService(node)
         self._rendering: dict[JobId, tuple[float, tuple[RenderingFrame, ...]]] = {}
+        self.images = self._previews.images
+        self.decoder = self._previews.decoder
         self.run, self.describe = self._previews.run, self._previews.describe
 
     def flagged(self, job: JobId) -> str:
@@ -99,7 +101,7 @@ class NodePreviews:
             for one in self._views.activities_of(job)
             if one.unit.frame == frame
         ]
-        buckets = bucket_areas(picture.grid, rendered, running)
+        buckets = () if manifest.is_progressive else bucket_areas(picture.grid, rendered, running)
         if has_images(manifest) and (finished := ledger.finished(frame)):
             with suppress(MeshError):  # a request for the image reports it
                 image = await self._previews.images.reduced(job, finished, THUMBNAIL)

@@ -14,6 +14,7 @@ from pathlib import Path
 from zipfile import BadZipFile, ZipFile, ZipInfo
 
 from mesh.control.projects.errors import BadArchive
+from mesh.system import paths
 
 MAX_ENTRIES = 100_000
 MAX_DEPTH = 64
@@ -95,6 +96,10 @@ def _check_size(size: int, packed: int, max_bytes: int) -> None:
 
 
 def _write(zipped: ZipFile, entry: ZipInfo, folder: Path, name: str) -> None:
+    if reason := paths.problem(folder, name):
+        raise _bad_entry(
+            name, f"cannot be stored on this node: {reason}. Rename it, or upload to another node"
+        )
     target = folder / name
     try:
         target.parent.mkdir(parents=True, exist_ok=True)

@@ -21,6 +21,7 @@ from mesh.control.projects.bodies import ProjectJob, ProjectJobRequest, Uploaded
 from mesh.control.projects.errors import BadProject, NoRoomForUpload, UnknownProject
 from mesh.control.projects.tasks import checked_files, run_task, without_folder
 from mesh.control.projects.worker import PlanTask, UnpackTask, WorkerTask
+from mesh.control.stills.planning import with_default_total
 from mesh.control.submission import Prepared, choose_build, submitter
 from mesh.control.web.checks import check_job
 from mesh.control.web.errors import UploadTooLarge
@@ -35,6 +36,7 @@ from mesh.node.errors import MayNotSubmit
 from mesh.node.runtime import Node
 from mesh.scenes.pack import listed
 from mesh.system import files, sandbox
+from mesh.system import paths as system_paths
 
 if TYPE_CHECKING:
     from mesh.control.node_service import NodeService
@@ -92,6 +94,8 @@ class ProjectUploads:
             raise BadRequest(
                 reason="`name` must be the name of the file, such as shot.blend, without a folder"
             )
+        if reason := system_paths.problem("", name):
+            raise BadProject(name=name, reason=f"{reason}. Rename it, or upload it to another node")
         if len(self._projects) >= MAX_PROJECTS:
             raise NoRoomForUpload(
                 reason=f"{MAX_PROJECTS} uploads are waiting. Submit or discard one, or wait an hour"
@@ -180,12 +184,16 @@ class ProjectUploads:
     ) -> Prepared:
         config, scene = self._node.config, _chosen_scene(project, request.scene)
         renderer = engine(request.engine) if request.engine else engine_for(Path(scene))
-        options = options_from(renderer, request.options)
+        options = with_default_total(
+            options_from(renderer, request.options),
+            request.terms.progressive,
+            has_samples="samples" in request.options,
+        )
         if visitor is not None:
             check_job(renderer.name, options, request.terms, visitor)
         if renderer.internal:
             raise BadProject(name=scene, reason=f"the engine {renderer.name} renders no scenes")
-        if renderer.runs_programs and not (sandbox.confinement().whole or config.unconfined):
+        if renderer.runs_programs and not (sandbox.confinement().whole or self._node.permission.answer):
             raise BadProject(
                 name=scene, reason="this node has no sandbox to open it in. Upload it to another node"
             )
@@ -207,6 +215,7 @@ class ProjectUploads:
             settings=settings,
             builds=await trio.to_thread.run_sync(renderer.builds, settings),
             libraries=libraries,
+            progressive=request.terms.progressive,
         )
         environment = node_environment(self._node.paths, config.engines)
         async with self._workers:
@@ -247,7 +256,7 @@ def _chosen_scene(project: _Project, scene: str) -> str:
         return project.scenes[0]
     if (
         scene
-        and not os.path.isabs(scene)
+        and not Path(scene).anchor
         and ".." not in Path(scene).parts
         and os.path.isfile(project.files / scene)
     ):

@@ -15,11 +15,13 @@ from mesh.control.bodies import Refusal
 from mesh.control.convert import Json, from_json, to_json
 from mesh.control.projects.archives import extract
 from mesh.control.projects.errors import BadArchive, NoRoomForUpload, NotInUpload
+from mesh.control.terms import JobTerms
 from mesh.engines.contract import Build, Wish
 from mesh.engines.launch import enter_sandbox
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
 from mesh.errors import MeshError
+from mesh.model.progressive import Progressive
 from mesh.model.traits import Picture
 from mesh.system import resources
 
@@ -45,6 +47,7 @@ class PlanTask:
     settings: dict[str, Json]
     builds: tuple[Build, ...]
     libraries: tuple[str, ...]
+    progressive: Progressive | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +105,10 @@ def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
         task.settings,
         builds=task.builds,
     )
-    prepared = prepare(JobWish(renderer, wish, task.name, libraries=task.libraries, confined_to=folder))
+    terms = JobTerms(progressive=task.progressive)
+    prepared = prepare(
+        JobWish(renderer, wish, task.name, terms, libraries=task.libraries, confined_to=folder)
+    )
     plan = prepared.plan
     return PlannedUpload(
         name=prepared.name,

@@ -6,10 +6,11 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from mesh.engines.blender.settings import Device, FileFormat, Options
+from mesh.engines.blender.settings import Device, FileFormat, Options, SamplingMode
 from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, Session, Wish
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Traits
+from mesh.system import locations
 
 if TYPE_CHECKING:
     from mesh.engines.bakes import BakeJob
@@ -41,6 +42,8 @@ class Blender(Engine[Options]):
     renders_in_child = True
     bakes = True
     takes_snapshots = True
+    sums_samples = True
+    renders_live = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
         from mesh.engines.blender.builds import known
@@ -92,19 +95,21 @@ class Blender(Engine[Options]):
 
     def glance(self, wish: Wish[Options]) -> Options | None:
         from mesh.engines.blender.header import saved_by
+        from mesh.engines.blender.sampling.planning import sampling_mode
 
         version = saved_by(wish.scene)
-        return replace(wish.options, saved_by=version) if version else None
+        return replace(wish.options, saved_by=version, sampling=sampling_mode(wish)) if version else None
 
     def choose(self, options: Options, builds: Sequence[str]) -> str:
+        from mesh.engines.blender.sampling.planning import able_to_sample
         from mesh.engines.blender.versions import choose
 
-        return choose(options, builds)
+        return choose(options, able_to_sample(options, builds) if options.sampling else builds)
 
     def kept_whole_by(self, options: Options, build: str) -> str:
         from mesh.engines.blender.versions import other_than_looked
 
-        return other_than_looked(options, build)
+        return "" if options.sampling else other_than_looked(options, build)
 
     def unexpected(self, options: Options, build: str) -> str:
         from mesh.engines.blender.versions import other_than_saved, untested
@@ -118,7 +123,7 @@ class Blender(Engine[Options]):
         if FLOWS in needs:
             return (
                 "`mesh engines` lists what each node supports. "
-                "Smoke and liquids need a Blender from blender.org, in PATH or /opt."
+                f"Smoke and liquids need a Blender from blender.org, {locations.BLENDER_PLACES}."
             )
         if any(device.value in needs for device in Device):
             return "Run `mesh engines test` on a machine with a graphics card to see why Blender cannot use it. To render on CPUs, use --device cpu."
@@ -136,7 +141,7 @@ class Blender(Engine[Options]):
         return (
             options
             if options.bakes_only
-            else replace(self.without_bake(options), device=Device.CPU, samples=1)
+            else replace(self.without_bake(options), device=Device.CPU, samples=1, sampling=None)
         )
 
     def bake_for(self, options: Options, frames: Sequence[int], needs: Sequence[str]) -> BakeJob | None:
@@ -159,6 +164,10 @@ class Blender(Engine[Options]):
             return Traits(in_order=options.bakes_only, chained=options.bakes_only)
         # What a script has done to its Blender, nobody can know or undo.
         series = "" if options.allow_scripts else options.origin
+        if options.sampling:  # each kind has its own class of session, so they share no process
+            return Traits(
+                samples=options.samples or 0, series=series and f"{options.sampling.value} {series}"
+            )
         return Traits(in_order=options.simulates, series=series)
 
     def open(self, scene: Scene[Options]) -> Session:
@@ -166,6 +175,12 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.baking.follower import FollowerSession
         from mesh.engines.blender.session import BlenderSession
 
+        if scene.options.sampling:  # these load numpy
+            from mesh.engines.blender.sampling.live import LiveCyclesSession
+            from mesh.engines.blender.sampling.still import StillSession
+
+            is_live = scene.options.sampling is SamplingMode.LIVE
+            return LiveCyclesSession(scene) if is_live else StillSession(scene)
         if (bake := scene.options.bake) is not None:
             return BakeSession(scene, bake) if scene.options.bakes_only else FollowerSession(scene, bake)
         return BlenderSession(scene)

@@ -11,11 +11,12 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
+from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
 from mesh.system import locations
 
-_STEAM_LIBRARY = re.compile(r'^\s*"path"\s+"(/.*)"', re.MULTILINE)
-_IN_STEAM = "steamapps/common/Blender/blender"
+_STEAM_LIBRARY = re.compile(r'^\s*"path"\s+"((?:/|[A-Za-z]:).*)"', re.MULTILINE)
+_IN_STEAM = f"steamapps/common/Blender/blender{locations.PROGRAM_SUFFIX}"
 _IN_FLATPAK = "app/org.blender.Blender/current/active/files/blender/blender"
 
 
@@ -25,15 +26,17 @@ def environments() -> Path:
 
 
 def programs(configured: tuple[str, ...]) -> Iterator[str]:
-    """Yield the programs of mesh.toml, those that mesh installed, and those in PATH and the usual places."""
+    """Yield the programs of mesh.toml, those that mesh installed or that have its extension, and those in the usual places."""
     for program in configured:
         yield str(_behind_launcher(Path(program).expanduser()))
     # These are links to one Python, so they must not be resolved.
     yield from map(str, map(locations.python_of, sorted(environments().glob("*.*[0-9]"))))
+    yield from registered_blenders(Paths.locate())
     on_path = shutil.which("blender")
     found = [Path(on_path)] if on_path else []
     found += (program for pattern in locations.BLENDERS for program in _matching(pattern))
     found += (program for root in locations.FLATPAKS for program in _matching(f"{root}/{_IN_FLATPAK}"))
+    found += filter(_is_file, locations.registered_blenders())
     found += (library / _IN_STEAM for library in _steam_libraries() if _is_file(library / _IN_STEAM))
     yield from dict.fromkeys(str(_resolved(_behind_launcher(program))) for program in found)
 
@@ -58,7 +61,7 @@ def _steam_libraries() -> Iterator[Path]:
             listing = (root / "steamapps" / "libraryfolders.vdf").read_text("utf-8", "surrogateescape")
         except OSError:
             continue
-        yield from map(Path, _STEAM_LIBRARY.findall(listing))
+        yield from (Path(path.replace("\\\\", "\\")) for path in _STEAM_LIBRARY.findall(listing))
 
 
 def _behind_launcher(program: Path) -> Path:

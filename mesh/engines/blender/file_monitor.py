@@ -20,7 +20,7 @@ from mesh.engines.blender.scene_view import SceneView, default_map, read_map
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, Scene
 from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
-from mesh.system import file_access, files
+from mesh.system import file_access, files, paths
 
 if TYPE_CHECKING:
     from mesh.system.interface import FileWatch
@@ -93,6 +93,8 @@ class FileMonitor:
             files.remove_tree(Path(self._view.root).parent)
         self._view, self._is_loading = None, False
         self._is_split, self.read_placeholder = (scene.folder / FRAMES_FILE).exists(), False
+        if self._is_split and not paths.HAS_SYMLINKS:  # the view will keep them after they are replaced
+            self.read_placeholder = _has_placeholders(scene.folder)
         file_map = read_map(scene.folder)
         if file_map is None and scene.options.needs_file_map:
             raise BadFileMap(reason="it is missing")
@@ -110,8 +112,8 @@ class FileMonitor:
     def scratch_folder(self, folder: Path) -> Path:
         """Return a writable place for a folder of the open scene. Files that Blender misses there are the caller's concern."""
         assert self._view is not None
-        self._own_folders = (str(folder),)
-        return self._view.writable(str(folder))
+        self._own_folders = (folder.as_posix(),)
+        return self._view.writable(folder.as_posix())
 
     def new_watch(self) -> FileWatch:
         """Return the watch for a Blender that is about to start."""
@@ -181,7 +183,7 @@ class FileMonitor:
         elif about == "raised":
             self._warnings[f"a script failed, and the frames are rendered without its effect: {what}"] = None
         elif about == "listed":
-            self._check_listing(normalized(what))
+            self._check_listing(what)
         else:
             return False
         return True
@@ -190,7 +192,7 @@ class FileMonitor:
         view = self._view
         if view is None:
             return
-        folder = view.original(path) or path
+        folder = view.original(path) or normalized(paths.portable(path))
         place = view.place(folder)
         if os.path.isdir(place) and view.map.has_more_in(folder, os.listdir(place)):
             self._warnings[
@@ -229,7 +231,7 @@ class FileMonitor:
         """Without a working watch, any placeholder may have been read."""
         was_read, self.read_placeholder = self.read_placeholder, False
         if self._is_split and self._view and self._watch and self._watch.problem:
-            was_read = any(is_placeholder(str(file)) for file in Path(self._view.folder).rglob("*"))
+            was_read = was_read or _has_placeholders(Path(self._view.folder))
             self._is_split = was_read
         if was_read:
             raise PlaceholderRead
@@ -267,6 +269,10 @@ class FileMonitor:
         if path.startswith(f"{project}/") and len(project) + 1 >= longest:
             return False
         return longest > 0 or "/." in path
+
+
+def _has_placeholders(folder: Path) -> bool:
+    return any(is_placeholder(str(file)) for file in folder.rglob("*"))
 
 
 def _is_available(path: str, *, opens: bool) -> bool:

@@ -22,8 +22,10 @@ MIN_SPLIT_BYTES = 256 << 10
 """Less than this is fetched at once."""
 
 _POINT_CACHE = re.compile(r"(.*_)(-\d{5}|\d{6,7})((?:_\d+)?\.bphys)")
-_ZONE = re.compile(r"(.*/meta/)(-\d{4,}|\d{5,})(_\d{5}\.json)")
-_FLUID = re.compile(r"(.*/(?:config|data|noise|mesh|particles|guiding)/\w*_)(-\d{3,}|\d{4,})(\.[a-z.]+)")
+_ZONE = re.compile(r"(.*[/\\]meta[/\\])(-\d{4,}|\d{5,})(_\d{5}\.json)")
+_FLUID = re.compile(
+    r"(.*[/\\](?:config|data|noise|mesh|particles|guiding)[/\\]\w*_)(-\d{3,}|\d{4,})(\.[a-z.]+)"
+)
 _BLOB = re.compile(rb'"([\w.-]+\.blob)"')
 
 
@@ -71,7 +73,7 @@ class FrameFileRules:
         self._blobs = {path: _blobs_named_by(path) for zone in self._zones for path in zone.paths.values()}
         self._fluids: list[tuple[CacheFiles, bool]] = []
         for folder, offset, is_baked in self._scan["fluids"]:
-            for cache in _grouped((file for file in files if file.startswith(f"{folder}/")), _FLUID):
+            for cache in _grouped((file for file in files if file.startswith(folder + os.sep)), _FLUID):
                 cache.shift = offset
                 self._fluids.append((cache, is_baked))
 

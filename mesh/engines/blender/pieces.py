@@ -11,6 +11,7 @@ import numpy as np
 
 from mesh.engines.blender.cut import COMBINED, COUNT, Area, Cut
 from mesh.engines.blender.denoise import denoise
+from mesh.engines.blender.pass_files import read_passes, write_passes
 from mesh.engines.contract import Control, GivenUp
 from mesh.model.units import Unit
 from mesh.render.pixels import Payload, Pixels
@@ -46,9 +47,9 @@ class PieceRenderer:
             def tell(fraction: float, done: float = done, size: float = size) -> None:
                 control.progress(done + fraction * size)
 
-            began = time.monotonic()
+            began = time.perf_counter()
             buckets += self._cut.buckets(at, stop, self._run(unit.frame, at, stop, tell))
-            self._seconds = (time.monotonic() - began) / (stop - at)
+            self._seconds = (time.perf_counter() - began) / (stop - at)
             at = stop
         covered = Unit(unit.frame, unit.start, min(at, control.limit()))
         if covered.size <= 0:
@@ -70,17 +71,10 @@ class PieceRenderer:
     def _area(self, frame: int, area: Area, tell: Callable[[float], None]) -> Pixels:
         """Its pixels, rows from the bottom."""
         answer = self._ask("piece", tell, frame=frame, area=area, rows=self._cut.rows, file=str(self._file))
-        values = np.fromfile(self._file, np.float32)
-        height, width = area[3] - area[1], area[2] - area[0]
-        passes, at = [], 0
-        for name, channels in self._cut.passes:
-            size = height * width * len(channels)
-            pixels = values[at : at + size].reshape(height, width, -1)
-            if name == COUNT:  # Cycles tells it as a part of what the whole area has had at most
-                pixels = np.round(pixels * np.float32(answer["samples"]))
-            passes.append(pixels)
-            at += size
-        return np.concatenate(passes, axis=2)
+        passes = read_passes(self._file, self._cut.passes, area[2] - area[0], area[3] - area[1])
+        if COUNT in passes:  # Cycles reports it as a fraction of the area's highest count
+            passes[COUNT] = np.round(passes[COUNT] * np.float32(answer["samples"]))
+        return np.concatenate(list(passes.values()), axis=2)
 
     def put_together(self, pieces: Sequence[Payload]) -> Path:
         """A file with all passes that the compositor gets, the picture denoised."""
@@ -90,9 +84,7 @@ class PieceRenderer:
             passes[COMBINED] = denoise(passes, self._denoise, self._work, sums=not self._cut.counts_samples)
         if COUNT in passes:
             passes[COUNT] = passes[COUNT] * (1 / passes[COUNT].max())
-        with self._file.open("wb") as file:
-            for name, _ in self._cut.finished:
-                file.write(np.ascontiguousarray(passes[name]).data)
+        write_passes(self._file, (passes[name] for name, _ in self._cut.finished))
         return self._file
 
     def _denoise(self, noisy: Path, denoised: Path) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -21,10 +20,11 @@ from mesh.config.volumes import foreign_prefixes
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.header import saved_by
-from mesh.engines.blender.inside.piece_versions import CUTS_SINCE
+from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
 from mesh.engines.blender.movie import scene_movie
 from mesh.engines.blender.playback import playback_files
 from mesh.engines.blender.program import Program
+from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.snapshot import in_place_of, with_real_paths
 from mesh.engines.blender.uploads import uploads
@@ -36,6 +36,7 @@ from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import project_of
+from mesh.system import commands
 
 ABOVE = 2
 """Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
@@ -68,6 +69,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
     wish = replace(wish, scene=in_place_of(scene, wish.snapshot) if wish.snapshot else scene)
+    wish = replace(wish, options=replace(wish.options, sampling=sampling_mode(wish)))
     build = _build_for(wish.scene, wish)
     program = BuildLocation.read(build.place).program
     facts = with_real_paths(_look(program, wish.scene, wish), wish.scene, scene)
@@ -75,16 +77,21 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     options = replace(options, looked_by=numbers(build.name)[:2])
     first, last, step = facts["frames"]
-    frames = wish.frames or tuple(range(first, last + 1, step))
+    frames = wish.frames or ((facts["frame"],) if options.sampling else tuple(range(first, last + 1, step)))
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
     project = project_of(scene, ABOVE)
     sent = uploads(facts, scene, project, frames, wish, options)
     options, notes = sent.options, [*sent.notes, *_notes(facts)]
-    notes += _output_notes(facts, name or scene.stem, (first, last, min(frames), max(frames)))
+    if not wish.live:
+        notes += _output_notes(facts, name or scene.stem, (first, last, min(frames), max(frames)))
+    if wish.progressive and not wish.frames and first != last:
+        notes.append(
+            f"the still shows frame {frames[0]}, the current one in the file. Choose another with --frames"
+        )
     if older := older_than_file(options):
         notes.append(older)
     is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
-    if is_linear and (options.view or options.look or options.exposure is not None):
+    if is_linear and not wish.live and (options.view or options.look or options.exposure is not None):
         notes.append("these frames store linear light, so --view, --look and --exposure do not affect them")
     is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
     if min(frames) < 0:
@@ -92,7 +99,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     picture = _picture(facts, whole=is_small or bool(whole))
     is_newly_cut = picture.has_last_step and options.looked_by >= _CUT_SINCE_0_2
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
-    if whole and len(frames) == 1 and not is_small:
+    if whole and len(frames) == 1 and not is_small and not options.sampling:
         notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
     if wish.to_bake:  # which needs neither a camera nor a renderer
         facts |= {"problems": [], "foreign": {}}
@@ -116,6 +123,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
             next((note for note in notes if note.startswith(_IS_MOVIE)), ""),
         ),
     )
+    if options.sampling:
+        return plan_sampling(planned, facts["sampling"], scene.name)
     return plan_baking(planned, facts, program, scene) if wish.to_bake else plan_rendering(planned, facts)
 
 
@@ -130,6 +139,8 @@ def _build_for(scene: Path, wish: Wish[Options]) -> Build:
     if not able:
         raise OlderBlenderHere(file=scene.name, version=dotted(version), newest=builds[0].name, hint=hint)
     renders = numbers(wish.options.blender)[:2] or version
+    if wish.options.sampling:
+        renders = max(renders, SUMS_SINCE)
     versions = [numbers(build.name)[:2] for build in able]
     likely = (one for one in versions if one == renders or one >= max(renders, CUTS_SINCE))
     return able[versions.index(min(likely, default=versions[0]))]
@@ -158,18 +169,21 @@ def _bucket_side(about: Any, pixels: int) -> int:
 
 
 def movie_note(job: str, rate: float, numbers: Sequence[int], *, has_sound: bool) -> str:
-    """Explain how to encode the images of a file that asks for a movie. `numbers` includes the lowest and highest frame."""
-    name = shlex.quote(f"{job}.mp4")
+    """Explain how to encode the images of a file that asks for a movie. `numbers` ends with the lowest and highest frame."""
+    name = commands.quote(f"{job}.mp4")
     # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
     frames = re.sub(r"[^\w.+-]+", "?", job) + ".*.png"
-    if all(0 <= number <= 9999 for number in numbers):
-        reading = f"ffmpeg -framerate {rate:g} -pattern_type glob -i {shlex.quote(frames)}"
+    if not commands.HAS_UNIX_TOOLS:  # its ffmpeg has no patterns either
+        numbered = commands.quote(re.sub(r"[^\w.+-]+", "_", job).strip(".") + ".%04d.png")
+        reading = f"ffmpeg -framerate {rate:g} -start_number {min(numbers[-2:])} -i {numbered}"
+    elif all(0 <= number <= 9999 for number in numbers):
+        reading = f"ffmpeg -framerate {rate:g} -pattern_type glob -i {commands.quote(frames)}"
     else:  # ffmpeg sorts names alphabetically
         field = frames.count(".")
         ordered = f"printf '%s\\n' {frames} | sort -t. -k{field},{field}n | xargs cat --"
         reading = f"{ordered} | ffmpeg -framerate {rate:g} -f image2pipe -i -"
     # Most players want even sides and this way of storing colours.
-    even = "-vf 'pad=ceil(iw/2)*2:ceil(ih/2)*2' -pix_fmt yuv420p"
+    even = commands.join(("-vf", "pad=ceil(iw/2)*2:ceil(ih/2)*2", "-pix_fmt", "yuv420p"))
     silent = (
         " The images have no sound. "
         "Export it with Render > Render Audio in Blender and pass it to ffmpeg with a second -i."
@@ -194,6 +208,7 @@ def _look(program: str, scene: Path, wish: Wish[Options]) -> Any:
             file=str(scene),
             mapped=foreign_prefixes(wish.volumes),
             wishes=wish.options.wishes(wish.size),
+            mode=wish.options.sampling and wish.options.sampling.value,
         )
         facts["generated"] = playback_files(it, facts, Path(work))
     return facts | {"foreign": {scene: renderer for renderer, scene in _FOREIGN.findall("\n".join(printed))}}

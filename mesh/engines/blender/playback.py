@@ -32,7 +32,8 @@ def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playb
 
 def playback_files(blender: Program, facts: Any, work: Path) -> dict[str, bytes]:
     """Return the files to upload with a scene. `blender` has just inspected it and found `facts`."""
-    is_linear = any(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
+    # The sums that users watch are linear light, whatever the format of the finished files.
+    is_linear = facts.get("sampling") or any(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
     view, files = ViewTransform(), {}
     if is_linear:
         view = ViewTransform(View.AGX, facts["view"]["exposure"])

@@ -19,7 +19,7 @@ from mesh.config.paths import Paths
 from mesh.engines.gpu_environment import driver_paths
 from mesh.engines.launch import launch, node_environment, wrapping
 from mesh.engines.sandbox_setting import KEY, how_to_turn_off
-from mesh.system import processes, sandbox
+from mesh.system import commands, processes, sandbox
 
 logger = logging.getLogger(__name__)
 
@@ -147,7 +147,7 @@ class BlenderProber:
         elif tracing:
             cause = "The refused access was not found."
         else:
-            cause = "Install strace and run `mesh engines test` to see the refused access."
+            cause = commands.TRACER_ADVICE
         return f"only outside the sandbox, so jobs cannot use it. {cause} {how_to_turn_off(_ENGINE)}"
 
 

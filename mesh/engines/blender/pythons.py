@@ -16,6 +16,7 @@ from mesh.system import locations
 _DESCRIBE = (
     "import ensurepip, sys, venv; print('%d.%d' % sys.version_info[:2] + getattr(sys, 'abiflags', ''))"
 )
+_WHERE = "import sys; print(sys.executable)"
 
 
 class NoPython(MeshError):
@@ -83,6 +84,9 @@ def _candidates(python: str, folder: Path) -> Iterator[Path]:
     for entry in os.get_exec_path():
         if found := shutil.which(f"python{python}", path=entry):
             yield Path(found)
+    # The installers for Windows put only this launcher into PATH.
+    if (py := shutil.which("py")) and (found := _output(Path(py), f"-{python}", "-Xutf8", "-c", _WHERE)):
+        yield Path(found)
     if (uv := shutil.which("uv")) and (found := _output(Path(uv), "python", "find", "--system", python)):
         yield Path(found)
 

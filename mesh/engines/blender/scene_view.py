@@ -1,4 +1,4 @@
-"""A folder of symbolic links that shows a job's files under the paths that they have on the submitter's machine.
+"""A folder of links that shows a job's files under the paths that they have on the submitter's machine.
 
 Blender opens the scene in this view, so every relative path resolves as it does at home. A folder is a single link to the
 unpacked scene, unless it leads to the .blend or to a file that has another name in the job's tree.
@@ -6,12 +6,16 @@ unpacked scene, unless it leads to the .blend or to a file that has another name
 
 from __future__ import annotations
 
+import filecmp
 import json
 import os
+import posixpath
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
 from mesh.engines.blender.inside.volumes import MAPPED_SUFFIX
+from mesh.engines.contract import FailedHere
 from mesh.engines.file_map import (
     MAP_FILE,
     MAX_MAP_BYTES,
@@ -23,6 +27,11 @@ from mesh.engines.file_map import (
 )
 from mesh.engines.playback_files import PLAYBACK_FILES
 from mesh.scenes.folder import scene_file
+from mesh.system import paths
+
+
+class PathRefused(FailedHere):
+    """This machine cannot show the scene its file {path}: {reason}. Rename the file, or render on other machines."""
 
 
 def read_map(folder: Path) -> FileMap | None:
@@ -35,37 +44,38 @@ def read_map(folder: Path) -> FileMap | None:
 
 def default_map(home: str, entry: str) -> FileMap:
     """Return a map for a job without one."""
-    home = normalized(home)
+    home = normalized(paths.portable(home))
     return FileMap(home, normalized(f"{home}/{entry}"), home)
 
 
 class SceneView:
     def __init__(self, folder: Path, file_map: FileMap, work: Path) -> None:
-        """Create a view of the scene unpacked in `folder`, in a new folder below `work`. Raises BadFileMap, NotOfScene."""
+        """Create a view of the scene unpacked in `folder`, in a new folder below `work`. Raises BadFileMap, NotOfScene, PathRefused."""
         self.map = file_map
         self.folder = os.path.realpath(folder)
         self.root = os.path.join(os.path.realpath(tempfile.mkdtemp(prefix="scene-", dir=work)), "disk")
         """The folder that stands for the root of the submitter's file system."""
         try:
             Path(self.root + MAPPED_SUFFIX).write_text(json.dumps(file_map.mapped))
+            self._check_longest_path()
             self._link(file_map.home, self.folder)
-            self._expand(os.path.dirname(file_map.scene))
+            self._expand(posixpath.dirname(file_map.scene))
             for path, name in file_map.stored.items():
-                self._link(path, str(scene_file(folder, name)))
+                self._link_stored(path, str(scene_file(folder, name)))
             for path, name in file_map.aliases.items():
-                self._link(path, name)
+                self._link_alias(path, name)
         except (OSError, ValueError) as error:
             raise BadFileMap(reason=error) from error
 
     def place(self, path: str) -> str:
         """Return the place in the view of a path on the submitter's machine."""
-        return self.root + path.rstrip("/")
+        return self.root + path.rstrip("/").replace("/", os.sep)
 
     def original(self, path: str) -> str | None:
         """Return the submitter's path for a path in the view or in the unpacked scene, and None for any other."""
         for here, there in ((self.root, "/"), (self.folder, self.map.home)):
-            if f"{path}/".startswith(f"{here}/"):
-                return normalized(there + path[len(here) :])
+            if (path + os.sep).startswith(here + os.sep):
+                return normalized(there + path[len(here) :].replace(os.sep, "/"))
         return None
 
     def writable(self, folder: str) -> Path:
@@ -73,23 +83,50 @@ class SceneView:
         self._expand(folder)
         return Path(self.place(folder))
 
+    def _check(self, path: str) -> None:
+        if reason := paths.problem(self.root, path[1:]):
+            raise PathRefused(path=path, reason=reason)
+
+    def _check_longest_path(self) -> None:
+        """Blender would render without a file whose path in the view is too long."""
+        if paths.max_length():
+            files = (os.path.join(place, name) for place, _, names in os.walk(self.folder) for name in names)
+            self._check(self.original(max(files, key=len, default=self.folder)) or "/")
+
+    def _link_stored(self, path: str, target: str) -> None:
+        """A file system that ignores case may show another file under this path already."""
+        self._link(path, target)
+        place = self.place(path)
+        if not (os.path.samefile(place, target) or filecmp.cmp(place, target, shallow=False)):
+            raise PathRefused(path=path, reason="another file has the same path except for letter case")
+
+    def _link_alias(self, path: str, name: str) -> None:
+        if "/" in name or name == ".." or paths.problem("", name):
+            raise PathRefused(path=path, reason="its name on the submitter's disk is not allowed here")
+        with suppress(
+            FileNotFoundError
+        ):  # the file was not uploaded, and only a symbolic link can lead nowhere
+            self._link(path, name)
+
     def _link(self, path: str, target: str) -> None:
+        self._check(path)
         if path != "/":
-            self._expand(os.path.dirname(path))
+            self._expand(posixpath.dirname(path))
         if not os.path.lexists(self.place(path)):
-            os.symlink(target, self.place(path))
+            paths.link(target, self.place(path))
 
     def _expand(self, folder: str) -> None:
         """Make `folder` and its parents real folders. A link is replaced by a folder of links to the same content."""
+        self._check(folder)
         if folder != "/":
-            self._expand(os.path.dirname(folder))
+            self._expand(posixpath.dirname(folder))
         place = self.place(folder)
-        if os.path.islink(place):
+        if paths.is_link(place):
             target = os.path.realpath(place)
             os.unlink(place)
             os.mkdir(place)
             for name in os.listdir(target):
                 if name not in (MAP_FILE, STORED_FOLDER, *PLAYBACK_FILES):
-                    os.symlink(os.path.join(target, name), os.path.join(place, name))
+                    paths.link(os.path.join(target, name), os.path.join(place, name))
         elif not os.path.isdir(place):
             os.mkdir(place)

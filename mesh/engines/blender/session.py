@@ -61,6 +61,9 @@ class NotInPieces(FailedHere):
 
 
 class BlenderSession(Session):
+    _module = "render"
+    """The module in `inside/` that answers its requests."""
+
     def __init__(self, scene: Scene[Options]) -> None:
         """Raises NotOfScene, NoDevice, Hanging, FrameFailed, and BlenderFailed for what is wrong with the file."""
         self._scene = scene
@@ -118,6 +121,8 @@ class BlenderSession(Session):
     def _adjust(self, blender: Program, before: Scene[Options]) -> None:
         """Raises MoreHasChanged and BlenderFailed where the file has to be opened."""
         scene, options = self._scene, self._scene.options
+        if options.sampling:
+            raise MoreHasChanged("every node must start from the same file")
         adjusted = replace(before.options, camera=options.camera, samples=options.samples)
         if (adjusted, before.entry) != (options, scene.entry):
             raise MoreHasChanged("the options have changed")
@@ -135,7 +140,7 @@ class BlenderSession(Session):
         self._first = 0
         return Program(
             self._place.program,
-            "render",
+            self._module,
             work,
             colors=colors,
             threads=scene.threads,
@@ -150,7 +155,11 @@ class BlenderSession(Session):
     def _load(self) -> Program:
         return self._load_from(self._monitor.open(self._scene))
 
-    def _load_from(self, view: SceneView, *, behind_bake: bool = False) -> Program:
+    def _load_arguments(self) -> dict[str, object]:
+        """Return the arguments of `load` that depend on the kind of session."""
+        return {"folder": str(self._scene.work / _FRAME)}
+
+    def _load_from(self, view: SceneView, **arguments: object) -> Program:
         scene, options = self._scene, self._scene.options
         blender, self._blender = self._blender or self._start(), None
         picture = scene.picture
@@ -160,7 +169,6 @@ class BlenderSession(Session):
                 hear=self._monitor.hear,
                 look=HangWatch(blender).look,
                 file=view.place(view.map.scene),
-                folder=str(scene.work / _FRAME),
                 root=view.root,
                 absolute=bool(options.home),
                 wishes=options.wishes((picture.width, picture.height)),
@@ -168,7 +176,8 @@ class BlenderSession(Session):
                 allowed=self._place.devices,
                 threads=scene.threads,
                 scripts=options.allow_scripts,
-                behind_bake=behind_bake,
+                **self._load_arguments(),
+                **arguments,
             )
         except BlenderDied as error:
             raise FrameFailed(reason=error) from error

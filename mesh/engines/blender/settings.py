@@ -44,6 +44,13 @@ class FileFormat(Enum):
     """One EXR with every view layer and pass, in full precision."""
 
 
+class SamplingMode(Enum):
+    """The kinds of job whose nodes render ranges of samples."""
+
+    PROGRESSIVE = "progressive"
+    LIVE = "live"
+
+
 MAX_SIMULATIONS = 1000
 """In one bake. Their keys must fit into a job's options."""
 
@@ -125,6 +132,7 @@ class Options:
     """The job bakes `bake`. Otherwise it renders from the results of such a job."""
     cache_window: Annotated[int, Range(0, 1000)] = added(0, Feature.BAKES)
     """How many cache frames before and after its own a frame reads."""
+    sampling: SamplingMode | None = added(None, Feature.PROGRESSIVE)
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

@@ -1,23 +1,36 @@
 """Lets Blender open a copy of a .blend as if it were in the original's place.
 
 Relative paths start at the file's folder, and disk caches are named after the file. So the copy is opened through a folder of
-links that mirrors this machine's disk, in which only the link to the .blend leads elsewhere.
+links that mirrors this machine's disk, in which only the link to the .blend leads elsewhere. A system without symbolic
+links gets a copy in the original's folder instead.
 """
 
 from __future__ import annotations
 
+import atexit
 import os
+import secrets
+import shutil
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from mesh.engines.blender.inside.disk import SNAPSHOT_MARK
 from mesh.engines.blender.scene_view import SceneView
 from mesh.engines.file_map import FileMap
+from mesh.errors import MeshError
+from mesh.system import paths
+
+
+class SnapshotNotCopied(MeshError):
+    """Unsaved changes are inspected in a copy beside {file}, which cannot be written: {reason}. Save the file in another folder."""
 
 
 def in_place_of(scene: Path, snapshot: Path) -> Path:
     """Return a path at which `snapshot` has the name and surroundings of `scene`. It exists until this process exits."""
+    if not paths.HAS_SYMLINKS:
+        return _copy_beside(scene, snapshot)
     view = SceneView(Path("/"), FileMap("/", str(scene), "/"), Path(_temporary_folder().name))
     link = Path(view.place(str(scene)))
     link.unlink(missing_ok=True)
@@ -25,18 +38,30 @@ def in_place_of(scene: Path, snapshot: Path) -> Path:
     return link
 
 
+def _copy_beside(scene: Path, snapshot: Path) -> Path:
+    copy = scene.with_stem(f"{scene.stem}.mesh-snapshot-{secrets.token_hex(4)}")
+    try:
+        shutil.copyfile(snapshot, copy)
+    except OSError as error:
+        raise SnapshotNotCopied(file=scene, reason=error.strerror) from error
+    finally:
+        atexit.register(copy.unlink, missing_ok=True)
+    return copy
+
+
 def with_real_paths(facts: Any, opened: Path, scene: Path) -> Any:
     """Translate the paths that Blender has found in `opened` to those that it would have found in `scene`."""
-    mirror = str(opened).removesuffix(str(scene))
+    mark = SNAPSHOT_MARK.search(opened.name) if opened.name != scene.name else None
+    added = mark[0] if mark else str(opened).removesuffix(str(scene))
 
     def translate(value: Any) -> Any:
         if isinstance(value, dict):
             return {translate(key): translate(item) for key, item in value.items()}
         if isinstance(value, list):
             return [translate(item) for item in value]
-        return value.replace(mirror, "") if isinstance(value, str) else value
+        return value.replace(added, "") if isinstance(value, str) else value
 
-    return translate(facts) if mirror else facts
+    return translate(facts) if added else facts
 
 
 @cache

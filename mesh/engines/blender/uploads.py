@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import posixpath
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import accumulate
@@ -17,6 +18,7 @@ from mesh.engines.contract import Needed, Wish
 from mesh.engines.file_map import FileMap, TreeNames, take_inventory
 from mesh.scenes.pack import counted, listed
 from mesh.scenes.project import is_inside
+from mesh.system import paths
 
 _NAMED_GAPS = 10
 
@@ -48,21 +50,21 @@ def uploads(
     unused = [file for file in scan["unused"] if is_inside(project, file)]
     named = [file for file in wanted if file not in missing or not wish.allow_missing]
     sent = dict.fromkeys((str(scene), *named, *unused, *by_hand))
-    home = os.path.commonpath({os.path.dirname(file) for file in sent})
+    home = posixpath.commonpath({posixpath.dirname(paths.portable(file)) for file in sent})
     tree = TreeNames(home)
-    names = {file: tree.add(file) for file in sent}
+    names = {file: tree.add(paths.portable(file)) for file in sent}
     computes_paths = options.allow_scripts or scan["computes_paths"]
     folders = () if project == scene else (str(scene.parent), str(project))
     file_map = FileMap(
         home,
-        str(scene),
-        str(project),
+        paths.portable(str(scene)),
+        paths.portable(str(project)),
         stored=tree.stored,
-        aliases=scan["aliases"],
-        absent=[*missing, *scan["absent"]],
-        probed=scan["probed"],
+        aliases={paths.portable(path): name for path, name in scan["aliases"].items()},
+        absent=[paths.portable(path) for path in (*missing, *scan["absent"])],
+        probed=[paths.portable(path) for path in scan["probed"]],
         inventory=take_inventory(folders) if computes_paths else {},
-        mapped=scan["mapped"],
+        mapped={prefix: paths.portable(path) for prefix, path in scan["mapped"].items()},
     )
     options = replace(
         options,
@@ -71,7 +73,7 @@ def uploads(
         needs_file_map=bool(tree.stored or scan["aliases"] or scan["needs_file_map"]),
     )
     ranges = {file: read for file, read in by_frame.ranges().items() if file in names and file not in missing}
-    is_split = not wish.to_bake and any(
+    is_split = not (wish.to_bake or wish.live) and any(
         size >= MIN_SPLIT_BYTES for size in accumulate(map(os.path.getsize, ranges))
     )
     return ChosenFiles(

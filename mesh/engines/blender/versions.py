@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import NoBuild
+from mesh.system import locations
 
 OLDEST_TO_INSTALL, NEWEST_TO_INSTALL = (4, 2), (5, 3)
 """The versions that `mesh engines install` can set up. PyPI has no older ones."""
@@ -36,7 +37,9 @@ def how_to_install(build: str) -> str:
     version = build or dotted(NEWEST_TO_INSTALL)
     if can_install(version):
         return f"Install Blender with `mesh engines install blender {version}`."
-    return f"Install Blender {build} from the same source as on the other machines, in PATH or under /opt."
+    return (
+        f"Install Blender {build} from the same source as on the other machines, {locations.BLENDER_PLACES}."
+    )
 
 
 def choose(options: Options, builds: Sequence[str]) -> str:
@@ -126,4 +129,4 @@ def how_to_get(options: Options, where: str = "on each machine that should rende
     version = options.blender or dotted(max(options.saved_by[:2] or NEWEST_TO_INSTALL, OLDEST_TO_INSTALL))
     if can_install(version):
         return f"Install it with `mesh engines install blender {version}` {where}."
-    return f"Install Blender {version} from blender.org {where}, in PATH or under /opt."
+    return f"Install Blender {version} from blender.org {where}, {locations.BLENDER_PLACES}."

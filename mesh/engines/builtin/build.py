@@ -11,21 +11,24 @@ from __future__ import annotations
 
 import json
 import logging
+import platform
 import subprocess
 import sys
+import sysconfig
 import threading
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache
-from importlib.metadata import version
+from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
 from mesh.config.paths import Paths
-from mesh.engines.builtin.pins import DEPENDS_ON, PINS, VERIFIED, build_name
+from mesh.engines.builtin.pins import DEPENDS_ON, PINS, VERIFIED, VERIFIED_PLATFORMS, build_name
 
 logger = logging.getLogger(__name__)
 
 _SELF_CHECK = (sys.executable, "-P", "-m", "mesh.engines.builtin.self_check")
+_REMEDY = ". To share with all, install the versions in constraints.txt"
 
 
 class Installation:
@@ -34,8 +37,10 @@ class Installation:
     def __init__(
         self, libraries: Mapping[str, str], cache_folder: Path, command: Sequence[str] = _SELF_CHECK
     ) -> None:
-        self._unverified = {name: found for name, found in libraries.items() if found != VERIFIED[name]}
-        self._stages = [stage for stage, needs in DEPENDS_ON.items() if self._unverified.keys() & needs]
+        self._unverified = {name: found for name, found in libraries.items() if found != VERIFIED.get(name)}
+        self._stages = [
+            stage for stage, needs in DEPENDS_ON.items() if self._unverified.keys() & {*needs, "platform"}
+        ]
         self._library_build = build_name({**PINS, **libraries})
         self._command = (*command, str(cache_folder), *self._stages)
         self._file = cache_folder / f"{self._library_build}.json"
@@ -84,8 +89,8 @@ class Installation:
         if different := [stage for stage in PINS if digests[stage] != PINS[stage]]:
             logger.warning(
                 "with %s, the built-in renderer's %s differ from the reference. This node shares built-in jobs only with "
-                "nodes that produce the same pixels. To share with all, install the versions in constraints.txt",
-                *(libraries, " and ".join(different)),
+                "nodes that produce the same pixels%s",
+                *(libraries, " and ".join(different), "" if "platform" in self._unverified else _REMEDY),
             )
         # A file that is missing or incomplete only makes the next start repeat the check.
         with suppress(OSError):
@@ -102,9 +107,25 @@ class Installation:
             return None
 
 
+@cache
+def missing_libraries() -> tuple[str, ...]:
+    """Return the libraries of this renderer that are not installed. The Blender extension leaves out the largest."""
+    missing = []
+    for name in sorted(VERIFIED.keys() - {"python"}):
+        try:
+            version(name)
+        except PackageNotFoundError:
+            missing.append(name)
+    return tuple(missing)
+
+
 def installed_libraries() -> dict[str, str]:
+    """Return the version of each library, and the platform unless that is a verified one."""
     python = f"{sys.version_info.major}.{sys.version_info.minor}"
-    return {name: python if name == "python" else version(name) for name in VERIFIED}
+    found = {name: python if name == "python" else version(name) for name in VERIFIED}
+    if sysconfig.get_platform() not in VERIFIED_PLATFORMS:
+        found["platform"] = f"{sysconfig.get_platform().partition('-')[0]}-{platform.machine()}"
+    return found
 
 
 @cache

@@ -39,9 +39,10 @@ def use_kernels(base: Path) -> Path:
 def compile_ahead(folder: Path, command: Sequence[str]) -> subprocess.Popen[bytes] | None:
     """Start the helper `command`, which compiles into `folder` and exits when its standard input closes.
 
-    The helper holds the lock until it exits. Returns None if the kernels are compiled or being compiled.
+    The helper holds the lock until it exits. Returns None if the kernels are compiled or being compiled, or if
+    the system cannot pass a lock to the helper.
     """
-    if is_compiled(folder):
+    if is_compiled(folder) or not locks.INHERITED:
         return None
     try:
         with ExitStack() as ours:

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 import gc
 import os
-import sys
 import threading
+
+from mesh.system import pipes
 
 
 def end_with_parent() -> None:
     """Exit as soon as standard input closes, which it does when the parent process ends."""
 
     def watch() -> None:
-        while os.read(sys.stdin.fileno(), 1):
-            pass
+        pipes.discard_input()
         os._exit(0)
 
     threading.Thread(target=watch, daemon=True).start()

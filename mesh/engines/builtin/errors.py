@@ -13,3 +13,13 @@ class BadCombination(MeshError):
     """{reason}."""
 
     exit_code = ExitCode.USAGE
+
+
+class NotSummable(MeshError):
+    """--progressive cannot be combined with {what}, because {reason}. {remedy}."""
+
+    exit_code = ExitCode.USAGE
+
+
+class BadView(MeshError):
+    """The matrix of the live view has a scale of 0. Send a camera-to-world matrix with three independent axes."""

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property, partial
+from itertools import count
 from pathlib import Path
 from queue import SimpleQueue
 
@@ -34,7 +35,7 @@ from mesh.engines.builtin.strips import Strips
 from mesh.engines.memory import check_memory
 from mesh.model.units import Grid, Rect, Unit
 from mesh.render.albedo import albedo_tables
-from mesh.render.camera import camera_record
+from mesh.render.camera import Pose, camera_record
 from mesh.render.film import add_samples, resolve
 from mesh.render.filter import make_filter
 from mesh.render.layers import channels_of, exact_of
@@ -43,7 +44,7 @@ from mesh.render.sampler import make_sequence
 from mesh.render.tally import Bench, Tally, columns_of, make_bench, make_tally
 from mesh.render.world import Limits, Shade, Tables, World
 from mesh.scenes import open_scene
-from mesh.scenes.description import SceneDescription
+from mesh.scenes.description import SceneDescription, Snapshot
 from mesh.scenes.folder import scene_file
 
 _MOST_BYTES = 512 << 20
@@ -69,7 +70,7 @@ class BuiltinRenderer:
     def __init__(
         self, scene_dir: Path, entry: str, settings: RenderSettings, frames: Sequence[int], threads: int
     ) -> None:
-        self._settings = settings
+        self.settings = settings
         self._scene = open_scene(
             scene_file(scene_dir, entry),
             scene=settings.scene,
@@ -81,19 +82,19 @@ class BuiltinRenderer:
         self._environment = read_environment(scene_dir, self._scene, settings)
         self._materials = pack_materials(self._scene.materials, self._scene.images)
         self._albedo = albedo_tables(*albedos_wanted(self._scene.materials))
-        self._keeper = GeometryKeeper(self._scene)
+        self.keeper = GeometryKeeper(self._scene)
         first = self._scene.at(0.0)
-        start = self._keeper.place(first)
-        self._box = start.low, start.high
+        start = self.keeper.place(first)
+        self.box = start.low, start.high
         self._outline = None if first.cameras else outline(self._scene, first)
         self._filter = make_filter()
         self._columns = columns_of(settings.layers)
         self._grid = Grid(settings.width, settings.height, settings.bucket)
         self._shot: Shot | None = None
-        self._threads = max(threads, 1)
-        self._pool = ThreadPoolExecutor(self._threads, thread_name_prefix="render")
+        self.threads = max(threads, 1)
+        self._pool = ThreadPoolExecutor(self.threads, thread_name_prefix="render")
         self._benches: SimpleQueue[Bench] = SimpleQueue()
-        for _ in range(self._threads):
+        for _ in range(self.threads):
             self._benches.put(make_bench())
         # Settings that the scene cannot satisfy are refused now, not at the first frame.
         self.shot(frames[0] if frames else 1)
@@ -105,13 +106,17 @@ class BuiltinRenderer:
     def shot(self, frame: int) -> Shot:
         """Everything the kernels need for `frame`; the last one is kept."""
         if self._shot is None or self._shot.frame != frame:
-            self._shot = self._build(frame, self._settings, apart=self._settings.shutter > 0.0)
+            self._shot = self._build(frame, self.settings, apart=self.settings.shutter > 0.0)
         return self._shot
 
+    def pose(self, snapshot: Snapshot, frame: int) -> Pose:
+        """Return the camera that the job uses for a frame."""
+        return choose_pose(snapshot, self.box, self.settings, frame, self._outline)
+
     @cached_property
-    def _exposure(self) -> float | None:
-        """That suits the whole job. What was built for a frame stays as it is."""
-        settings = small(self._settings)
+    def exposure(self) -> float | None:
+        """The exposure that suits the whole job. Metering leaves the current frame as it is."""
+        settings = small(self.settings)
         frames = looked_at(self._scene.duration, settings)
         return common_exposure(
             self._look(self._build(frame, settings, apart=True), settings) for frame in frames
@@ -122,13 +127,11 @@ class BuiltinRenderer:
         columns = columns_of(())
         picture = np.zeros((settings.height, settings.width, len(columns)), np.float32)
 
-        def render_row(y: int) -> None:
-            bench = self._benches.get()
-            tally = self._sum(shot, Rect(0, y, settings.width, y + 1), bench)
-            resolve(tally, columns, bench, picture[y : y + 1])
-            self._benches.put(bench)
+        def render_row(row: Rect, bench: Bench) -> None:
+            resolve(self._sum(shot, row, bench), columns, bench, picture[row.y0 : row.y1])
 
-        list(self._pool.map(render_row, range(settings.height)))
+        rows = [Rect(0, y, settings.width, y + 1) for y in range(settings.height)]
+        self.in_parallel(render_row, rows, lambda _: None)
         return picture[:, :, :3]
 
     def _build(self, frame: int, settings: RenderSettings, apart: bool) -> Shot:
@@ -143,8 +146,8 @@ class BuiltinRenderer:
                 if moment.offset == 0.0
                 else self._scene.at((frame - 1) / settings.fps, moment.offset / settings.fps)
             )
-            placed = self._keeper.place(at, apart)
-            pose = choose_pose(at, self._box, settings, frame + moment.offset, self._outline)
+            placed = self.keeper.place(at, apart)
+            pose = choose_pose(at, self.box, settings, frame + moment.offset, self._outline)
             names = Names.of(at, self._scene.materials)
             named.append(names)
             if not worlds:
@@ -173,7 +176,7 @@ class BuiltinRenderer:
             )
             worlds.append((moment, world))
         camera = choose_camera(snapshot, settings)
-        pose = choose_pose(snapshot, self._box, settings, frame, self._outline)
+        pose = choose_pose(snapshot, self.box, settings, frame, self._outline)
         facts = frame_facts(frame, settings, camera.name if camera else "", pose)
         return Shot(frame, tuple(worlds), facts, tuple(named))
 
@@ -185,7 +188,7 @@ class BuiltinRenderer:
         """
         shot = self.shot(unit.frame)
         asked, unit = unit, self._that_fits(unit)
-        strips = Strips(unit, self._grid, self._settings.samples, limit)
+        strips = Strips(unit, self._grid, self.settings.samples, limit)
         buckets = {index: self._black(self._grid.rect(index)) for index in range(unit.start, unit.stop)}
 
         def work(told: SimpleQueue[bool]) -> None:
@@ -209,21 +212,43 @@ class BuiltinRenderer:
         while len(done) < unit.size and strips.done(unit.start + len(done)):
             done.append(buckets[unit.start + len(done)])
         covered = Unit(unit.frame, unit.start, unit.start + len(done))
-        layers = self._settings.layers
-        facts = shot.facts if self._exposure is None else (*shot.facts, (EXPOSURE, f"{self._exposure:g}"))
-        notes = Notes(facts, exact_of(layers), seen_names(shot.names, layers, done))
-        return Payload(covered, self._grid, channels_of(layers), tuple(done), notes)
+        planes = channels_of(self.settings.layers)
+        return Payload(covered, self._grid, planes, tuple(done), self.notes(unit.frame, done))
+
+    def notes(self, frame: int, buckets: Sequence[NDArray[np.float32]]) -> Notes:
+        """Return the metadata for some buckets of a frame."""
+        shot, layers = self.shot(frame), self.settings.layers
+        facts = shot.facts if self.exposure is None else (*shot.facts, (EXPOSURE, f"{self.exposure:g}"))
+        return Notes(facts, exact_of(layers), seen_names(shot.names, layers, buckets))
+
+    def in_parallel(
+        self, render: Callable[[Rect, Bench], None], rects: Sequence[Rect], progress: Callable[[float], None]
+    ) -> None:
+        """Share rectangles among the threads. An exception ends its thread's part, and is raised when all have ended."""
+        left, finished = iter(rects), count(1)
+
+        def work(told: SimpleQueue[bool]) -> None:
+            bench = self._benches.get()
+            try:
+                for rect in left:
+                    render(rect, bench)
+                    told.put(True)
+            finally:
+                self._benches.put(bench)
+                told.put(False)
+
+        self._have_all(work, lambda: progress(next(finished) / len(rects)))
 
     def _that_fits(self, unit: Unit) -> Unit:
         """As much of a unit as is rendered at once, a bucket at least."""
-        side = self._settings.bucket
+        side = self.settings.bucket
         most = max(1, _MOST_BYTES // (4 * side * side * len(self._columns)))
         return Unit(unit.frame, unit.start, min(unit.stop, unit.start + most))
 
     def _have_all(self, work: Callable[[SimpleQueue[bool]], None], moved: Callable[[], None]) -> None:
         """Has all threads work; calls `moved` here for each part that one of them tells of."""
         told: SimpleQueue[bool] = SimpleQueue()
-        threads = [self._pool.submit(work, told) for _ in range(self._threads)]
+        threads = [self._pool.submit(work, told) for _ in range(self.threads)]
         ended = 0
         while ended < len(threads):
             if told.get():

@@ -7,6 +7,7 @@ rebuilds nothing but the tree above them. Deformed meshes have their own place, 
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
@@ -77,6 +78,8 @@ class GeometryKeeper:
     def __init__(self, scene: SceneDescription) -> None:
         self._scene = scene
         self._trees: dict[bytes, MeshTree] = {}
+        self._deformed: dict[Mesh, MeshTree] = {}
+        """The trees of the last snapshot's deformed meshes. A live view places one snapshot many times."""
         self._layout: tuple[tuple[int, bool], ...] = ()
         self._kept: dict[str, tuple[list[MeshTree], Accel]] = {}
         self._places: list[_Place] = []
@@ -86,11 +89,17 @@ class GeometryKeeper:
         self._colors: F32
         self._make_places(())
 
-    def place(self, snapshot: Snapshot, apart: bool = False) -> Placed:
-        """The geometry at one moment; where `apart`, what was placed before stays as it is."""
+    def place(self, snapshot: Snapshot, apart: bool = False, materials: Sequence[Material] = ()) -> Placed:
+        """Return the geometry at one moment. With `apart`, earlier results stay valid.
+
+        `materials` replace those of the scene, and may differ from them in their emission.
+        """
         instances = snapshot.instances
         # First the trees, whose making takes more memory than what is kept of them.
         trees = [self._tree(instance) for instance in instances]
+        self._deformed = {
+            one.deformed: tree for one, tree in zip(instances, trees, strict=True) if one.deformed
+        }
         self._lay_out(instances, apart)
         floats = np.zeros((max(len(instances), 1), INSTANCE), np.float32)
         ints = np.full((max(len(instances), 1), INSTANCE_INTS), -1, np.int32)
@@ -100,10 +109,9 @@ class GeometryKeeper:
         lamps = _Lamps()
         for i, instance in enumerate(instances):
             mesh = instance.deformed or self._scene.meshes[instance.mesh]
-            material = self._scene.materials[self._scene.meshes[instance.mesh].material]
-            at = self._places[i]
-            shining = lamps.add(i, floats[i], mesh, material)
             number = self._scene.meshes[instance.mesh].material
+            at = self._places[i]
+            shining = lamps.add(i, floats[i], mesh, (materials or self._scene.materials)[number])
             object_id = objects[object_name(instance.name, i)]
             ints[i] = at.triangle, at.vertex, number, at.uv1, at.color, shining, object_id
         everything = self._assemble("everything", trees, matrices)
@@ -169,7 +177,7 @@ class GeometryKeeper:
 
     def _tree(self, instance: Instance) -> MeshTree:
         mesh = instance.deformed or self._scene.meshes[instance.mesh]
-        tree = self._trees.get(mesh.digest)
+        tree = self._trees.get(mesh.digest, self._deformed.get(mesh))
         if tree is None:
             tree = build_mesh(mesh.positions, mesh.triangles)
             if instance.deformed is None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
@@ -38,6 +38,16 @@ def pack_materials(materials: Sequence[Material], images: Sequence[Image]) -> Ma
             if texture is not None:
                 flags[row, table.FIRST_TEXTURE + column] = packer.use(texture, is_colour)
     return Materials(factors, flags, pack_images(packer.images, packer.uses))
+
+
+def with_factors(packed: Materials, changed: Mapping[int, Material]) -> Materials:
+    """Return the tables with new factors in some rows. Textures and the properties of glass must be unchanged."""
+    factors, flags = packed.factors.copy(), packed.flags.copy()
+    for row, material in changed.items():
+        factors[row] = _factors(material)
+        factors[row, table.VOLUME] = packed.factors[row, table.VOLUME]
+        flags[row, table.EMITS] = shines(material)
+    return packed._replace(factors=factors, flags=flags)
 
 
 def albedos_wanted(materials: Sequence[Material]) -> tuple[tuple[float, ...], bool]:

@@ -38,6 +38,9 @@ VERIFIED = {
 }
 """The versions in constraints.txt, with which the tests reproduce the pins. They need no self-check."""
 
+VERIFIED_PLATFORMS = ("linux-x86_64", "win-amd64")
+"""On any other platform, the same versions are different binaries, and every stage is checked."""
+
 _ALIASES = {"341b1a6b0b4a": "46d94f3a8935"}
 """Pixel version 1 keeps the name that release 03456bd derived from its source text, because the pixels are the same."""
 

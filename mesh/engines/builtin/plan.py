@@ -8,13 +8,14 @@ from __future__ import annotations
 from dataclasses import replace
 
 from mesh.engines.builtin.advice import advice, framed_size
-from mesh.engines.builtin.errors import BadCombination
+from mesh.engines.builtin.errors import BadCombination, NotSummable
 from mesh.engines.builtin.settings import Options, RenderSettings
 from mesh.engines.contract import Needed, Plan, Wish
 from mesh.engines.job_names import default_job_name
 from mesh.errors import MeshError
+from mesh.model.samples import MAX_SUMS_MEMORY, sums_memory
 from mesh.model.traits import Picture
-from mesh.render.layers import channels_of
+from mesh.render.layers import MATTES, channels_of
 from mesh.scenes.errors import NoEnvironmentFile
 from mesh.scenes.inspection import SceneInfo, inspect
 from mesh.scenes.pack import find_names
@@ -56,7 +57,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         picture=picture,
         options=settled,
         notes=(*info.warnings, *advice(info, frames, RenderSettings.of(settled, picture))),
-        problems=tuple(_problems(options, info)),
+        problems=(*_problems(options, info), *(_too_large_to_sum(picture) if wish.progressive else ())),
         memory=info.least_memory if info.least_memory > _EVERYBODY_HAS else 0,
         name=default_job_name(wish.scene.stem, options.scene, info.scenes) if wish.name_after_scene else "",
     )
@@ -65,7 +66,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
 def slips(wish: Wish[Options]) -> tuple[MeshError, ...]:
     """Options that exclude each other, or mean nothing alone; and an environment that is none."""
     options = wish.options
-    found: list[MeshError] = []
+    found = unsummable(options) if wish.progressive else []
     if options.shutter > 0.0 and options.noise > 0.0:
         reason = "--noise cannot be combined with --shutter, because motion blur needs the samples of every time step"
         found.append(BadCombination(reason=reason))
@@ -87,6 +88,27 @@ def slips(wish: Wish[Options]) -> tuple[MeshError, ...]:
         except MeshError as error:
             found.append(error)
     return tuple(found)
+
+
+def unsummable(options: Options) -> list[MeshError]:
+    """Return an error for each option that a progressive still cannot have."""
+    found: list[MeshError] = []
+    if options.noise > 0.0:
+        reason = "adaptive sampling needs all samples of a pixel on one machine"
+        remedy = "Use --noise-limit to stop the whole picture at a noise level"
+        found.append(NotSummable(what="--noise", reason=reason, remedy=remedy))
+    if mattes := [layer for layer in options.layers if layer in MATTES]:
+        reason, remedy = "Cryptomatte ranks cannot be summed", "Remove it from --aov, or omit --progressive"
+        found.append(NotSummable(what=f"--aov {','.join(mattes)}", reason=reason, remedy=remedy))
+    return found
+
+
+def _too_large_to_sum(picture: Picture) -> list[MeshError]:
+    if sums_memory(picture.width, picture.height, len(picture.planes)) <= MAX_SUMS_MEMORY:
+        return []
+    what = f"{picture.width}x{picture.height} pixels of {len(picture.planes)} channels"
+    reason = f"their sums would exceed {MAX_SUMS_MEMORY >> 30} GiB"
+    return [NotSummable(what=what, reason=reason, remedy="Use fewer pixels or layers, or omit --progressive")]
 
 
 def _problems(options: Options, info: SceneInfo) -> list[MeshError]:

@@ -52,9 +52,9 @@ class Strips:
             self._to_render -= _pixels(strip.rect)
 
 
-def cut(rect: Rect, samples: int) -> Iterator[Rect]:
-    """Some rows at a time, or parts of one where a row has more samples than a thread should take."""
-    pixels = max(1, _STRIP_SAMPLES // samples)
+def cut(rect: Rect, samples: int, strip_samples: int = _STRIP_SAMPLES) -> Iterator[Rect]:
+    """Cut pixels with `samples` each into strips of about `strip_samples`: several rows, or parts of one row."""
+    pixels = max(1, strip_samples // samples)
     width, height = min(pixels, rect.width), max(1, pixels // rect.width)
     for y in range(rect.y0, rect.y1, height):
         for x in range(rect.x0, rect.x1, width):

@@ -144,7 +144,7 @@ class Command(Engine[Options]):
 def _reads(template: Template) -> tuple[str, ...]:
     """Where the program lies, and what its owner has it read by whole paths."""
     program, *arguments = template.run
-    whole = [one for one in arguments if one.startswith("/") and Path(one).exists()]
+    whole = [one for one in arguments if os.path.isabs(one) and Path(one).exists()]
     return (around(Path(program), Path(program).resolve().parent), *whole)
 
 
@@ -162,7 +162,7 @@ def chosen(options: Options) -> dict[str, str]:
 def _like(scene: Path, pattern: str) -> list[Needed]:
     """Raises NothingLikeIt."""
     folder, inside = scene.absolute().parent, PurePath(pattern)
-    if inside.is_absolute() or ".." in inside.parts or not pattern:
+    if inside.anchor or ".." in inside.parts or not pattern:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
     if (folder / pattern).is_dir():
         names = sorted(_files_below(folder, f"{inside.as_posix()}/" if inside.parts else ""))

@@ -6,6 +6,8 @@ rendered.
 
 With a last step, pieces of a frame are pixels, and the finished frame is a digest of them all, the same however it was cut.
 Beside it stands which pieces it was made of.
+
+In a progressive still or a live view, all samples together take `milliseconds` at the job's size. See `sampling.py`.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ import hashlib
 import os
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Annotated
 
 from mesh.engines.contract import (
@@ -31,15 +33,21 @@ from mesh.engines.contract import (
     Wish,
 )
 from mesh.engines.options import option
+from mesh.engines.sampling import LiveSession, LiveShot, SummingSession
 from mesh.model.bounds import Range
+from mesh.model.features import Feature
+from mesh.model.live_view import LiveView, SceneOutline
+from mesh.model.samples import SampleNumber, SampleSet
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
 if TYPE_CHECKING:  # brings numpy
     from mesh.render.pixels import Payload
+    from mesh.sums.sums import Sums
 
 SLOWNESS = "MESH_TEST_SLOWNESS"
 PLANES = ("R", "G", "B")
+DEFAULT_SAMPLES = 64
 _NAP_SECONDS = 0.1
 """How soon a unit that is given up is let go of, however long its buckets are."""
 
@@ -51,6 +59,9 @@ class Options:
     last_step: Annotated[int, Range(0, 1 << 31)] = option(
         0, "How long post-processing of a whole frame takes. Default: no post-processing."
     )
+    samples: SampleNumber = option(
+        0, "Samples of a progressive still or a live view. Default: 64.", feature=Feature.PROGRESSIVE
+    )
 
 
 class Sleep(Engine[Options]):
@@ -58,6 +69,8 @@ class Sleep(Engine[Options]):
     about = "nothing; it only waits, for testing"
     options = Options
     runs_programs = False
+    sums_samples = True
+    renders_live = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:  # noqa: ARG002 - it has none
         return (Build("sleep-2"),)
@@ -67,20 +80,63 @@ class Sleep(Engine[Options]):
         picture = Picture(width, height, 16, files=("*.0.txt",))
         if wish.options.last_step:
             picture = Picture(width, height, 16, PLANES, ("*.txt", "*.pieces.txt"), has_last_step=True)
-        return Plan((Needed(wish.scene.name, wish.scene),), wish.frames or (1,), picture, wish.options)
+        options = wish.options
+        if wish.progressive:
+            options = replace(options, samples=options.samples or DEFAULT_SAMPLES)
+            files = picture.files if options.last_step else ()
+            picture = replace(picture, planes=(*PLANES, "A"), files=files)
+        return Plan((Needed(wish.scene.name, wish.scene),), wish.frames or (1,), picture, options)
 
-    def traits(self, options: Options) -> Traits:  # noqa: ARG002 - always the same
-        return Traits()
+    def traits(self, options: Options) -> Traits:
+        return Traits(samples=options.samples)
 
     def open(self, scene: Scene[Options]) -> Session:
         return Finishing(scene) if scene.picture.has_last_step else Sleeping(scene)
 
 
-class Sleeping(Session):
+class Sleeping(SummingSession, LiveSession):
     def __init__(self, scene: Scene[Options]) -> None:
         self._seed, self._picture = scene.options.seed, scene.picture
         self._slowness = float(os.environ.get(SLOWNESS, "1"))
         self._bucket_seconds = self._slowness * scene.options.milliseconds / 1000 / scene.picture.grid.count
+        self._frame_seconds = self._slowness * scene.options.milliseconds / 1000
+        self._step_seconds = self._slowness * scene.options.last_step / 1000
+        self._samples = scene.options.samples or DEFAULT_SAMPLES
+
+    def render_samples(self, frame: int, start: int, stop: int, control: Control) -> Sums:
+        from mesh.engines.sleep.sampling import expected_sums
+
+        seconds = self._frame_seconds * (stop - start) / self._samples
+        _sleep_until(time.monotonic() + seconds, Unit(frame, start, stop), control)
+        size = self._picture.width, self._picture.height
+        return expected_sums(frame, self._samples, SampleSet.of(start, stop), size, self._seed)
+
+    def finish_sums(self, sums: Sums, control: Control) -> Payload | Files:
+        from mesh.engines.sleep.sampling import finished_frame
+
+        _sleep_until(time.monotonic() + self._step_seconds, Unit(sums.frame, 0, 1), control)
+        return finished_frame(sums, self._picture, self._seed)
+
+    def outline(self, frame: int) -> SceneOutline:  # noqa: ARG002 - nothing moves
+        width, height = self._picture.width, self._picture.height
+        matrix = (1.0, 0.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 0.0, 1.0, 5.0)
+        view = LiveView(width, height, matrix, 0.5, 0.5 * height / width)
+        denoise = self._picture.has_last_step
+        return SceneOutline((-1.0, -1.0, -1.0), (1.0, 1.0, 1.0), view, "y", self._samples, denoise)
+
+    def render_view(self, shot: LiveShot, start: int, stop: int, control: Control) -> Sums:
+        from mesh.engines.sleep.sampling import view_sums
+
+        area = shot.view.width * shot.view.height / (self._picture.width * self._picture.height)
+        seconds = self._frame_seconds * area * (stop - start) / shot.total
+        _sleep_until(time.monotonic() + seconds, Unit(shot.frame, start, stop), control)
+        return view_sums(shot, start, stop)
+
+    def denoise_view(self, shot: LiveShot, sums: Sums, control: Control) -> Sums:
+        from mesh.engines.sleep.sampling import marked_as_denoised
+
+        _sleep_until(time.monotonic() + self._step_seconds, Unit(shot.frame, 0, 1), control)
+        return marked_as_denoised(sums)
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         slept = self._sleep(unit, unit.stop, control)
@@ -105,10 +161,6 @@ class Sleeping(Session):
 
 class Finishing(Sleeping):
     """Its frames have a last step."""
-
-    def __init__(self, scene: Scene[Options]) -> None:
-        super().__init__(scene)
-        self._step_seconds = self._slowness * scene.options.last_step / 1000
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         buckets = self._picture.grid.count

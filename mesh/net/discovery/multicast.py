@@ -12,7 +12,6 @@ import logging
 import struct
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
-from socket import if_nametoindex
 from typing import Protocol
 
 import trio
@@ -86,11 +85,11 @@ class _IPv6:
         self.socket.setsockopt(IPPROTO_IPV6, IPV6_MULTICAST_HOPS, 1)
 
     def join(self, interface: Interface) -> None:
-        group = inet_pton(AF_INET6, GROUP_IPV6) + struct.pack("@I", if_nametoindex(interface.name))
+        group = inet_pton(AF_INET6, GROUP_IPV6) + struct.pack("@I", sockets.interface_index(interface.name))
         self.socket.setsockopt(IPPROTO_IPV6, IPV6_JOIN_GROUP, group)
 
     def targets(self, interface: Interface) -> Sequence[str]:
-        self.socket.setsockopt(IPPROTO_IPV6, IPV6_MULTICAST_IF, if_nametoindex(interface.name))
+        self.socket.setsockopt(IPPROTO_IPV6, IPV6_MULTICAST_IF, sockets.interface_index(interface.name))
         return [GROUP_IPV6]
 
 

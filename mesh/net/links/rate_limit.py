@@ -39,6 +39,11 @@ class RateLimiter:
         await trio.sleep_until(begins)
 
     @property
+    def rate(self) -> int:
+        """The configured bytes per second for the whole site, or 0 for no limit."""
+        return self._rate
+
+    @property
     def is_open(self) -> bool:
         """Whether blocks may be transferred at this time of day."""
         return self._hours is None or not self._hours.seconds_until(self._clock())

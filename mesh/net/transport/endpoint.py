@@ -46,7 +46,8 @@ async def open_endpoint(host: str, port: int) -> Endpoint:
             return await _open(host, port)
         except OSError as error:
             taken = error.errno == errno.EADDRINUSE
-            if taken and port == 0 and tries_left > 1:
+            # Windows reserves ranges of ports for TCP and for UDP separately, and denies access to them.
+            if (taken or error.errno == errno.EACCES) and port == 0 and tries_left > 1:
                 continue
             if taken:
                 raise PortInUse(host=host, port=port) from None

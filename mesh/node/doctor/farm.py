@@ -155,11 +155,14 @@ class FarmComparison:
         ahead = one.clock[0] - (self._clocks[(len(self._clocks) - 1) // 2] if majority else 0.0)
         reference = "the other machines" if majority else self._asker.name
         if abs(ahead) - one.clock[1] > MAX_CLOCK_SECONDS:
+            fix = f"Run `{commands.SYNC_CLOCK}`"
+            if one.member.meta.system != self._asker.meta.system:
+                fix = "Turn on automatic time in the system's settings"
             yield warned(
                 "clocks",
                 f"Its clock is {duration(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} {reference}. Schedules, "
                 "certificates and the history depend on it.",
-                f"Run `{commands.SYNC_CLOCK}`{'' if majority else ' on both machines'}.",
+                f"{fix}{'' if majority else ' on both machines'}.",
             )
         elif majority or one.member.node != self._asker.node:
             yield passed("clocks", f"Its clock agrees with {reference}.")
@@ -193,6 +196,8 @@ class FarmComparison:
             build, names = self._usual_builds.get(engine.name, ("", []))
             if not names or (engine.name, build) in has:
                 continue
+            if engine.comes_along and engine.name not in dict(has):
+                continue  # the node's own checks report why it has none
             same = _UPGRADE.format(what=f"the same release and libraries as on {names[0]}")
             # A missing command template, for example, is the owner's choice, and has no fix that we know.
             if fix := same if engine.comes_along else engine.how_to_install(build):

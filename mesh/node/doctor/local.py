@@ -9,6 +9,8 @@ from datetime import datetime
 from pathlib import Path
 
 from mesh.blocks.disk import objection
+from mesh.config.consent import HOW_TO_AGREE, consent
+from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engines
@@ -21,7 +23,8 @@ from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
 from mesh.model.words import listed, size
 from mesh.node.rendering.installed import withheld
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
-from mesh.system import sandbox
+from mesh.system import commands, sandbox
+from mesh.system import paths as system_paths
 from mesh.wire.gossip import EngineBuild
 
 RESTART = "restart the node"
@@ -34,6 +37,7 @@ def check_machine(
     return [
         *(check_certificates(identity, now) if identity else ()),
         *check_disks(paths, config),
+        *check_path_length(),
         check_sandbox(paths, config),
         *check_engines(paths, config, builds),
         *check_devices(config, builds),
@@ -84,21 +88,29 @@ def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
             yield passed("disk", f"{space}.")
 
 
-def disabled_engines(config: NodeConfig) -> tuple[str, ...]:
-    return withheld(unconfined=config.unconfined, settings=config.engines)
+def check_path_length() -> Iterator[CheckResult]:
+    if limit := system_paths.max_length():
+        message = (
+            f"Paths are limited to {limit} characters, so scenes with deep folders cannot be rendered here."
+        )
+        yield warned("disk", message, f"Run `{system_paths.ALLOW_LONG_PATHS}`, and {RESTART}.")
+
+
+def disabled_engines(paths: Paths, config: NodeConfig) -> tuple[str, ...]:
+    return withheld(unconfined=bool(consent(paths, config)), settings=config.engines)
 
 
 def check_sandbox(paths: Paths, config: NodeConfig) -> CheckResult:
     confined = sandbox.confinement()
-    message, upgrade = f"Renderers are {confined}.", "Use Linux 5.13 or later with Landlock enabled."
+    message, upgrade = f"Renderers are {confined}.", commands.SANDBOX_ADVICE
     exposed = "A scene's scripts have all rights of the node's user."
     if not config.slots:
         return passed("sandbox", "This machine opens no other machines' scenes.")
-    if disabled := disabled_engines(config):
+    if disabled := disabled_engines(paths, config):
         return failed(
             "sandbox",
             f"{message} That disables {listed(disabled)}.",
-            f"{upgrade} If you trust everyone who submits jobs, you can instead add `unconfined = true` at the top of "
+            f"{upgrade} {HOW_TO_AGREE} instead, or add `unconfined = true` at the top of "
             f"{paths.config_file} and {RESTART}.",
         )
     if not confined.whole:
@@ -113,7 +125,7 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
     if not config.slots:
         yield passed("engines", "This machine is set not to render.")
         return
-    found = {build.name for build in builds} | set(disabled_engines(config))
+    found = {build.name for build in builds} | set(disabled_engines(paths, config))
     for engine in engines():
         if config.engines.get(engine.name) and engine.name not in found:
             yield warned(
@@ -122,7 +134,12 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
                 f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}".strip(),
             )
     names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
-    yield passed("engines", f"It has {listed(names) or 'no renderer'}.")
+    limits = (
+        " It runs from the Blender extension, which renders no glTF scenes and encodes no movies."
+        if runtime_name()
+        else ""
+    )
+    yield passed("engines", f"It has {listed(names) or 'no renderer'}.{limits}")
 
 
 def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:

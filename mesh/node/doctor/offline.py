@@ -60,15 +60,15 @@ async def check_offline(
         results += await _check_members(identity, config, remembered_peers(paths.identity)[:_MAX_DIALLED])
     builds: list[EngineBuild] = []
     try:
-        builds = await trio.to_thread.run_sync(_find_builds, config, abandon_on_cancel=True)
+        builds = await trio.to_thread.run_sync(_find_builds, paths, config, abandon_on_cancel=True)
         results += check_machine(paths, config, identity, builds, utc_now())
     except MeshError as error:
         results += [from_error("engines", one) for one in error.each]
     return [*results, *check_notify(paths, config, await check_urls(config.notify))]
 
 
-def _find_builds(config: NodeConfig) -> list[EngineBuild]:
-    without = disabled_engines(config)
+def _find_builds(paths: Paths, config: NodeConfig) -> list[EngineBuild]:
+    without = disabled_engines(paths, config)
     for engine in engines():
         if config.slots and engine.name not in without:
             engine.explore(config.engines.get(engine.name, {}))

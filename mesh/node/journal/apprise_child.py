@@ -46,7 +46,10 @@ def _reason(warnings: str) -> str:
 def send(url: str, title: str, body: str, kind: str, *, check_only: bool) -> str:
     import html
 
-    import apprise
+    try:
+        import apprise
+    except ModuleNotFoundError:
+        return "this installation has no Apprise; use a command instead of a URL"
 
     warnings = _Warnings()
     logger = logging.getLogger("apprise")

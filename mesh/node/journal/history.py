@@ -44,7 +44,7 @@ def job_record(
             MachineRecord(
                 share.node,
                 clipped(node_name(share.node), 64),
-                share.buckets / manifest.grid.count,
+                share.buckets / manifest.divisions,
                 share.failures,
                 queued=_rounded(times.queued if times else None),
                 transfer=_rounded(times.transfer if times else None),

@@ -27,9 +27,10 @@ from mesh.sched import notifications as sched
 from mesh.sched.events import Watch
 from mesh.sched.view_types import JobView
 from mesh.wire.codec import encode_record
-from mesh.wire.jobs import EditName
+from mesh.wire.jobs import REVIVING, EditName
 from mesh.wire.journal import Alert, EntryKind, JobHistoryRecord, JournalEntry
 
+_NEW_EPOCH = (EditName.RERENDER, EditName.CONTINUE)
 _SETTLE_POLLS = 3
 """A job that has ended is checked for this many more polls, because the last ledger entries may still be on their way."""
 _STALL_MS = 2000
@@ -130,14 +131,14 @@ class JobWatch:
         )
         episode: tuple[EditName, ...]
         if view.state is JobState.FAILED:
-            event, verb, episode = AlertEvent.JOB_FAILED, "has failed", (EditName.RETRY, EditName.RERENDER)
+            event, verb, episode = AlertEvent.JOB_FAILED, "has failed", REVIVING
             last = "".join(f" Last error: {one}." for one in failures(self._node, view)[:1])
             text = f"{view.frames_failed} of {frames} failed. See: mesh logs {short(job)}.{last}"
         elif view.state is JobState.DONE and state is DeliveryState.DELIVERED:
-            event, verb, episode = AlertEvent.JOB_DELIVERED, f"is delivered{again}", (EditName.RERENDER,)
+            event, verb, episode = AlertEvent.JOB_DELIVERED, f"is delivered{again}", _NEW_EPOCH
             text = f"{frames}, {rendered} and saved on {self._node.directory.node_name(view.submitter)}."
         elif view.state is JobState.DONE and state in (DeliveryState.NONE, DeliveryState.PARTIAL):
-            event, verb, episode = AlertEvent.JOB_DELIVERED, f"is rendered{again}", (EditName.RERENDER,)
+            event, verb, episode = AlertEvent.JOB_DELIVERED, f"is rendered{again}", _NEW_EPOCH
             text = f"{frames}, {rendered}. If you have not saved them yet, run: mesh collect {short(job)}"
         else:
             return
@@ -157,7 +158,7 @@ class JobWatch:
                 return
             status = job_status(self._node, view)
             reason = status.delivery_waiting if view.state in ENDED else status.waiting
-            again = self._newest_edit(job, EditName.RETRY, EditName.RERENDER)
+            again = self._newest_edit(job, *REVIVING)
             key = alert_key(event, job, view.buckets_done, again)
             text = f"{view.frames_done} of {plural(len(view.manifest.frames), 'frame')} rendered; {reason}"
             self._writer.raise_alert(key, _alert(event, view, "is stalled", text), since)

@@ -133,7 +133,9 @@ async def _run_command(command: Sequence[str], notification: Notification) -> st
     fields = asdict(notification)
     variables = {f"MESH_{name.upper()}": str(value) for name, value in fields.items()}
     # Its output is discarded, because programs such as curl repeat their secrets in error messages.
-    status, _ = await _run(command, f"{json.dumps(fields)}\n".encode(), variables, subprocess.DEVNULL)
+    status, _ = await _run(
+        commands.runnable(command), f"{json.dumps(fields)}\n".encode(), variables, subprocess.DEVNULL
+    )
     if status == _NOT_FOUND:
         return "the shell did not find the program (exit status 127)"
     return f"it ended with exit status {status}" if status else ""

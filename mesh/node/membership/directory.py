@@ -123,8 +123,3 @@ class Directory:
     def job_name(self, job: JobId) -> str:
         manifest = self._jobs.manifest(job)
         return short(job) if manifest is None else manifest.name
-
-    def buckets(self, job: JobId) -> int:
-        """Return the number of buckets in one frame of `job`."""
-        manifest = self._jobs.manifest(job)
-        return 1 if manifest is None else manifest.grid.count

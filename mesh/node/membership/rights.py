@@ -3,7 +3,8 @@
 A proof is the author's public key (32 bytes), whose hash is its NodeId, and an Ed25519 signature (64
 bytes). A job is signed for one mesh, so only its submitter can take it to another. An edit is valid if the
 job's submitter or an admin signed it. Any member may edit the list of keepers, because any member may
-notice that a keeper is gone. Likewise, any member may record a job's duration or ask for its frames.
+notice that a keeper is gone. Likewise, any member may record a job's duration, ask for its frames, or report
+that a progressive still has reached a limit.
 
 The proofs of submitters, auditors and log authors also carry a warrant: an admin's signed statement of the
 key's membership and role. Expired warrants and those of removed members are accepted. Their past work
@@ -30,7 +31,7 @@ from mesh.wire.records import JobRecord
 
 _KEY = 32
 _PROOF = _KEY + 64
-_OPEN = frozenset({EditName.KEEPERS, EditName.DURATION, EditName.WANTED})
+_OPEN = frozenset({EditName.KEEPERS, EditName.DURATION, EditName.WANTED, EditName.LIMIT_REACHED})
 """The registers that any member may write."""
 _FOR_EVERY_RELEASE = frozenset({EditName.CANCELLED, EditName.KEEPERS})
 """Registers that must reach every node, so their edits never carry added fields."""

@@ -11,6 +11,8 @@ from mesh.gossip.keyring import KeyInUse
 from mesh.identity.certificates import node_id_of
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.manifest import Manifest
+from mesh.model.progressive import StopReason
 from mesh.model.site_status import site_words
 from mesh.model.units import Unit
 from mesh.model.words import listed
@@ -39,8 +41,7 @@ def count(number: int, thing: str) -> str:
 
 
 class EventFormatter:
-    """`node_name`, `author` and `job_name` return display names. `buckets` returns a job's buckets per
-    frame."""
+    """`node_name`, `author` and `job_name` return display names. `manifest` returns None for an unknown job."""
 
     def __init__(
         self,
@@ -48,13 +49,13 @@ class EventFormatter:
         node_name: Callable[[NodeId], str],
         author: Callable[[Statement], str],
         job_name: Callable[[JobId], str],
-        buckets: Callable[[JobId], int],
+        manifest: Callable[[JobId], Manifest | None],
     ) -> None:
         self._event_log = event_log
         self._node = node_name
         self._author = author
         self._job = job_name
-        self._buckets = buckets
+        self._manifest = manifest
         self._silent = False
 
     @contextmanager
@@ -115,9 +116,12 @@ class EventFormatter:
             case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):
                 text = f"{self._node(node)} could not render {self._what(job, unit)}: {reason}"
                 self._event_log.say("unit-failed", text, node=node, job=job)
+            case sched.WorkReassigned(job=job, node=None) if _is_progressive(self._manifest(job)):
+                pass  # this is how a continued still starts, so nothing has gone wrong
             case sched.WorkReassigned(job=job, node=lost, buckets=buckets, frames=frames):
                 whose = "unclaimed work" if lost is None else f"{self._node(lost)}'s unfinished work"
-                size = f"{count(frames, 'frame')}, {count(buckets, 'bucket')}"
+                division = "sample" if _is_progressive(self._manifest(job)) else "bucket"
+                size = f"{count(frames, 'frame')}, {count(buckets, division)}"
                 text = f"{whose} on {self._job(job)} was reassigned ({size})"
                 self._event_log.say("work-reassigned", text, node=lost, job=job)
             case sched.SpeculativeStart(job=job, unit=unit, node=node, helper=helper):
@@ -218,6 +222,12 @@ class EventFormatter:
                 return f"{who} set {what} to start {f'when {names} is done' if names else 'at once'}"
             case EditName.RERENDER:
                 return f"{who} asked to render {what} again (frames {edit.words[0]})"
+            case EditName.FINISH:
+                return f"{who} asked to finish {what}"
+            case EditName.LIMIT_REACHED:
+                return f"{what} reached its {'time' if StopReason.TIME in edit.words else 'noise'} limit"
+            case EditName.CONTINUE:
+                return f"{who} continued {what}"
             case EditName.DELETED:
                 return f"{who} deleted {what}"
             case EditName.SUCCESSOR:
@@ -264,16 +274,25 @@ class EventFormatter:
         self._event_log.say("scene-warning", f"{self._job(job)}: {sentence}", job=job)
 
     def _what(self, job: JobId, unit: Unit) -> str:
-        return describe(unit, self._buckets(job))
+        return describe(unit, self._manifest(job))
 
 
-def describe(unit: Unit, buckets: int) -> str:
+def _is_progressive(manifest: Manifest | None) -> bool:
+    return manifest is not None and manifest.is_progressive
+
+
+def describe(unit: Unit, manifest: Manifest | None) -> str:
     """Describe a unit, as in `frame 12` or `frame 12, buckets 8-15 of 40`. The position after the last
-    bucket is the frame's post-processing."""
+    bucket is the frame's post-processing.
+
+    Samples are counted and not numbered, because `sample 2058 of 4096` would read as the still's progress."""
+    buckets = 1 if manifest is None else manifest.divisions
     if (unit.start, unit.size) == (buckets, 1):
         return f"frame {unit.frame}, post-processing"
     if unit.size >= buckets:
         return f"frame {unit.frame}"
+    if _is_progressive(manifest):
+        return f"frame {unit.frame}, {count(unit.size, 'sample')}"
     if unit.size == 1:
         return f"frame {unit.frame}, bucket {unit.start} of {buckets}"
     return f"frame {unit.frame}, buckets {unit.start}-{unit.stop - 1} of {buckets}"

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from mesh.config.settings import NodeConfig
 from mesh.gossip.events import UpdateMeta
 from mesh.identity.keys import has_root_key
+from mesh.live.events import LivePresence
 from mesh.model.status import Stage
 from mesh.node.machines.core import NodeCore
 from mesh.node.membership.credentials import Credentials
@@ -60,6 +61,15 @@ class Announcer:
         self._presence.hold = hold
         self._tell_capacity()
         self._tell_others()
+
+    def live(self, live: LivePresence) -> None:
+        """Announce this node's live sessions, and those that have borrowed it."""
+        before, self._presence.live = self._presence.live, live
+        if bool(live.lent_to) != bool(before.lent_to):
+            self._rendering.is_lent = bool(live.lent_to)
+            self._tell_capacity()
+        self._tell_others()
+        self._revision.bump()
 
     def configure(self, config: NodeConfig) -> None:
         """Apply and announce settings that an order has changed."""

@@ -12,15 +12,18 @@ import psutil
 
 from mesh import __version__
 from mesh.config.settings import NodeConfig
+from mesh.live.events import LivePresence
 from mesh.model.features import SUPPORTED
+from mesh.model.machines import Hold
 from mesh.model.status import Stage
+from mesh.model.systems import system_number
 from mesh.node.presence.relay_fitness import RelayFitness
 from mesh.node.rendering.installed import Installed
 from mesh.orders.events import HoldChanged
 from mesh.sched import events as sched
 from mesh.sched.view_types import ActivityView
 from mesh.sites.events import NOWHERE, ReachChanged
-from mesh.system import resources, sandbox
+from mesh.system import locations, resources, sandbox
 from mesh.wire.gossip import Activity, Meta, Transfer, handle_of
 
 MAX_ACTIVITIES = 4
@@ -33,6 +36,7 @@ class NodeMetadata:
         self.configure(config)
         self.offer(engines)
         self.hold = HoldChanged()
+        self.live = LivePresence()
         self.transfer: Transfer | None = None
         self.relay_traffic = 0
         self._fitness = RelayFitness(config.site.relay)
@@ -61,6 +65,10 @@ class NodeMetadata:
         """Seconds since this node started."""
         return time.monotonic() - self._fitness.started
 
+    @property
+    def _hold(self) -> Hold:
+        return self.hold.hold or (Hold.LIVE if self.live.lent_to else Hold.NONE)
+
     def capacity(self, *, full: bool = False) -> sched.SetCapacity:
         """Return the capacity event for the scheduler. `full` means that the disk is currently full."""
         config = self._config
@@ -73,7 +81,7 @@ class NodeMetadata:
             threads=config.render_threads,
             exclusive=config.exclusive,
             full=full,
-            held=bool(self.hold.hold),
+            held=bool(self._hold),
             interrupt=self.hold.interrupt,
             lanes=self._lanes if config.slots else (),
         )
@@ -148,8 +156,11 @@ class NodeMetadata:
             notify_group=config.notify.group_number,
             temporary=config.site.cloud.temporary,
             cloud_pool=config.site.cloud.pool,
-            hold=self.hold.hold.value,
+            hold=self._hold.value,
             hold_until_ms=self.hold.until_ms,
             transfer=self.transfer,
             relay_traffic=self.relay_traffic,
+            live=self.live.sessions,
+            lent_to=self.live.lent_to,
+            system=system_number(locations.SYSTEM),
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from itertools import count
 from pathlib import Path
@@ -23,9 +23,10 @@ _ONE_THREAD = {"OPENBLAS_NUM_THREADS": "1", "OPENIMAGEIO_THREADS": "1"}
 
 
 class FrameDecoder:
-    def __init__(self, folder: Path, *, unconfined: bool) -> None:
-        """With `unconfined`, the owner allows decoding on a machine that has no sandbox."""
-        self.is_usable = unconfined or sandbox.confinement().whole
+    def __init__(self, folder: Path, *, unconfined: Callable[[], object]) -> None:
+        """`unconfined` returns whether the owner allows decoding on a machine that has no sandbox."""
+        self._unconfined = unconfined
+        self._has_sandbox = sandbox.confinement().whole
         self.turn = trio.CapacityLimiter(AT_ONCE)
         """Hold this while you copy inputs and wait for `ask`."""
         self._folder = folder
@@ -33,6 +34,10 @@ class FrameDecoder:
         self._starter: Starter | None = None
         self._used_at = 0.0
         self._nursery: trio.Nursery
+
+    @property
+    def is_usable(self) -> bool:
+        return self._has_sandbox or bool(self._unconfined())
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. The fork server starts with the first request, and ends when there are no more."""

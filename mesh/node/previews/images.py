@@ -199,7 +199,7 @@ class FrameImages:
         """Leave the image in `scratch`."""
         job, pieces, picture = request.job, request.pieces, self._manifest(request.job).picture
         order = MakeImage(picture, tuple(piece.unit for piece in pieces), request.options)
-        if holds_light(picture):
+        if holds_light(picture) or self._manifest(job).is_progressive:
             playback = await self._playbacks.of(job, self._manifest(job))
             table = playback.view.table and await self._playbacks.file(job, playback.view.table)
             if table:

@@ -33,7 +33,7 @@ class PreviewService:
         """When this node last learned of a result."""
         self.peers = PreviewPeers(node, self._answer)
         self.playbacks = Playbacks(node, self.peers)
-        self.decoder = FrameDecoder(node.paths.spool / "previews", unconfined=node.config.unconfined)
+        self.decoder = FrameDecoder(node.paths.spool / "previews", unconfined=lambda: node.permission.answer)
         self.images = FrameImages(node, self.peers, self.playbacks, self.decoder, self.sheet)
 
     async def run(

@@ -49,11 +49,17 @@ class EngineDiscovery:
             self.installed = installed_engines(settings, self._without)
         return self.installed
 
+    def withhold(self, without: Collection[str]) -> tuple[Installed, ...]:
+        """Leave out other engines from now on, and return the remaining builds."""
+        self._without = without
+        self.installed = installed_engines(self._settings, without)
+        return self.installed
+
     async def run(self) -> None:
         while True:
-            settings = self._settings
+            settings, without = self._settings, self._without
             found = await trio.to_thread.run_sync(self._explore, abandon_on_cancel=True)
-            if settings is not self._settings:
+            if settings is not self._settings or without != self._without:
                 continue
             if not self.done or found != self.installed:
                 self.done, self.installed = True, found

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from errno import EFBIG
@@ -28,13 +29,17 @@ from mesh.engines.host import STOP_SECONDS
 from mesh.engines.hosts import EngineHosts
 from mesh.engines.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.series import scene_folder
+from mesh.engines.work import FinishSums, SumSamples
 from mesh.errors import MeshError
-from mesh.model.ids import Digest, JobId
+from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.manifest import Manifest
 from mesh.model.previews import UnitPhases
+from mesh.model.samples import max_sums_bytes
 from mesh.model.scene_parts import ALL_PARTS
 from mesh.model.status import Stage
 from mesh.model.units import Unit
 from mesh.node.rendering.installed import Installed
+from mesh.node.rendering.merging import merge_sums
 from mesh.node.rendering.scene_folders import SceneFolders
 from mesh.node.storage.blob_writer import BlobNotStored, Outcome
 from mesh.node.storage.disk import NodeDisk
@@ -43,6 +48,8 @@ from mesh.sched.events import DiskDamaged, ReportWarning
 from mesh.system import files
 from mesh.wire.effects import (
     Attempt,
+    MergeFailed,
+    MergeSums,
     Render,
     RenderDone,
     RenderEnded,
@@ -69,12 +76,13 @@ class _Running:
     limit: int
     """The end of the unit, which a Shorten effect can lower."""
     of_frame: int
-    """The number of buckets in a whole frame."""
+    """The number of positions in a whole frame."""
     started: bool = False
     """Whether the engine has the unit. Until then, its scene is being unpacked."""
     unpack_seconds: float = 0.0
     log: Digest | None = None
     has_all_parts: bool = True
+    work: SumSamples | FinishSums | None = None
 
 
 class RenderExecutor:
@@ -111,6 +119,11 @@ class RenderExecutor:
         self._builds: dict[tuple[str, str], Build] = {}
         self.offer(engines)
         self.host = EngineHosts(self._pixels, threads, self._hear_all, environment, self._builds)
+        self.new_host = partial(EngineHosts, threads=threads, environment=environment, builds=self._builds)
+        """Creates a host for a live session."""
+        self.live_folders: Callable[[], set[Path]] = set
+        """Returns the scene folders that live sessions use."""
+        self.is_lent = False
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """Replace the set of available engine builds."""
@@ -131,12 +144,26 @@ class RenderExecutor:
         manifest, unit = effect.manifest, effect.unit
         running = _Running(effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions)
         running.has_all_parts = effect.parts == ALL_PARTS
+        if manifest.is_progressive:
+            running.of_frame = manifest.divisions + 1
+            deadline = None if effect.time_left is None else time.monotonic() + effect.time_left
+            running.work = FinishSums() if effect.seconds is None else SumSamples(effect.seconds, deadline)
         self._running[effect.attempt] = running
         folder = scene_folder(self._scenes, manifest, effect.submitter)
         if effect.pieces or not self._unpacked.has(folder, effect.parts):
             self._start(self._render_when_unpacked, effect, running, folder)
         else:
             self._render(effect, running, folder)
+
+    def merge(self, effect: MergeSums) -> None:
+        self._start(self._merge, effect)
+
+    async def _merge(self, effect: MergeSums) -> None:
+        try:
+            self._answer(await merge_sums(self._disk.store, effect))
+        except DiskFault as error:
+            self._room.refused(error)
+            self._answer(MergeFailed(effect.job, effect.attempt))
 
     @property
     def stage(self) -> Stage:
@@ -146,7 +173,14 @@ class RenderExecutor:
         return self.host.stage
 
     def is_working(self) -> bool:
-        return bool(self._running)
+        return bool(self._running) or self.is_lent
+
+    def folder_of(self, manifest: Manifest, submitter: NodeId) -> Path:
+        return scene_folder(self._scenes, manifest, submitter)
+
+    async def unpack(self, root: Digest, folder: Path) -> None:
+        """Unpack all parts of a scene. Raises the errors of `BlockStore.materialise`."""
+        await self._unpacked.unpack(root, folder)
 
     def stop(self, effect: StopRender) -> None:
         running = self._running.pop(effect.attempt, None)
@@ -164,7 +198,8 @@ class RenderExecutor:
     def keep_scenes(self, needed: set[Digest]) -> None:
         """Remove unpacked scenes, except those in `needed` and those that renderers are using or about to
         use."""
-        self._unpacked.keep(needed | {running.scene for running in self._running.values()}, self.host.folders)
+        roots = needed | {running.scene for running in self._running.values()}
+        self._unpacked.keep(roots, self.host.folders | self.live_folders())
 
     def _start(self, task: Callable[..., object], *args: object) -> None:
         assert self._nursery is not None
@@ -203,7 +238,10 @@ class RenderExecutor:
                 _remove(piece)
             return
         running.started = True
-        self.host.render(effect.attempt, effect.manifest, effect.unit, folder, pieces, effect.submitter)
+        manifest, unit = effect.manifest, effect.unit
+        if isinstance(running.work, FinishSums):
+            unit = Unit(unit.frame, 0, manifest.picture.positions)
+        self.host.render(effect.attempt, manifest, unit, folder, pieces, effect.submitter, running.work)
         if running.limit < effect.unit.stop:
             self.host.shorten(effect.attempt, running.limit)
 
@@ -214,7 +252,9 @@ class RenderExecutor:
         disk is full, the attempt fails so that the step is rescheduled.
         """
         source, most = effect.manifest.inputs, effect.manifest.picture.payload_bytes
-        if source is not None:
+        if running.work is not None:
+            most = max_sums_bytes(effect.manifest.picture)
+        elif source is not None:
             most = MAX_INPUT_BYTES if source.picture.files else source.picture.payload_bytes
         inputs: list[Path] = []
         for number, pixels in enumerate(effect.pieces):
@@ -253,6 +293,10 @@ class RenderExecutor:
             if isinstance(news, EngineDone) and isinstance(news.payload, Path):
                 _remove(news.payload)
             return None
+        if isinstance(news, EngineDone) and running.work is not None:
+            # Sums are freed once they are merged, but their logs would stay for as long as the job.
+            is_sum = isinstance(running.work, SumSamples)
+            news = replace(news, log=b"") if is_sum else replace(news, unit=running.unit)
         match news:
             case EngineProgress(attempt=attempt, fraction=fraction):
                 return RenderProgress(running.job, running.unit, attempt, fraction)

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
+from mesh.config.consent import HOW_TO_AGREE
 from mesh.config.unknown_keys import similar
 from mesh.engines.contract import Build
 from mesh.engines.registry import engines
@@ -35,7 +36,7 @@ def withheld(
     *, unconfined: bool, settings: Mapping[str, Mapping[str, object]] | None = None
 ) -> tuple[str, ...]:
     """Return the engines to disable because their scenes can run programs and this machine has no sandbox.
-    The `unconfined` setting enables them all anyway, and `sandbox = false` in an engine's table enables that one."""
+    The owner's consent (`unconfined`) enables them all anyway, and `sandbox = false` in an engine's table enables that one."""
     if unconfined or sandbox.confinement().whole:
         return ()
     allowed = unsandboxed(settings or {})
@@ -46,7 +47,7 @@ def why_withheld(names: Iterable[str], config: Path) -> str:
     """Explain why these engines are disabled and how to enable them."""
     return (
         f"renderers here are {sandbox.confinement()}, so a scene's programs would have all your rights: {' and '.join(names)} "
-        f"will not render here. If you trust everyone who submits jobs, add `unconfined = true` at the top of {config}"
+        f"will not render here. {HOW_TO_AGREE}, or add `unconfined = true` at the top of {config}"
     )
 
 

@@ -27,12 +27,14 @@ from mesh.model.status import (
     ShareStatus,
     Stage,
 )
+from mesh.model.systems import system_name
 from mesh.model.transfer import STORING, TransferStatus
 from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status import transfers
 from mesh.node.status.offline import offline_candidates, offline_renderers
+from mesh.node.status.stills import still_status
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
 from mesh.sched.trust.convictions import case
 from mesh.sched.view_types import ActivityView, JobView
@@ -141,6 +143,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         hold_text=node.directory.hold(member.node),
         hold_until_ms=meta.hold_until_ms,
         memory_bytes=meta.memory << 20,
+        system=system_name(meta.system),
     )
 
 
@@ -190,7 +193,7 @@ def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
     unit, witnesses = case(conviction)
     job, name = node.directory.job_name(conviction.job), node.directory.node_name(convicted)
     manifest = node.core.scheduler.views.manifest(conviction.job)
-    what = describe(unit, 1 if manifest is None else manifest.grid.count)
+    what = describe(unit, manifest)
     names = listed(map(node.directory.node_name, witnesses))
     return f"{name} is banned: {names} found its {what} of {job} incorrect; `mesh include {job} {name}` lifts the ban"
 
@@ -203,7 +206,7 @@ def _activity(node: Node, view: ActivityView) -> ActivityStatus:
         buckets=(view.unit.start, view.unit.stop),
         of_buckets=view.buckets,
         fraction=view.fraction,
-        what=describe(view.unit, view.buckets),
+        what=describe(view.unit, node.core.scheduler.views.manifest(view.job)),
     )
 
 
@@ -238,6 +241,9 @@ def job_status(
 ) -> JobStatus:
     manifest, picture = view.manifest, view.manifest.picture
     under_way = sum(activity.fraction * activity.unit.size for activity in view.activities)
+    fraction = (
+        view.still.fraction if view.still else min(1.0, (view.buckets_done + under_way) / view.buckets_total)
+    )
     told = told or reasons(node)
     waiting = told.why(view)
     preparing = ""
@@ -261,9 +267,7 @@ def job_status(
         frames_failed=view.frames_failed,
         buckets_total=view.buckets_total,
         buckets_done=view.buckets_done,
-        fraction=node.progress.shown(
-            view.job, view.buckets_done, min(1.0, (view.buckets_done + under_way) / view.buckets_total)
-        ),
+        fraction=node.progress.shown(view.job, view.buckets_done, fraction),
         elapsed_seconds=view.elapsed,
         eta_seconds=view.eta if (view.buckets_done or under_way) and not waiting else None,
         durable=view.durable,
@@ -318,6 +322,7 @@ def job_status(
         missing=missing_paths(view)[:SHOWN_MISSING],
         has_added_files=view.has_added_files,
         warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
+        progressive=still_status(view, node.directory.node_name),
     )
 
 
@@ -344,10 +349,10 @@ def frame_statuses(node: Node, job: JobId, after: int, most: int) -> tuple[tuple
 
 def failures(node: Node, view: JobView) -> tuple[str, ...]:
     """Describe the remembered failures, newest first. Frames that failed in the same way share a message."""
-    count = view.manifest.grid.count
+    count = view.manifest.divisions
     alike: dict[tuple[NodeId, str, str], list[int]] = {}
     for failure in reversed(view.failures):
-        part = "" if failure.unit.size >= count else describe(failure.unit, count)
+        part = "" if failure.unit.size >= count else describe(failure.unit, view.manifest)
         alike.setdefault((failure.node, failure.reason, part), []).append(failure.unit.frame)
     return tuple(
         f"{part or frames_in_words(frames)} on {node.directory.node_name(where)}: {reason}"

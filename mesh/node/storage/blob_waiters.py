@@ -25,12 +25,14 @@ class BlobWaiters:
         self._feed = feed
         self._waits: dict[Digest, list[_Wait]] = {}
 
-    async def fetch(self, root: Digest, holders: Sequence[NodeId]) -> str | None:
+    async def fetch(
+        self, root: Digest, holders: Sequence[NodeId], fellows: Sequence[NodeId] = ()
+    ) -> str | None:
         """Fetch the whole blob to this node's disk. Returns None on success, or the reason for the
-        failure."""
+        failure. `fellows` are nodes that fetch it too."""
         wait = _Wait()
         self._waits.setdefault(root, []).append(wait)
-        self._feed(Fetch(root, tuple(holders)))
+        self._feed(Fetch(root, tuple(holders), tuple(fellows)))
         try:
             await wait.over.wait()
         finally:

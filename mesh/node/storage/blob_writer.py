@@ -52,10 +52,11 @@ class _Put:
 
 @dataclass(frozen=True, slots=True)
 class _Pin:
-    """A request to pin `root` for `owner`. None releases all of the owner's pins."""
+    """A request to pin `root` for `owner`. None releases all of the owner's pins, and `is_removal` this one."""
 
     owner: JobId
     root: Digest | None
+    is_removal: bool = False
 
 
 class BlobWriter:
@@ -88,8 +89,8 @@ class BlobWriter:
     def pin(self, owner: JobId, root: Digest) -> None:
         self._add(_Pin(owner, root))
 
-    def unpin(self, owner: JobId) -> None:
-        self._add(_Pin(owner, None))
+    def unpin(self, owner: JobId, root: Digest | None = None) -> None:
+        self._add(_Pin(owner, root, is_removal=root is not None))
 
     def _add(self, wish: _Put | _Pin) -> None:
         self._waiting.append(wish)
@@ -118,10 +119,13 @@ class BlobWriter:
         outcomes = [(wish, _checked(wish)) for wish in batch if isinstance(wish, _Put)]
         blocks = {outcome.root: outcome.block for _, outcome in outcomes if isinstance(outcome, BlobStored)}
         pins: list[tuple[JobId, Digest | None]] = [
-            (pin.owner, pin.root) for pin in batch if isinstance(pin, _Pin)
+            (pin.owner, pin.root) for pin in batch if isinstance(pin, _Pin) and not pin.is_removal
         ]
         pins += [(wish.owner, outcome.root) for wish, outcome in outcomes if isinstance(outcome, BlobStored)]
         self._store.put_pinned(blocks, pins)
+        for pin in {(pin.owner, pin.root): pin for pin in batch if isinstance(pin, _Pin)}.values():
+            if pin.root is not None and pin.is_removal:  # and no later request has pinned it again
+                self._store.expire(pin.owner, pin.root)
         return outcomes
 
 

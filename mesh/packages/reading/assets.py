@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import TypeVar
 from urllib.parse import unquote
 from uuid import UUID
@@ -13,6 +13,7 @@ from xml.etree.ElementTree import Element
 
 from mesh.packages.reading.errors import Malformed, UnreadablePackage, reading
 from mesh.packages.reading.xml_files import children, count, identifier, name_of, read_xml, text
+from mesh.system import paths
 
 _ASSET_MAPS = ("ASSETMAP.xml", "ASSETMAP")
 """The second is the name in Interop DCPs, which preceded the SMPTE standard."""
@@ -108,10 +109,16 @@ def _mapped(asset: Element, folder: Path) -> MappedAsset:
 def _inside(folder: Path, uri: str) -> Path:
     """Return the file that a relative URI names. Some tools escape it, and others do not."""
     name = uri.removeprefix("file:///").removeprefix("file://")
-    if not os.path.exists(folder / name):
+    if Path(name).drive or not os.path.exists(folder / name):
         name = unquote(name)
-    relative = PurePosixPath(name)
-    if relative.is_absolute() or ".." in relative.parts or not relative.parts or "\0" in name:
+    relative = Path(name)
+    if (
+        relative.anchor
+        or paths.problem("", relative.as_posix())
+        or ".." in relative.parts
+        or not relative.parts
+        or "\0" in name
+    ):
         raise Malformed(f"the path {uri[:100]!r} does not name a file inside the package")
     return folder / relative
 

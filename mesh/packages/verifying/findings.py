@@ -77,7 +77,10 @@ class FindingLog:
         self._skipped[_one_line(reason)] = None
 
     def name(self, path: Path) -> str:
-        return _one_line(os.path.relpath(path, self._folder))
+        try:
+            return _one_line(os.path.relpath(path, self._folder))
+        except ValueError:  # it is on another drive
+            return _one_line(str(path))
 
     def result(self, standard: str) -> Verification:
         found = tuple(self._errors), tuple(self._warnings), tuple(self._skipped)

@@ -46,6 +46,8 @@ _WORDS = {
     EditName.VOLUME_OUTPUT: 3,
     EditName.SOURCE: 4,
     EditName.TICKET: 1,
+    EditName.LIMIT_REACHED: 2,
+    EditName.CONTINUE: 2,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""

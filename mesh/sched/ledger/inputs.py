@@ -18,7 +18,9 @@ def frame_results(
     results = [facts.result(index) for index in _indices(facts, layout, frame) if facts.counts(index)]
     results = [one for one in results if any(map(online, one.holders))]
     if layout.has_last_step:
-        return [one for one in results if one.unit.stop == layout.buckets][-1:] or None
+        return [one for one in results if layout.is_progressive or one.unit.stop == layout.buckets][
+            -1:
+        ] or None
     chosen = cover([(one.unit.start, one.unit.stop) for one in results], layout.buckets)
     return None if chosen is None else [results[index] for index in chosen]
 

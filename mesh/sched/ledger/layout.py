@@ -6,6 +6,8 @@ same order from manifest and policy.
 Where the renderer has a last step over the whole frame, that is one more position behind the frame's buckets. A frame is
 rendered whole, with it; or in pieces, and then the last step is done by itself when all of them have results. What a last
 step makes is the finished frame, whatever the pieces were.
+
+The positions of a progressive still are its samples, followed by a last step that is always done by itself.
 """
 
 from __future__ import annotations
@@ -21,7 +23,16 @@ from mesh.sched.ledger.order import Order
 
 
 class Layout:
-    __slots__ = ("_frames", "_order", "buckets", "has_inputs", "has_last_step", "total")
+    __slots__ = (
+        "_frames",
+        "_order",
+        "buckets",
+        "has_inputs",
+        "has_last_step",
+        "is_progressive",
+        "step",
+        "total",
+    )
 
     def __init__(self, manifest: Manifest, order: FrameOrder) -> None:
         self.has_inputs = manifest.inputs is not None
@@ -30,6 +41,10 @@ class Layout:
         """Of one frame, its last step among them."""
         self.has_last_step = manifest.picture.has_last_step and not self.has_inputs
         """Frames have one."""
+        self.is_progressive, self.step = manifest.is_progressive, 1
+        if manifest.progressive is not None and self.is_progressive:
+            self.buckets, self.has_last_step = manifest.traits.samples + 1, True
+            self.step = manifest.progressive.step
         self._frames = FrameSet.of(manifest.frames)
         forward = order is FrameOrder.FORWARD or not self._frames
         self._order = None if forward else Order(len(self._frames), order)
@@ -92,6 +107,10 @@ class Layout:
     def is_last_step(self, position: int) -> bool:
         return self.has_last_step and position % self.buckets == self.buckets - 1
 
+    def is_sum(self, unit: Unit) -> bool:
+        """Return whether the unit is a range of samples."""
+        return self.is_progressive and unit.stop < self.buckets
+
     def is_gathered(self, position: int) -> bool:
         """Return whether the work at this position needs results that are fetched first."""
         return self.has_inputs or self.is_last_step(position)
@@ -108,6 +127,8 @@ class Layout:
         """Last steps in `spans` that are there without all buckets of their frames. Spans are disjoint and do not touch."""
         if self.has_inputs:
             return IntervalSet(spans)
+        if self.is_progressive:
+            return IntervalSet([(self.total - 1, self.total)]).common(spans)
         if not self.has_last_step:
             return IntervalSet()
         ends = ((start, self.frame_end(start)) for start, stop in spans if self.frame_end(start) <= stop)
@@ -139,7 +160,11 @@ class Layout:
             if count <= 0:
                 break
             bucket = self._buckets_before(stop) - count
-            cut = max(start, bucket + bucket // (self.buckets - 1))
+            cut = max(
+                start, (bucket + bucket // (self.buckets - 1) + self.step // 2) // self.step * self.step
+            )
+            if cut >= stop:
+                break
             taken.add(cut, stop)
             count -= self._buckets_before(stop) - self._buckets_before(cut)
         return list(taken.without(self.loose_last_steps(taken)))
@@ -153,7 +178,8 @@ class Layout:
         together with some of the others."""
         if not 0 <= unit.start < unit.stop <= self.buckets:
             raise KeyError(unit)
-        if self.has_last_step and unit.stop == self.buckets and 0 < unit.start < self.buckets - 1:
+        may_end_frame = unit.size == 1 or (unit.start == 0 and not self.is_progressive)
+        if self.has_last_step and unit.stop == self.buckets and not may_end_frame:
             raise KeyError(unit)
         base = self.place(unit.frame) * self.buckets
         return base + unit.start, base + unit.stop

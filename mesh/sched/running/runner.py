@@ -7,8 +7,10 @@ from collections.abc import Callable, Iterable
 from mesh.model.ids import Digest
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.ledger.intervals import Interval, IntervalSet
+from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.notifications import UnitStarted
 from mesh.sched.running.failing import Failing
+from mesh.sched.running.samples import next_samples, time_left, unit_seconds
 from mesh.sched.running.slots import Slots
 from mesh.sched.running.stills import next_piece
 from mesh.sched.state.alarm import Alarm
@@ -79,7 +81,8 @@ class Runner:
             if self.ready(job):
                 if self.first_to_try(job) is not None:
                     return jobs, True
-                if not job.stored.parts.failed:  # or nodes would keep stealing frames that none can render
+                # Otherwise nodes would keep stealing work that none of them can start.
+                if not (job.stored.parts.failed or job.sampling.is_congested):
                     jobs.append(job)
         return jobs, False
 
@@ -162,6 +165,8 @@ class Runner:
         return self._first_of(job, startable.common(job.trade.interrupted)) or self._first_of(job, startable)
 
     def _first_of(self, job: Job, spans: IntervalSet) -> Interval | None:
+        if job.sums is not None:
+            return None if job.sampling.is_congested else self._first_samples(job, job.sums, spans)
         layout, most = job.layout, self._most_at_once(job)
         units = (
             unit for span in spans for unit in layout.units(*span, most) if not self._tried_enough(job, *unit)
@@ -172,6 +177,11 @@ class Runner:
             return first
         speed = inverse(usual_pace(job, self._core.me))
         return next_piece(list(IntervalSet((first, *units))), job.manifest.picture.grid, speed)
+
+    def _first_samples(self, job: Job, facts: SumFacts, spans: IntervalSet) -> Interval | None:
+        wanted = spans.common(facts.missing.within(0, job.layout.total - 1))
+        units = (next_samples(job, facts, span) for span in wanted)
+        return next((unit for unit in units if not self._tried_enough(job, *unit)), None)
 
     def _most_at_once(self, job: Job) -> int:
         """One frame; while a new job is dealt out, only this node's part of it, since what was begun cannot be given away."""
@@ -197,8 +207,10 @@ class Runner:
         step = job.work.last_steps.get(run.start)
         pieces = ((), ()) if step is None else (step.pieces, step.frames)
         parts = job.stored.parts.to_unpack(unit.frame)
+        seconds = None if job.sums is None or step is not None else unit_seconds(job, job.sums)
+        timing = seconds, time_left(job, core.now)
         core.out.append(
-            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts)
+            Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts, *timing)
         )
         core.notify(UnitStarted(job.id, unit))
         core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)
@@ -274,6 +286,8 @@ class Runner:
             run.rendered = True
             if event.seconds > 0 and not job.layout.is_last_step(run.start):
                 job.work.count(event.unit.size, event.seconds)
+            if job.layout.is_sum(event.unit) and event.unit.stop < run.stop:
+                job.work.shorten(run, run.stop - event.unit.stop)  # the next unit continues there at once
             self._slots.leave(event.attempt)
             self._slots.storing(event.attempt, event.size)
             self._core.touch(job)
@@ -323,13 +337,31 @@ class Runner:
         """Stops units that nobody wants any more, mostly since somebody else has finished them. Where a frame lacks nothing but
         its last step, pieces of it are not wanted; nor is a last step that is made of false pieces."""
         ended, missing = job.ended, job.facts.missing
+        if job.sums is not None and not ended:
+            self._prune_samples(job, job.sums)
+            return
         for run in list(job.work.runs.values()):
             wanted = missing.meets(*job.layout.without_last_step(run.start, run.stop))
             if ended or not wanted or not all(map(job.facts.believes, self._pieces(job, run))):
                 self._stop(job, run, keep=False)
 
+    def _prune_samples(self, job: Job, facts: SumFacts) -> None:
+        """A sum is useless if any of its samples is done already. After a stop, running units hand in what they have."""
+        for run in [run for run in job.work.runs.values() if not job.layout.is_last_step(run.start)]:
+            has_begun = run.rendered or (not run.queued and (run.fraction or job.work.rendered.buckets))
+            if facts.samples.meets(run.start, run.stop) or (facts.is_stopped and not has_begun):
+                self._stop(job, run, keep=True)
+            elif facts.is_stopped and not (run.is_ending or run.rendered):
+                run.is_ending, unit = True, job.layout.unit(run.start, run.begun_stop)
+                self._core.out.append(Shorten(job.id, unit, run.attempt, unit.start + 1))
+        if unwanted := job.work.owned.without(facts.missing):
+            job.work.release(unwanted)
+            self._core.claims_changed(job)
+
     def withdraw(self, job: Job, done: IntervalSet) -> None:
-        """Stops units all of which others have done, as a keeper says."""
+        """Stops units all of which others have done, as a keeper says. Nodes follow a progressive still's ledger instead."""
+        if job.layout.is_progressive:
+            return
         for run in list(job.work.runs.values()):
             if run.start < run.stop and done.covers(*job.layout.without_last_step(run.start, run.stop)):
                 self._stop(job, run, keep=False)

@@ -65,6 +65,8 @@ class Alarm(StrEnum):
     """Ask others again to keep the scene."""
     INPUTS = "inputs"
     """Assign the units whose inputs have become available."""
+    SUMS = "sums"
+    """Check the time limit of a progressive still, and merge its sums."""
     RETAIN = "retain"
     """The job is over for so long that it may be forgotten."""
 

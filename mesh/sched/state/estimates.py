@@ -78,7 +78,10 @@ def rendered_of(job: Job, run: Run, node: NodeId, now: float) -> float:
 
 def untouched(job: Job, run: Run, node: NodeId, threads: int, now: float) -> Interval:
     """The back of a running unit that its engine has surely not begun, without the frame's last step: buckets are rendered
-    in ascending order, `threads` of them at once."""
+    in ascending order, `threads` of them at once. Running samples are never taken, because a sum that overlapped
+    the thief's would be wasted as a whole."""
+    if job.layout.is_progressive:
+        return run.stop, run.stop
     begun = math.ceil(rendered_of(job, run, node, now)) + threads
     start, stop = job.layout.without_last_step(run.start, run.stop)
     return min(stop, start + begun), stop

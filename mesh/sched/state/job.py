@@ -16,9 +16,11 @@ from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.logs import Logs
+from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.state.barred import Barred
 from mesh.sched.state.end import End
 from mesh.sched.state.replica import Replica
+from mesh.sched.state.sampling import SamplingState
 from mesh.sched.state.stored import Stored
 from mesh.sched.state.trade import Trade
 from mesh.sched.state.tree import Tree
@@ -52,6 +54,7 @@ class Job:
     tree: Tree = field(default_factory=Tree)
     trade: Trade = field(default_factory=Trade)
     stored: Stored = field(default_factory=Stored)
+    sampling: SamplingState = field(default_factory=SamplingState)
     end: End = field(default_factory=End)
 
     def succeed(self, before: Job) -> None:
@@ -62,6 +65,11 @@ class Job:
     def record(self) -> JobRecord:
         """As its submitter signed it."""
         return JobRecord(self.manifest, self.policy, self.submitter, self.signature)
+
+    @property
+    def sums(self) -> SumFacts | None:
+        """The facts of a progressive still, or None for any other job."""
+        return self.facts if isinstance(self.facts, SumFacts) else None
 
     @property
     def scene_root(self) -> Digest:

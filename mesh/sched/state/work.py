@@ -70,6 +70,8 @@ class Run:
     """The engine is done with it, and the disk is not."""
     queued: bool = False
     """The engine has it, and renders another unit before it."""
+    is_ending: bool = False
+    """The engine was asked to return after the sample in hand."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +105,7 @@ class LastStep:
 class Work:
     """Written by `running`."""
 
-    __slots__ = ("_sets", "grants", "last_steps", "rendered", "runs")
+    __slots__ = ("_sets", "grants", "last_steps", "latest_pace", "rendered", "runs")
 
     def __init__(self) -> None:
         self._sets = {state: IntervalSet() for state in _HELD}
@@ -113,6 +115,8 @@ class Work:
         """By position, until they have a result."""
         self.rendered = Share()
         """What this node's engine has rendered in this life: known before it is published."""
+        self.latest_pace = 0.0
+        """Seconds for each position of the unit that it rendered last, or 0."""
 
     @property
     def owned(self) -> IntervalSet:
@@ -236,6 +240,7 @@ class Work:
         """The engine has rendered so many."""
         self.rendered.buckets += buckets
         self.rendered.seconds += seconds
+        self.latest_pace = seconds / buckets
 
     def restore(self, span: Interval) -> None:
         """An earlier life has rendered it."""

@@ -21,6 +21,7 @@ from mesh.sched.running.gathering import Gathering
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import seconds_left, under_way
 from mesh.sched.state.job import Job
+from mesh.sched.state.sampling import sums_to_finish
 from mesh.wire.stealing import FinishFrame, Piece, WorkReturned
 
 BYTES_A_SECOND = 1e8
@@ -128,6 +129,9 @@ class LastSteps:
     def _pieces(self, job: Job, place: int) -> tuple[JobResult, ...] | None:
         """Results that have the whole frame between them, in order; None where some are out of reach for now."""
         facts = job.facts
+        if job.sums is not None:
+            sums = sums_to_finish(job.sums, job.sampling, self._core.here)
+            return tuple(facts.result(one.index) for one in sums) if 0 < len(sums) <= MAX_PIECES else None
         results = [facts.result(index) for index in facts.results_of(place) if facts.counts(index)]
         results = [one for one in results if any(map(self._core.here, one.holders))]
         found = cover([(one.unit.start, one.unit.stop) for one in results], job.layout.buckets - 1)

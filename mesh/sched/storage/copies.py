@@ -19,8 +19,8 @@ from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import Copy
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyPixels, PixelsCopied
-from mesh.wire.effects import Fetch, Pin, RenderDone, StoreBlob
-from mesh.wire.ledger import Entry, ResultFact, names_of
+from mesh.wire.effects import Fetch, Pin, RenderDone, StoreBlob, Unpin
+from mesh.wire.ledger import Entry, HolderFact, ResultFact, names_of
 from mesh.wire.records import CopyRecord, StoredRecord
 
 _TRIES = 3
@@ -157,6 +157,7 @@ class Copies:
             record.epoch,
             record.log,
             record.phases,
+            record.merged,
         )
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))
@@ -313,6 +314,14 @@ class Copies:
         job.work.adopt(job.facts.missing.common(spans))
         self._core.claims_changed(job)
         self.pump()
+
+    def free(self, job: Job, pixels: Digest) -> None:
+        """Give up a result that is no longer needed. The ledger records that, so it cannot count again without a holder."""
+        if (job.id, pixels) not in self._pending:
+            del job.stored.copies[pixels]
+            self._core.persist(job.id, ("copy", pixels.hex()), None)
+            self._core.out.append(Unpin(job.id, pixels))
+            self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def drop_job(self, job: Job) -> None:
         """Forgets all copies of a job; units not yet published are lost, which is meant."""

@@ -19,6 +19,8 @@ from mesh.model.rerenders import Rerender, Rerenders
 from mesh.sched.ledger.facts import Change, Facts
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.logs import MAX_RUN_BYTES, LogName, digests_of, last_of, length_of, read
+from mesh.sched.ledger.sessions import continuations, current_session
+from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.notifications import EntryRefused, JobChanged, JobKnown, LogContradicted
 from mesh.sched.rights import Rights
 from mesh.sched.state.core import Core
@@ -67,7 +69,10 @@ class Recorder:
     def open(self, record: JobRecord, job_id: JobId, edits: Iterable[Edit] = ()) -> Job:
         """Opens a job's ledger; the caller has made sure that it is new, and that the edits may be."""
         core = self._core
-        layout = Layout(record.manifest, record.policy.order)
+        layout, limits = Layout(record.manifest, record.policy.order), record.manifest.progressive
+        facts = Facts(layout, core.config.attempts)
+        if limits is not None and layout.is_progressive:
+            facts = SumFacts(layout, core.config.attempts, record.manifest.picture, limits)
         job = Job(
             id=job_id,
             manifest=record.manifest,
@@ -75,7 +80,7 @@ class Recorder:
             submitter=record.submitter,
             signature=record.signature,
             layout=layout,
-            facts=Facts(layout, core.config.attempts),
+            facts=facts,
             features=record.manifest.features | features_of(record),
         )
         job.replica.worked(core.now)
@@ -84,7 +89,8 @@ class Recorder:
         core.notify(JobKnown(job.id, job.manifest, job.submitter))
         job.edits.join(edits)
         core.allowance.weigh(job)
-        job.facts.rerender(job.edits.rerenders())
+        job.facts.rerender(_requests(job))
+        _read_session(job)
         self._forgive(job)
         return job
 
@@ -113,7 +119,8 @@ class Recorder:
         if news:
             self._core.allowance.weigh(job)
             self._write_edits(job)
-            if any(edit.name is EditName.RERENDER for edit in news):
+            _read_session(job)
+            if any(edit.name in (EditName.RERENDER, EditName.CONTINUE) for edit in news):
                 self._rerender(job)
             self.listener.edited(job, retry=self._forgive(job))
         return news
@@ -128,7 +135,7 @@ class Recorder:
 
     def _rerender(self, job: Job) -> None:
         before = job.facts.rerenders
-        job.facts.rerender(Rerenders((*job.edits.rerenders().requests, *job.inherited)))
+        job.facts.rerender(_requests(job))
         job.replica.doubt()
         self.listener.rerendered(job, before)
 
@@ -157,6 +164,11 @@ class Recorder:
         self._unwritten.setdefault(job.id, number)
         self._enter(job, name, entry)
         self._mark(job, name, number, for_keepers=True)
+
+    def add_up_sums(self, job: Job) -> None:
+        """Apply the new entries and edits of a progressive still."""
+        if job.sums is not None and job.sums.add_up():
+            self._core.notify(JobChanged(job.id))
 
     def write_logs(self) -> None:
         """Puts this node's new entries on disk: those of one event in one record."""
@@ -240,6 +252,18 @@ class Recorder:
             job.replica.fresh_logs.setdefault(name, first)
         if job.replica.watchers:
             job.replica.fresh_for_watchers.setdefault(name, first)
+
+
+def _requests(job: Job) -> Rerenders:
+    """Return everything that gives frames of the job a new epoch."""
+    return Rerenders(
+        (*job.edits.rerenders().requests, *job.inherited, *continuations(job.edits, job.manifest))
+    )
+
+
+def _read_session(job: Job) -> None:
+    if job.sums is not None and job.manifest.progressive is not None:
+        job.sums.enter_session(current_session(job.edits, job.manifest.frames[0], job.manifest.progressive))
 
 
 def log_key(run: LogRun) -> tuple[str, ...]:

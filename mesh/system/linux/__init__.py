@@ -3,3 +3,22 @@
 `sandbox.py` builds on `landlock.py`, `launcher.py`, `seccomp.py`, `namespaces.py`, `refusals.py`,
 `bubblewrap.py` and `system_paths.py`.
 """
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from mesh.system.linux import (
+        clocks,
+        commands,
+        file_access,
+        forking,
+        locations,
+        power,
+        processes,
+        resources,
+        sandbox,
+        services,
+        sockets,
+        user_input,
+    )
+    from mesh.system.posix import console, files, keyboard, locks, paths, pipes

@@ -9,15 +9,15 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from mesh.system.posix.commands import HAS_UNIX_TOOLS, in_shell, join, quote, runnable
+
 SYNC_CLOCK = "sudo timedatectl set-ntp true"
+SANDBOX_ADVICE: str = "Use Linux 5.13 or later with Landlock enabled."
+TRACER_ADVICE: str = "Install strace and run `mesh engines test` to see the refused access."
 
 _PATH = "/usr/sbin:/sbin:/usr/bin:/bin"
 _DEFAULT_CHAIN = ("inet", "filter", "input")
 """The input chain in the /etc/nftables.conf of Debian and most other distributions."""
-
-
-def in_shell(line: str) -> tuple[str, ...]:
-    return "/bin/sh", "-c", line
 
 
 def open_port(protocol: str, port: int) -> str:

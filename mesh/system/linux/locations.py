@@ -7,6 +7,7 @@ import platform
 from pathlib import Path
 
 SYSTEM: str = "linux"
+PROGRAM_SUFFIX: str = ""
 
 BLENDERS: tuple[str, ...] = (
     "/opt/blender*/blender",
@@ -18,6 +19,7 @@ BLENDERS: tuple[str, ...] = (
     "~/*/blender-*/blender",
     "/Applications/Blender*.app/Contents/MacOS/Blender",
 )
+BLENDER_PLACES: str = "in PATH or under /opt"
 FLATPAKS: tuple[str, ...] = ("/var/lib/flatpak", "~/.local/share/flatpak")
 STEAMS: tuple[str, ...] = (
     "~/.local/share/Steam",
@@ -27,6 +29,10 @@ STEAMS: tuple[str, ...] = (
 )
 
 SHARED_FOLDERS: tuple[str, ...] = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
+
+
+def registered_blenders() -> tuple[Path, ...]:
+    return ()
 
 
 def python_of(environment: Path) -> Path:

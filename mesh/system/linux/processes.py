@@ -1,25 +1,32 @@
-"""Child processes, process groups and signals."""
+"""Child processes, which a sandboxed process starts through its launcher."""
 
 from __future__ import annotations
 
 import os
-import signal
 import subprocess
-import sys
 import threading
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from types import FrameType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any
+
+from mesh.system.posix.processes import (
+    HOME_VARIABLES,
+    STOP_SIGNALS,
+    SYSTEM_VARIABLES,
+    interrupt_on_terminate,
+    kill_group,
+    kill_own_group,
+    run_again,
+    start_renderer,
+    was_killed,
+)
 
 if TYPE_CHECKING:
     from mesh.system.interface import Redirect
     from mesh.system.linux.launcher import Launcher
 
-STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGTERM)
 
 _launchers: list[Launcher] = []
 """The launcher of this process, once it is sandboxed with one."""
@@ -67,14 +74,6 @@ def kill(process: subprocess.Popen[bytes]) -> None:
     end(process)
 
 
-def kill_group(leader: int) -> None:
-    os.killpg(leader, signal.SIGKILL)
-
-
-def kill_own_group() -> None:
-    os.killpg(0, signal.SIGKILL)
-
-
 def has_children() -> bool:
     try:
         os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
@@ -83,30 +82,7 @@ def has_children() -> bool:
     return True
 
 
-def run_again(arguments: Sequence[str]) -> NoReturn:
-    program = sys.orig_argv[1 : len(sys.orig_argv) - len(sys.argv) + 1]
-    sys.stdout.flush()
-    sys.stderr.flush()
-    os.execv(sys.executable, [sys.executable, *program, *arguments])
-
-
-def was_killed(status: int) -> bool:
-    return status == -signal.SIGKILL
-
-
 def cpu_seconds(pid: int) -> float:
     # A sandboxed process cannot read its child's entry in /proc, so read the child's CPU-time clock.
     # The clock id is computed as in clock_getcpuclockid(3).
     return time.clock_gettime(~pid << 3 | 2)
-
-
-@contextmanager
-def interrupt_on_terminate() -> Iterator[None]:
-    def interrupt(_signal: int, _frame: FrameType | None) -> None:
-        raise KeyboardInterrupt
-
-    before = signal.signal(signal.SIGTERM, interrupt)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGTERM, before)

@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path, PurePosixPath
 
+from mesh.system.posix.resources import allow_many_files
+
 _CONTROL_GROUPS = Path("/sys/fs/cgroup")
 _MY_GROUPS = Path("/proc/self/cgroup")
 
@@ -26,12 +28,6 @@ _M_ARENA_MAX = -8
 
 def cores() -> int:
     return len(os.sched_getaffinity(0))
-
-
-def allow_many_files() -> None:
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    with suppress(ValueError, OSError):
-        resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 1 << 16), hard))
 
 
 def physical_memory() -> int:

@@ -39,7 +39,12 @@ def confinement() -> Confined:
 
 
 def confine(
-    read: Iterable[Path], write: Iterable[Path], *, programs: bool = False, gpu: bool = False
+    read: Iterable[Path],
+    write: Iterable[Path],
+    *,
+    programs: bool = False,
+    gpu: bool = False,
+    writes_code: bool = False,  # noqa: ARG001 - Landlock grants nothing to other processes
 ) -> Confined:
     """Restrict this process and its descendants to `read`, `write` and the usual system files.
 

@@ -12,6 +12,8 @@ from pathlib import Path
 from mesh.system.linux.units import sleep_rule, unit_text
 from mesh.system.service_types import ServiceDefinition, ServiceState
 
+BOOT_ADVICE: str = ""
+
 _STATES = {"active": "running", "activating": "starting", "failed": "failed"}
 
 

@@ -1,14 +1,13 @@
-"""Unix sockets for the control API, and Linux's TCP and UDP options."""
+"""Linux's TCP and UDP options."""
 
 from __future__ import annotations
 
-import os
 import socket
 import struct
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from pathlib import Path
+from contextlib import suppress
 from typing import TYPE_CHECKING
+
+from mesh.system.posix.sockets import admit_local, allow_rebind, connect_local, interface_index, listen_local
 
 if TYPE_CHECKING:
     import trio
@@ -17,47 +16,6 @@ LOOPBACK_INTERFACE = "lo"
 
 _ROUND_TRIP = struct.Struct("68xI")
 """`tcpi_rtt` in `struct tcp_info`, in microseconds."""
-
-
-@contextmanager
-def listen_local(path: Path) -> Iterator[socket.socket]:
-    path.unlink(missing_ok=True)
-    with socket.socket(socket.AF_UNIX) as listener:
-        try:
-            with _short_name(path) as name:
-                listener.bind(name)
-            listener.listen()
-            listener.setblocking(False)
-            yield listener
-        finally:
-            # Unlink before closing, so that a refused client can tell a clean stop from a crash.
-            path.unlink(missing_ok=True)
-
-
-def connect_local(path: Path, timeout: float) -> socket.socket:
-    connection = socket.socket(socket.AF_UNIX)
-    try:
-        connection.settimeout(timeout)
-        with _short_name(path) as name:
-            connection.connect(name)
-    except BaseException:
-        connection.close()
-        raise
-    return connection
-
-
-@contextmanager
-def _short_name(path: Path) -> Iterator[str]:
-    """Yield a name for `path` through its opened folder, because a socket's address is limited to 107 bytes."""
-    opened = os.open(path.parent, os.O_PATH | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        yield f"/proc/self/fd/{opened}/{path.name}"
-    finally:
-        os.close(opened)
-
-
-def allow_rebind(listener: socket.socket) -> None:
-    listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
 
 
 def share_port(datagrams: trio.socket.SocketType) -> None:

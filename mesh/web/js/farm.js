@@ -39,6 +39,8 @@ export const farm = {
    * @type {Api.EventStatus[]}
    */
   events: [],
+  /** @type {Api.LiveStatus[]} */
+  liveSessions: [],
   framesPerMinute: 0,
   /** Why no other node answers, if some should. */
   alone: "",
@@ -165,6 +167,7 @@ function apply(message) {
   farm.name = message.farm.name;
   farm.framesPerMinute = message.farm.frames_a_minute;
   farm.alone = message.farm.alone;
+  farm.liveSessions = message.farm.live;
   farm.loaded = true;
   farm.complete ||= complete;
   farm.revision++;

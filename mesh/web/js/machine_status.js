@@ -44,7 +44,7 @@ export function allMachines() {
 export function stateOf({ status, live }) {
   if (!status || status.state === "left") return "off";
   if (live?.state !== "alive") return "silent";
-  if (live.activities.length > 0) return "rendering";
+  if (live.activities.length > 0 || live.hold === "live") return "rendering";
   return live.hold ? "held" : "idle";
 }
 

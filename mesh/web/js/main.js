@@ -11,6 +11,7 @@ const ROUTES = [
   [/^\/$/, () => import("./views/overview.js")],
   [/^\/jobs$/, () => import("./views/jobs.js")],
   [/^\/jobs\/([0-9a-f]+)(?:\/|$)/, () => import("./views/job/index.js")],
+  [/^\/live\/([0-9a-f]+)$/, () => import("./views/live/index.js")],
   [/^\/machines$/, () => import("./views/machines.js")],
   [/^\/machines\/([0-9a-f]+)$/, () => import("./views/machine.js")],
   [/^\/sites$/, () => import("./views/sites.js")],

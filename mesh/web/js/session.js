@@ -10,7 +10,8 @@ export const ROLES = ["viewer", "worker", "artist", "admin"];
 /** Several nodes may share an origin behind a reverse proxy. */
 const CSRF_KEY = `csrf ${new URL(".", location.href).pathname}`;
 const FAREWELL_KEY = "farewell";
-const LINK = /^#login=(.*)$/;
+/** `next` is the view to show after logging in. */
+const LINK = /^#login=(.*?)(?:&next=(\/.*))?$/;
 const RETRY_MS = 3000;
 
 /** The current login. It is filled in before any view is drawn. */
@@ -48,9 +49,9 @@ export async function logIn() {
 
 /** The token is in the fragment, which browsers never send, so it appears in no log of a proxy. */
 async function redeemLink() {
-  const token = LINK.exec(location.hash)?.[1];
+  const [, token, next = "/"] = LINK.exec(location.hash) ?? [];
   if (token === undefined) return;
-  history.replaceState(null, "", "#/");
+  history.replaceState(null, "", `#${next}`);
   const authorization = { Authorization: `Bearer ${token.replace(/[^\w-]/g, "")}` };
   const response = await request(url("web/login"), { method: "POST", headers: authorization });
   localStorage.setItem(CSRF_KEY, (await response.json()).csrf_token);

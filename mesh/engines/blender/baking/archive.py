@@ -18,6 +18,7 @@ from mesh.engines.blender.inside.disk import CACHE_EXTENSIONS
 from mesh.engines.contract import FailedHere
 from mesh.errors import MeshError
 from mesh.model.lineage import STATE_BYTES
+from mesh.system import paths
 
 PREFIX = "mesh-"
 """What precedes the keys in a node's cache folder."""
@@ -99,6 +100,8 @@ def extract(
             entries, lineage = archive.infolist(), bytes.fromhex(archive.comment.decode())
             _check(entries, frame, keys, file.stat().st_size)
             for entry in entries:
+                if reason := paths.problem(folder, prefix + entry.filename):
+                    raise BadCache(frame=frame, reason=reason)
                 written.append(target := folder / f"{prefix}{entry.filename}")
                 target.parent.mkdir(parents=True, exist_ok=True)
                 with archive.open(entry) as source, target.open("wb") as copy:

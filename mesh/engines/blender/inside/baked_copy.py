@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+from pathlib import Path
 from typing import Any
 
 import bpy
@@ -23,7 +24,8 @@ def save(file: str, own_caches: str, output: str, caches: str, simulations: list
     bpy.ops.wm.save_as_mainfile(filepath=output, relative_remap=True)
     for name, path in paths:
         if name.path != path:  # Blender does not remap every kind of path
-            setattr(name.holder, name.field, bpy.path.relpath(path))
+            same_drive = Path(path).drive.lower() == Path(output).drive.lower()
+            setattr(name.holder, name.field, bpy.path.relpath(path) if same_drive else path)
     has_own = any(cache.is_baked and cache.use_disk_cache for _, cache in all_point_caches())
     configure(simulations, prefix, baked=True)
     bpy.ops.wm.save_mainfile()

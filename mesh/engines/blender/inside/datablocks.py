@@ -90,3 +90,12 @@ def _caches_of(modifier: Any) -> Iterator[Any]:
         system = modifier.particle_system
         if system.settings.type == "EMITTER" or system.use_hair_dynamics:
             yield system.point_cache
+
+
+def drivers() -> Iterator[tuple[Any, Any]]:
+    """Yield every driver in the file, after the data-block that owns it."""
+    data = bpy.data
+    kinds = (getattr(data, one.identifier) for one in data.bl_rna.properties if one.type == "COLLECTION")
+    for owner in (*(owner for kind in kinds for owner in kind), *(tree for _, tree in node_trees())):
+        for curve in owner.animation_data.drivers if getattr(owner, "animation_data", None) else ():
+            yield owner, curve.driver

@@ -5,11 +5,14 @@ from __future__ import annotations
 import os
 import re
 import unicodedata
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import pairwise
 
 CACHE_EXTENSIONS = (".bphys", ".vdb", ".uni", ".gz", ".json", ".blob", ".exr")
 """The files that Blender writes into cache folders. Other files in them are not uploaded."""
+SNAPSHOT_MARK = re.compile(r"\.mesh-snapshot-[0-9a-f]{8}")
+"""What `snapshot.py` adds to the name of a copy that it puts beside the original."""
 
 
 class Spellings:
@@ -39,8 +42,9 @@ class Spellings:
     def _listing(self, folder: str) -> dict[str, list[str]]:
         if folder not in self._listings:
             listing = self._listings[folder] = {}
-            for name in os.listdir(folder) if os.access(f"{folder}/.", os.R_OK) else ():
-                listing.setdefault(_fold(name), []).append(name)
+            with suppress(OSError):
+                for name in os.listdir(folder):
+                    listing.setdefault(_fold(name), []).append(name)
         return self._listings[folder]
 
 

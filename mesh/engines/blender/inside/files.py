@@ -12,10 +12,11 @@ from typing import Any
 import bpy
 
 from .datablocks import all_point_caches, node_trees, point_caches
-from .disk import NumberedFiles, Spellings, cached_in, numbered_like
+from .disk import SNAPSHOT_MARK, NumberedFiles, Spellings, cached_in, numbered_like
 from .names import Name, computes_paths, names
 from .timing import about_point_cache
 from .usd import ENDINGS, with_parts
+from .volumes import mapping_for
 
 
 class Scan:
@@ -36,10 +37,11 @@ class Scan:
     def _respell(self, library: Any) -> bool:
         name = Name(library, "filepath")
         found = self._spellings.resolve(name.path)
-        if library.packed_file or (found == name.path and not name.mapping) or not os.path.isfile(found):
+        is_translated = bool(mapping_for(library.filepath))
+        if library.packed_file or (found == name.path and not is_translated) or not os.path.isfile(found):
             return False
         self._mapped |= name.mapping
-        library.filepath = bpy.path.relpath(found) if name.text.startswith("//") else found
+        library.filepath = bpy.path.relpath(found) if name.starts_at_blend else found
         library.reload()
         return True
 
@@ -56,7 +58,7 @@ class Scan:
                 self._add_cache(_cache_folder(owner), required=cache.is_baked and cache in seen)
             if cache in seen and (cache.use_external or (cache.use_disk_cache and cache.is_baked)):
                 self._describe_point_cache(owner, cache)
-        rooted = [name for name in named if not name.text.startswith("//")]
+        rooted = [name for name in named if not name.starts_at_blend]
         listed = dict.fromkeys(_listed_by_blender())
         bundled = os.path.join(os.path.realpath(bpy.utils.system_resource("DATAFILES")), "")
         return {
@@ -192,4 +194,4 @@ def _tile(path: str, number: int) -> str:
 def _cache_folder(owner: Any) -> str:
     """Return the folder in which Blender keeps the disk caches of a data-block. It is named after the .blend."""
     folder, file = os.path.split(Name(owner.library, "filepath").path if owner.library else bpy.data.filepath)
-    return os.path.join(folder, f"blendcache_{os.path.splitext(file)[0]}")
+    return os.path.join(folder, f"blendcache_{SNAPSHOT_MARK.sub('', os.path.splitext(file)[0])}")

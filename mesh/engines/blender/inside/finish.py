@@ -9,7 +9,8 @@ from typing import Any
 
 import bpy
 
-from .pieces import CYCLES, PIXEL, aim, cycles_with, passes_of
+from .open_render import CYCLES, cycles_with
+from .pieces import PIXEL, aim, passes_of
 from .settle import size_of
 
 

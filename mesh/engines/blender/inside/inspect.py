@@ -8,13 +8,15 @@ from typing import Any
 import bpy
 
 from .bakes import missing_bakes
-from .datablocks import node_trees, strips
+from .datablocks import drivers, node_trees, strips
 from .files import Scan
+from .live_scene import inspect_live
 from .machine import device_of, of_cycles
 from .outputs import compositing_nodes, main_files, node_files, output_path, redirect
 from .overrides import contested
 from .pieces import about, kept_whole_by, scenes_of
 from .request_checks import against_layers, against_size, empty_layers
+from .samples import inspect_sums
 from .sequencer import is_sequence, shot_of
 from .settle import (
     check_camera,
@@ -34,9 +36,24 @@ from .timing import timing
 from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
 from .volumes import map_prefixes
 
+_IGNORED_LIVE = {
+    "problems": [],
+    "moved": {},
+    "beside": [],
+    "empty_layers": [],
+    "stamps_path": False,
+    "draws": False,
+}
+"""A live view needs no camera, and has no compositor or output files."""
 
-def look(file: str, wishes: dict[str, Any], mapped: dict[str, str] | None = None) -> dict[str, object]:
-    """All that has to be known of it. Raises RuntimeError where it cannot be opened, or has not what is wished for."""
+
+def look(
+    file: str, wishes: dict[str, Any], mapped: dict[str, str] | None = None, mode: str | None = None
+) -> dict[str, object]:
+    """Return the facts that a plan needs. `mode` is `progressive`, `live`, or None for an ordinary job.
+
+    Raises RuntimeError if the file cannot be opened or lacks something that the options name.
+    """
     open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
     map_prefixes(mapped or {})
     scan = Scan()
@@ -61,9 +78,10 @@ def look(file: str, wishes: dict[str, Any], mapped: dict[str, str] | None = None
     corrected = unknown_format or unsaved or plays_more or contested(scene) != as_saved
     movie = write_images(scene)
     whole = kept_whole_by(scene)
-    return {
+    facts = {
         "saved_by": list(bpy.data.version),
         "frames": [scene.frame_start, scene.frame_end, scene.frame_step],
+        "frame": scene.frame_current,
         "size": size_of(scene),
         "pictures": main_files(scene),
         "pieces": None if whole else about(shot_of(scene)),
@@ -97,6 +115,13 @@ def look(file: str, wishes: dict[str, Any], mapped: dict[str, str] | None = None
         "timing": timing(scene),
         **scan.facts(),
     }
+    if mode == "live":
+        return (
+            facts
+            | _IGNORED_LIVE
+            | {"sampling": inspect_live(scene), "denoises": scene.cycles.use_preview_denoising}
+        )
+    return facts | {"sampling": inspect_sums(scene)} if mode else facts
 
 
 def _denoises(scene: Any) -> bool:
@@ -125,12 +150,3 @@ def _blocked(scene: Any) -> Iterator[str]:
     for owner, driver in drivers():
         if driver.type == "SCRIPTED" and not driver.is_simple_expression:
             yield f"{driver.expression} ({owner.name})"
-
-
-def drivers() -> Iterator[tuple[Any, Any]]:
-    """All of the file, each with the data-block that it belongs to."""
-    data = bpy.data
-    kinds = (getattr(data, one.identifier) for one in data.bl_rna.properties if one.type == "COLLECTION")
-    for owner in (*(owner for kind in kinds for owner in kind), *(tree for _, tree in node_trees())):
-        for curve in owner.animation_data.drivers if getattr(owner, "animation_data", None) else ():
-            yield owner, curve.driver

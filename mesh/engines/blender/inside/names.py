@@ -11,7 +11,7 @@ from typing import Any
 import bpy
 
 from .datablocks import all_point_caches, editor_strips, may_show, node_trees, point_caches
-from .volumes import mapping_for, translated
+from .volumes import WINDOWS, mapping_for, translated
 
 _IMAGES = {"FILE": "file", "MOVIE": "file", "SEQUENCE": "sequence", "TILED": "tiles"}
 _IMPORTED = (".obj", ".ply", ".stl", ".csv", ".txt", ".vdb")
@@ -35,17 +35,27 @@ class Name:
 
     @property
     def text(self) -> str:
-        """The path as Blender reads it on this system, which ignores a drive letter, unless it is on a shared volume."""
-        return re.sub(r"^[A-Za-z]:(?=/)", "", translated(getattr(self.holder, self.field)).replace("\\", "/"))
+        """The path as Blender reads it on this system, with forward slashes. Only Windows heeds a drive letter."""
+        text = translated(getattr(self.holder, self.field)).replace("\\", "/")
+        return text if WINDOWS else re.sub(r"^[A-Za-z]:(?=/)", "", text)
 
     @property
     def mapping(self) -> dict[str, str]:
-        """The translation that applies to the path, if any."""
-        return mapping_for(getattr(self.holder, self.field))
+        """The translation that other machines need for the path, if any. On Windows, every drive needs one."""
+        mapping = mapping_for(getattr(self.holder, self.field))
+        if mapping or not (WINDOWS and self.is_absolute):
+            return mapping
+        start = os.path.splitdrive(self.text)[0] or "/".join(self.text.split("/")[:2])
+        return {start.lower(): os.path.join(os.path.dirname(bpy.data.filepath), f"{start}/")}
+
+    @property
+    def starts_at_blend(self) -> bool:
+        """Whether the path begins with `//`, the folder of its .blend."""
+        return (translated(getattr(self.holder, self.field)) if WINDOWS else self.text).startswith("//")
 
     @property
     def is_absolute(self) -> bool:
-        return self.text.startswith("/") and not self.text.startswith("//")
+        return bool(re.match(r"([A-Za-z]:)?/", self.text)) and not self.starts_at_blend
 
     @property
     def path(self) -> str:
@@ -54,9 +64,11 @@ class Name:
     @property
     def unresolved(self) -> str:
         """The absolute path with its `..` parts. One that is relative without `//` starts in the folder of the open file."""
-        text, library = self.text, getattr(self.owner, "library", None)
-        blend = Name(library, "filepath").path if library and text.startswith("//") else bpy.data.filepath
-        return os.path.join(os.path.dirname(blend), text.removeprefix("//"))
+        if not self.starts_at_blend:
+            return os.path.join(os.path.dirname(bpy.data.filepath), self.text)
+        library = getattr(self.owner, "library", None)
+        blend = Name(library, "filepath").path if library else bpy.data.filepath
+        return os.path.join(os.path.dirname(blend), self.text.removeprefix("//"))
 
 
 class _ModifierInput:

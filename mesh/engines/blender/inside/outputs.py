@@ -18,7 +18,7 @@ import bpy
 
 from .datablocks import strips
 from .overrides import curves
-from .volumes import translated
+from .volumes import WINDOWS, translated
 
 _PICTURE, _NODES = "picture", "nodes"
 """Folders for the picture, and for what nodes write."""
@@ -79,10 +79,11 @@ def redirect(scene: Any, folder: str) -> dict[str, str]:
         said = _folder_of(node)
         place = below(said)
         if taken.setdefault(place, said) != said:  # others, called alike
-            place = os.path.join(place, node.name.replace("/", "_"))
+            place = os.path.join(place, re.sub(r"[/\\:]", "_", node.name))
         if not _is_beside(said) or place != below(said):
             moved[said] = place
         _check_names(node)
+        _check_folder(node, place)
         if hasattr(node, "use_file_extension"):  # since 5.2; only files with an image extension are delivered
             node.use_file_extension = True
         _send(node, os.path.join(folder, _NODES, place))
@@ -96,7 +97,7 @@ def node_files(scene: Any, folder: str) -> list[str]:
     for node in () if scene.render.use_multiview else compositing_nodes(scene):
         for path, form in _files_of(node) if node.type == "OUTPUT_FILE" else ():
             padded = path if "#" in os.path.basename(path) else path + "####"
-            name = os.path.relpath(padded, os.path.join(folder, _NODES))
+            name = os.path.relpath(padded, os.path.join(folder, _NODES)).replace(os.sep, "/")
             if form.file_format in _ENDINGS and _FORESEEN.fullmatch(name):
                 found.append(name + _ENDINGS[form.file_format])
     return found
@@ -220,4 +221,14 @@ def _check_names(node: Any) -> None:
             raise RuntimeError(
                 f"The File Output node {node.name!r} uses the file name {name!r}, which may point outside its "
                 "folder. Change it to a plain file name in Blender."
+            )
+
+
+def _check_folder(node: Any, place: str) -> None:
+    """Windows would take some names for a drive or a device, and shorten others."""
+    for name in re.split(r"[/\\]", place) if WINDOWS and place else ():
+        if re.search(r'[<>:"|?*]', name) or os.path.abspath(name) != os.path.join(os.getcwd(), name):
+            raise RuntimeError(
+                f"The File Output node {node.name!r} writes to a folder called {name!r}, which Windows does "
+                "not allow. Rename that folder in Blender."
             )

@@ -4,3 +4,5 @@ CUTS_SINCE = (4, 2)
 """Earlier versions do not report how many samples they have rendered."""
 CUTS_BEFORE = (5, 4)
 """The first version that has not been tested with pieces."""
+SUMS_SINCE = (4, 4)
+"""The first version in which Cycles can render a subset of a frame's samples."""

@@ -6,14 +6,13 @@ pieces are rendered within one call, which lasts until something else is asked f
 
 from __future__ import annotations
 
-import re
-from array import array
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import Any
 
 import bpy
 
+from .open_render import CYCLES, NOT_RUN, run_in_render, temporarily, trace, write_passes
 from .outputs import compositing_nodes, shown_in
 from .piece_versions import CUTS_BEFORE, CUTS_SINCE
 from .rpc import answer, follow, tell
@@ -23,8 +22,6 @@ from .simulate import unbaked
 
 PIXEL = (0, 0, 1, 1)
 """The smallest area: left, bottom, right and top, in pixels from the lower left corner."""
-_CLOSED = "All pieces of this frame are rendered."
-_SAMPLES = re.compile(r"Sample (\d+)/")
 _TILE_STEP, _LARGEST_TILE = 128, 8192
 """Cycles renders frames that are larger than one of its tiles in several, whose sides are multiples of this."""
 
@@ -104,7 +101,7 @@ def about(scene: Any) -> dict[str, object]:
         "adaptive": scene.cycles.use_adaptive_sampling,
         "tile": tile_of(scene),
         "denoises": denoises(scene),
-        "moves": _moves(scene),
+        "moves": camera_moves(scene),
     }
 
 
@@ -124,21 +121,12 @@ def render_pieces(
     """Renders an area of a frame, and those that are asked for next; each is answered by itself. `rows` is as high as the
     highest of them, `render` renders the frame, and all passes of an area are written to `file`."""
     opened = _Frame(scene, frame, area, file)
-    bpy.app.handlers.render_stats.append(opened.hear)
-    try:
-        with _for_pieces(scene, rows), cycles_with(update=opened.update, render=opened.render):
-            render()
-            if not opened.is_closed:  # no strip shows it in this frame: the last step will not use its pieces
-                bpy.ops.render.render(scene=scene.name)
-    except RuntimeError as error:
-        if _CLOSED not in str(error):
-            raise
-    finally:
-        bpy.app.handlers.render_stats.remove(opened.hear)
-    if opened.error:
-        raise opened.error
-    if not opened.is_closed:
-        raise RuntimeError("Blender finished this frame without running Cycles.")
+    with _for_pieces(scene, rows):
+        # If no strip shows the scene in this frame, post-processing will not use its pieces.
+        for start in (render, lambda: bpy.ops.render.render(scene=scene.name)):
+            if run_in_render(start, opened.render, opened.update):
+                return
+    raise RuntimeError(NOT_RUN)
 
 
 class _Frame:
@@ -151,61 +139,28 @@ class _Frame:
 
     def __init__(self, scene: Any, frame: int, area: list[int], file: str) -> None:
         self._scene, self._frame, self._area, self._file = scene, frame, area, file
-        self._passes: list[tuple[str, str]] = []
-        self._said: list[str] = []
-        self.is_closed = False
-        """Effect strips may ask for it once more."""
-        self.error: Exception | None = None
-        """Blender would only print it."""
-
-    def hear(self, status: object, *_: object) -> None:
-        self._said.append(str(status))
 
     def update(self, engine: Any, data: Any, depsgraph: Any) -> None:
         aim(engine, self._scene, self._area)
         CYCLES["update"](engine, data, depsgraph)
 
     def render(self, engine: Any, depsgraph: Any) -> None:
-        try:
-            self._passes = passes_of(self._scene)
-            moves = _moves(self._scene)
-            while not self.is_closed:
-                self._render(engine, depsgraph)
-                given = follow("piece", frame=self._frame)
-                if given is None:
-                    break
-                self._area = given["area"]
-                if moves:
-                    self.update(engine, bpy.data, depsgraph)
-                else:
-                    aim(engine, self._scene, self._area)
-                    CYCLES["render"](engine, depsgraph)
-        except Exception as error:  # noqa: BLE001 - raised again by `render_pieces`
-            self.error = error
-        self.is_closed = True
-        engine.report({"ERROR"}, _CLOSED)  # no file is to be written
-
-    def _render(self, engine: Any, depsgraph: Any) -> None:
-        tell("begun")
-        aim(engine, self._scene, PIXEL)
-        self._said.clear()
-        CYCLES["render"](engine, depsgraph)
-        samples = [int(number) for number in _SAMPLES.findall(" ".join(self._said))]
-        if not samples or "Finished" not in self._said[-1]:
-            raise RuntimeError(f"Cycles did not render a piece of the frame: {self._said[-1:]}")
-        self._write(engine.get_result())
-        answer({"samples": max(samples)})
-
-    def _write(self, result: Any) -> None:
-        """The area lies in the lower left corner."""
-        left, bottom, right, top = self._area
-        with open(self._file, "wb") as file:
-            for name, channels in self._passes:
-                values = array("f", bytes(4 * result.resolution_x * result.resolution_y * len(channels)))
-                result.layers[0].passes[name].rect.foreach_get(values)
-                row, width = result.resolution_x * len(channels), (right - left) * len(channels)
-                for start in range(0, (top - bottom) * row, row):
-                    values[start : start + width].tofile(file)
+        passes, moves = passes_of(self._scene), camera_moves(self._scene)
+        while True:
+            tell("begun")
+            aim(engine, self._scene, PIXEL)
+            samples = trace(engine, depsgraph)
+            left, bottom, right, top = self._area
+            write_passes(engine, passes, (right - left, top - bottom), self._file)
+            answer({"samples": samples})
+            if (given := follow("piece", frame=self._frame)) is None:
+                return
+            self._area = given["area"]
+            if moves:
+                self.update(engine, bpy.data, depsgraph)
+            else:
+                aim(engine, self._scene, self._area)
+                CYCLES["render"](engine, depsgraph)
 
 
 def aim(engine: Any, scene: Any, area: Any) -> None:
@@ -219,7 +174,7 @@ def aim(engine: Any, scene: Any, area: Any) -> None:
     render.border_min_y, render.border_max_y = (bottom + 0.5) / height, (top + 0.5) / height
 
 
-def _moves(scene: Any) -> bool:
+def camera_moves(scene: Any) -> bool:
     """Whether the camera may do so while the shutter is open, or for the pass of motion vectors."""
     seen = scene.render.use_motion_blur or any(layer.use_pass_vector for layer in scene.view_layers)
     cameras = filter(None, (scene.camera, *(marker.camera for marker in scene.timeline_markers)))
@@ -237,37 +192,8 @@ def passes_of(scene: Any) -> list[tuple[str, str]]:
     return [(name, channels) for name, channels, _ in list_render_passes(scene, layer)]
 
 
-# --- Cycles within Blender ------------------------------------------------------------------------------------
-
-
-CYCLES: dict[str, Callable[..., None]] = {}
-"""Its own methods, by their names, while others are in their places."""
-
-
-@contextmanager
-def cycles_with(render: Callable[..., None], update: Callable[..., None] | None = None) -> Iterator[None]:
-    """Have these do the work of Cycles, whose passes and settings stay as they are."""
-    from cycles import CyclesRender
-
-    CYCLES.update(update=CyclesRender.update, render=CyclesRender.render)
-
-    # Blender counts the arguments that a method is written with, and calls functions only.
-    def updates(engine: Any, data: Any, depsgraph: Any) -> None:
-        (update or CYCLES["update"])(engine, data, depsgraph)
-
-    def renders(engine: Any, depsgraph: Any) -> None:
-        render(engine, depsgraph)
-
-    CyclesRender.update, CyclesRender.render = updates, renders
-    try:
-        yield
-    finally:
-        CyclesRender.update, CyclesRender.render = CYCLES["update"], CYCLES["render"]
-
-
-@contextmanager
-def _for_pieces(scene: Any, rows: int) -> Iterator[None]:
-    """Meanwhile nothing is done that needs the whole frame, and all is kept that the last step wants."""
+def _for_pieces(scene: Any, rows: int) -> AbstractContextManager[None]:
+    """Turn off everything that needs the whole frame, and turn on the passes that post-processing needs."""
     render, cycles = scene.render, scene.cycles
     changes: list[tuple[Any, dict[str, Any]]] = [
         (render, {"use_border": True, "use_crop_to_border": True, "use_compositing": False}),
@@ -283,13 +209,4 @@ def _for_pieces(scene: Any, rows: int) -> Iterator[None]:
         ),
         (cycles, {"use_denoising": False, "use_auto_tile": False}),
     ]
-    before = [(thing, {name: getattr(thing, name) for name in values}) for thing, values in changes]
-    for thing, values in changes:
-        for name, value in values.items():
-            setattr(thing, name, value)
-    try:
-        yield
-    finally:
-        for thing, values in before:
-            for name, value in values.items():
-                setattr(thing, name, value)
+    return temporarily(changes)

@@ -11,9 +11,10 @@ from itertools import takewhile
 import bpy
 
 from .datablocks import node_trees
+from .links import link_file
 from .names import Name, names
 from .settle import open_file
-from .volumes import MAPPED_SUFFIX, map_prefixes
+from .volumes import MAPPED_SUFFIX, WINDOWS, map_prefixes
 from .watching import begin_watching
 
 
@@ -35,8 +36,10 @@ def move(root: str, *, absolute: bool) -> bool:
 
     Returns whether a cache folder has moved. Blender looks for those only once, so the file must then be opened again.
     """
+    # The submitter's drive may have the same letter as this machine's. Paths that are already moved must stay.
+    own = [folder.replace("\\", "/").rstrip("/") for folder in (root, bpy.app.tempdir) if WINDOWS]
     with open(f"{root}{MAPPED_SUFFIX}", "rb") as file:
-        map_prefixes(json.load(file))
+        map_prefixes(json.load(file) | {folder.lower(): folder for folder in own})
     while any(_move(name, root, absolute) for name in takewhile(_is_library, names())):
         pass  # a library that is found now may link to others
     moved = [name for name in names() if _move(name, root, absolute)]
@@ -48,9 +51,10 @@ def _is_library(name: Name) -> bool:
 
 
 def _move(name: Name, root: str, absolute: bool) -> bool:
-    if name.path.startswith((f"{root}/", bpy.app.tempdir)) or (name.is_absolute and not absolute):
+    if name.path.startswith((root + os.sep, bpy.app.tempdir)) or (name.is_absolute and not absolute):
         return False
-    setattr(name.holder, name.field, root + os.path.normpath(name.unresolved.removeprefix(root)))
+    _, below_root = os.path.splitdrive(name.unresolved.removeprefix(root))
+    setattr(name.holder, name.field, root + os.path.normpath(below_root))
     if _is_library(name) and os.path.exists(name.holder.filepath):
         name.holder.reload()
     return True
@@ -62,7 +66,7 @@ def save_again(folder: str) -> None:
     copy = os.path.join(folder, os.path.basename(link))
     bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True, relative_remap=False)
     os.unlink(link)
-    os.symlink(copy, link)
+    link_file(copy, link)
 
 
 def copy_written(folder: str) -> bool:
@@ -87,7 +91,7 @@ def copy_written(folder: str) -> bool:
 
 def _copy_baked(source: str, target: str) -> None:
     """Only the metadata is opened for writing, so the large files can be links."""
-    (shutil.copyfile if source.endswith(".json") else os.symlink)(source, target)
+    (shutil.copyfile if source.endswith(".json") else link_file)(source, target)
 
 
 def refresh_pictures() -> None:

@@ -6,11 +6,13 @@ Each `against_` function returns a message for the user, or an empty string if t
 from __future__ import annotations
 
 import shlex
+from subprocess import list2cmdline
 from typing import Any
 
 from .outputs import compositing_nodes
 from .sequencer import is_sequence
 from .settle import percent_for, size_at
+from .volumes import WINDOWS
 
 
 def against_size(scene: Any, size: tuple[int, int] | None) -> str:
@@ -34,7 +36,8 @@ def against_layers(scene: Any) -> str:
     read = _layers_read(scene)
     if not read or any(read.values()) or scene.render.image_settings.file_format == "OPEN_EXR_MULTILAYER":
         return ""
-    flags = " ".join(f"--view-layer {shlex.quote(name)}" for name in read)
+    words = [word for name in read for word in ("--view-layer", name)]
+    flags = list2cmdline(words) if WINDOWS else shlex.join(words)  # this process cannot know the user's shell
     return (
         "Its compositor reads none of the requested view layers, so the frames would be empty. "
         f"Add {flags}, or use --file-format exr-layers to get the layers themselves."

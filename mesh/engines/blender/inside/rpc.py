@@ -28,6 +28,8 @@ from importlib import import_module
 from typing import Any, NoReturn, TextIO
 
 END_OF_LOG = "<end of the request's log>"
+ABORTED = "The render was ended before its output, as intended."
+"""The error with which `open_render.py` aborts a render. It is left out of the log."""
 
 _answers: TextIO
 _saying = threading.Lock()
@@ -67,9 +69,9 @@ def serve(requests: str, answers: str, module: str) -> NoReturn:
     global _answers, _answered  # noqa: PLW0603 - as above
     try:
         sys.stdout = os.fdopen(1, "w", buffering=1, encoding="utf-8", errors="replace", closefd=False)
-        _answers = os.fdopen(int(answers), "w", encoding="utf-8")
+        _answers = os.fdopen(_descriptor(answers), "w", encoding="utf-8")
         functions = import_module(f"inside.{module}")
-        threading.Thread(target=_read, args=(int(requests),), daemon=True).start()
+        threading.Thread(target=_read, args=(_descriptor(requests),), daemon=True).start()
         while True:
             request, _answered = _take(), False
             try:
@@ -86,11 +88,21 @@ def serve(requests: str, answers: str, module: str) -> NoReturn:
     _end(1)
 
 
+def _descriptor(number: str) -> int:
+    """Return the descriptor of an inherited pipe. Windows passes handles, not descriptors."""
+    descriptor = int(number)
+    if sys.platform == "win32":
+        import msvcrt
+
+        descriptor = msvcrt.open_osfhandle(descriptor, os.O_NOINHERIT)
+    return descriptor
+
+
 def _mark_log() -> bool:
     """Flush what Blender and Python have printed, and mark its end. Returns False if a script has closed the log."""
     with suppress(OSError, ValueError):
         sys.stdout.flush()
-        ctypes.CDLL(None).fflush(None)
+        ctypes.CDLL("ucrtbase" if sys.platform == "win32" else None).fflush(None)
         return os.write(1, f"{END_OF_LOG}\n".encode()) > 0
     return False
 
@@ -112,6 +124,10 @@ def _read(requests: int) -> None:
 def _end(status: int) -> NoReturn:
     sys.stdout.flush()
     sys.stderr.flush()
+    if sys.platform == "win32":  # `_exit` still runs each library's cleanup there, which can hang
+        import _winapi
+
+        _winapi.TerminateProcess(_winapi.GetCurrentProcess(), status)
     os._exit(status)
 
 

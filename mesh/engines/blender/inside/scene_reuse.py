@@ -13,8 +13,7 @@ from typing import Any
 
 import bpy
 
-from .datablocks import node_trees, strips
-from .inspect import drivers
+from .datablocks import drivers, node_trees, strips
 from .pieces import scenes_of
 
 _SEE_THE_CAMERA = (
@@ -116,15 +115,15 @@ def check_unconcerned(scene: Any) -> None:
 def goes_stale(scene: Any) -> bool:
     """Return whether Cycles' cached data may be wrong for another frame: the sampling pattern, the world's
     importance map, or meshes displaced by a shader that depends on their position or the camera's."""
-    world = _nodes_within(scene.world and scene.world.node_tree)
+    world = nodes_within(scene.world and scene.world.node_tree)
     return (
         bool(scene.animation_data)
         or any(map(_depends_on_view, world))
-        or any(map(_displaces, bpy.data.materials))
+        or any(map(displaces, bpy.data.materials))
     )
 
 
-def _nodes_within(tree: Any) -> Iterator[Any]:
+def nodes_within(tree: Any) -> Iterator[Any]:
     """Yield the nodes of a tree and of its node groups, visiting each group once."""
     trees = [tree] if tree else []
     for each in trees:
@@ -134,7 +133,7 @@ def _nodes_within(tree: Any) -> Iterator[Any]:
                 trees.append(group)
 
 
-def _displaces(material: Any) -> bool:
+def displaces(material: Any) -> bool:
     settings = material if bpy.app.version >= (4, 1) else material.cycles
     used = material.users > material.use_fake_user
     return (
@@ -142,6 +141,6 @@ def _displaces(material: Any) -> bool:
         and settings.displacement_method != "BUMP"
         and any(
             node.type == "OUTPUT_MATERIAL" and node.inputs["Displacement"].is_linked
-            for node in _nodes_within(material.node_tree)
+            for node in nodes_within(material.node_tree)
         )
     )

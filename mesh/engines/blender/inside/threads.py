@@ -13,7 +13,11 @@ from contextlib import suppress
 from importlib.util import find_spec
 
 THREADS = "MESH_BPY_THREADS"
-_CREATE = "_ZN3tbb6detail2r16createERNS0_2d114global_controlE"
+_LIBRARY, _CREATE = (
+    ("tbb12.dll", "?create@r1@detail@tbb@@YAXAEAVglobal_control@d1@23@@Z")
+    if os.name == "nt"
+    else ("lib/libtbb.so.12", "_ZN3tbb6detail2r16createERNS0_2d114global_controlE")
+)
 _control = (ctypes.c_size_t * 3)()
 """Its value, a reserved word, and its kind, of which 0 is `max_allowed_parallelism`. It counts for as long as it lives."""
 
@@ -24,6 +28,4 @@ def limit_threads() -> None:
     module = find_spec("bpy") if _control[0] else None
     if module is not None and module.origin:
         with suppress(OSError, AttributeError):  # a build with another scheduler renders all the same
-            ctypes.CDLL(os.path.join(os.path.dirname(module.origin), "lib", "libtbb.so.12"))[_CREATE](
-                _control
-            )
+            ctypes.CDLL(os.path.join(os.path.dirname(module.origin), _LIBRARY))[_CREATE](_control)

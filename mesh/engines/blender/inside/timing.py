@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import Any
 
 import bpy
@@ -34,7 +35,7 @@ def about_point_cache(owner: Any, cache: Any, folder: str) -> dict[str, object] 
     is_particles = any(one.point_cache == cache for one in getattr(owner, "particle_systems", ()))
     is_bounded = not (is_particles or cache.use_external)
     return {
-        "stem": f"{folder}/{cache.name or ('' if cache.use_external else owner.name.encode().hex().upper())}",
+        "stem": f"{folder}{os.sep}{cache.name or ('' if cache.use_external else owner.name.encode().hex().upper())}",
         "index": cache.index,
         "step": 0 if cache.use_external else cache.frame_step,
         # Particles have files only while they can be alive.

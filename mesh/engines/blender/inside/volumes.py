@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+
+WINDOWS = os.name == "nt"
 MAPPED_SUFFIX = ".json"
 """A renderer finds its table in the file that is named like the root of its view, with this suffix."""
 
@@ -22,5 +25,7 @@ def mapping_for(path: str) -> dict[str, str]:
 
 def translated(path: str) -> str:
     for prefix, mount in mapping_for(path).items():
-        return mount + path[len(prefix) :].replace("\\", "/")
+        whole = mount + path[len(prefix) :].replace("\\", "/")
+        # To Blender, a path is on a network share only if it begins with backslashes.
+        return whole.replace("/", "\\") if WINDOWS and mount.startswith("//") else whole
     return path

@@ -12,6 +12,7 @@ import { may, session } from "../session.js";
 import { actionBar, applyToEach, nameList, subject } from "./bar.js";
 import { checkField, choiceField, settingFields, textField, textOf, words } from "./fields.js";
 import { canMakeMovie, makeMovie } from "./movie.js";
+import { continueStills } from "./stills.js";
 
 /** @typedef {Api.JobStatus} Job */
 
@@ -31,6 +32,18 @@ const named = (jobs) => subject(jobs, "job");
 
 /** @type {import("./bar.js").Action<Job>[]} */
 const ACTIONS = [
+  {
+    label: "Finish",
+    icon: "check",
+    applies: (job) => manages(job) && !hasEnded(job) && job.progressive?.stage === "sampling",
+    run: (jobs) => act(jobs, "finish", "Finishing"),
+  },
+  {
+    label: "Continue…",
+    icon: "play",
+    applies: (job) => manages(job) && Boolean(job.progressive?.can_continue),
+    run: continueStills,
+  },
   {
     label: "Pause",
     icon: "pause",

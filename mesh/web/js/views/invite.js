@@ -10,6 +10,7 @@ import { report } from "../lib/notices.js";
 import { Resource } from "../lib/resource.js";
 import { callout, card } from "../lib/widgets.js";
 import { may, session } from "../session.js";
+import { extensionOffer } from "./extension.js";
 
 const TITLE = "Invite a machine";
 
@@ -25,6 +26,7 @@ export function open(signal) {
   const creating = new FormRequest();
   /** @type {Resource<Api.InviteList>} */
   const invites = new Resource(() => get("invites", {}, signal), signal);
+  const drawExtension = extensionOffer(signal);
   let changes = 0;
   let code = "";
 
@@ -86,6 +88,7 @@ export function open(signal) {
       TITLE,
       card("New invite", drawForm()),
       h("div.announced", { role: "status" }, code && card("On the new machine", drawSteps(code))),
+      card("Blender extension", drawExtension()),
       card("Open invites", drawList()),
     );
   }
@@ -102,7 +105,8 @@ function drawSteps(code) {
     h(
       "li",
       {},
-      h("p", {}, "Install the mesh, then start it. In Blender, the add-on does this for you and asks for the code."),
+      h("p", {}, "In Blender, install the extension below and press Join a Farm in Properties > Render > Render Mesh."),
+      h("p", {}, "Or install the mesh and start it in a terminal:"),
       copyable("command", "mesh join --code"),
     ),
     h("li", {}, h("p", {}, "Paste this code when you are asked. It is not shown again."), copyable("code", code)),
@@ -115,6 +119,8 @@ function drawSteps(code) {
           {},
           "If the machine is on another network and does not find the farm, name an address that it can reach:",
         ),
+        copyable("address", address),
+        h("p", {}, "In a terminal:"),
         copyable("command with the address", `mesh join --code --at ${address}`),
       ),
   );

@@ -133,6 +133,7 @@ function drawNode({ short, site, status, live }) {
     facts({
       ID: h("code", {}, short),
       Role: status?.role,
+      System: status?.system,
       Release: status?.release,
       Site: site && h("a", { href: href("/machines", { site }) }, site),
       Address: status?.address,

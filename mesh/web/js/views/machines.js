@@ -45,7 +45,7 @@ const COLUMNS = [
   {
     name: "release",
     label: "Release",
-    cell: ({ status }) => twoLines(status?.release, ""),
+    cell: ({ status }) => twoLines(status?.release, status?.system ?? ""),
     order: ({ status }) => status?.release ?? "",
   },
   {
@@ -67,7 +67,9 @@ export function open(signal) {
       noun: "machine",
       id: (machine) => machine.node,
       text: ({ name, short, site, tags, status }) =>
-        [name, short, site, tags, status?.role, status?.release, status?.engines, status?.offers].join(" "),
+        [name, short, site, tags, status?.role, status?.release, status?.system, status?.engines, status?.offers].join(
+          " ",
+        ),
       state: stateOf,
       states: Object.entries(STATES).map(([state, [, text]]) => [state, text]),
       facets: [

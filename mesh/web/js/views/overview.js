@@ -16,6 +16,7 @@ import { count, moment, number, siteName } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { Throttle } from "../lib/throttle.js";
 import { callout, card, empty } from "../lib/widgets.js";
+import { drawLiveSessions } from "../live_status.js";
 import { may } from "../session.js";
 import { Picture } from "./job/picture.js";
 
@@ -59,7 +60,7 @@ export function open() {
         "div.overview",
         {},
         h("div.stack", {}, drawLatest(picture), drawMachines()),
-        h("div.stack", {}, drawAttention(), drawJobs(), drawEvents()),
+        h("div.stack", {}, drawAttention(), drawLiveSessions(farm.liveSessions), drawJobs(), drawEvents()),
       ),
     ],
   };
@@ -183,7 +184,7 @@ function drawSite(site, nodes) {
  */
 function drawMachine(node, [tone, word]) {
   const [work] = node.activities;
-  const doing = word === "rendering" ? `${work.job_name}, frame ${work.frame}` : node.hold_text || word;
+  const doing = word === "rendering" && work ? `${work.job_name}, frame ${work.frame}` : node.hold_text || word;
   return h(
     "li",
     { key: node.node },
@@ -203,7 +204,7 @@ function drawMachine(node, [tone, word]) {
 function machineState(node) {
   if (node.state === "left") return ["idle", "off"];
   if (node.state !== "alive") return ["bad", "not answering"];
-  if (node.activities.length > 0) return ["busy", "rendering"];
+  if (node.activities.length > 0 || node.hold === "live") return ["busy", "rendering"];
   return node.hold ? ["warn", "on hold"] : ["good", "idle"];
 }
 

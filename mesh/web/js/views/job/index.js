@@ -13,6 +13,7 @@ import { drawDetails } from "./details.js";
 import { FrameView } from "./frame.js";
 import { Grid } from "./grid.js";
 import { Sheet } from "./sheet.js";
+import { StillView } from "./still.js";
 import { drawTimes } from "./times.js";
 
 /**
@@ -25,6 +26,7 @@ export function open(signal, id) {
   const sheet = new Sheet(id, signal);
   const grid = new Grid(sheet, signal);
   const frameView = new FrameView(sheet, signal);
+  const stillView = new StillView();
 
   /** @param {Api.JobStatus} job */
   function drawTab(job) {
@@ -33,7 +35,8 @@ export function open(signal, id) {
     frameView.leave();
     if (tab === "movie") return drawMovie(job);
     if (tab === "times") return drawTimes(job, sheet);
-    return tab === "details" ? drawDetails(job) : grid.draw(job);
+    if (tab === "details") return drawDetails(job);
+    return job.progressive ? stillView.draw(job, job.progressive) : grid.draw(job);
   }
 
   return {
@@ -104,7 +107,7 @@ function drawTabs(job, sheet, viewed) {
   const current = place.path.split("/")[3] ?? "";
   const frame = viewed ?? job.latest?.frame ?? sheet.frames.at(0);
   const links = [
-    ["Frames", ""],
+    [job.progressive ? "Picture" : "Frames", ""],
     ["Viewer", `frames/${frame}`],
     ...(sheet.movie ? [["Movie", "movie"]] : []),
     ["Times", "times"],

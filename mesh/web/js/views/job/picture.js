@@ -50,6 +50,15 @@ export class Picture {
   }
 
   /**
+   * Like `show`, for a picture that keeps changing. Returns the image that was loaded last, or "".
+   * @param {string} wanted The URL of the newest image, or "".
+   */
+  follow(wanted) {
+    if (wanted && wanted !== this.#requested && !this.loading) this.#load("", wanted);
+    return this.#loaded.src;
+  }
+
+  /**
    * @param {string} frame Identifies the frame and its version.
    * @param {string} src
    */

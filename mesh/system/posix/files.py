@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import errno
+import fcntl
 import mmap
 import os
+import shlex
 import shutil
 import stat
 from collections.abc import Sequence
@@ -23,22 +26,34 @@ def create_private(path: Path) -> BinaryIO:
     return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, PRIVATE_FILE), "wb")
 
 
-def exposed_mode(path: Path) -> int | None:
-    mode = stat.S_IMODE(path.stat().st_mode)
-    return mode if mode & 0o077 else None
+def exposure(path: Path) -> tuple[str, str] | None:
+    status = path.stat()
+    if not status.st_mode & 0o077:
+        return None
+    wanted = PRIVATE_FOLDER if stat.S_ISDIR(status.st_mode) else PRIVATE_FILE
+    return f"mode {stat.S_IMODE(status.st_mode):04o}", f"chmod {wanted:o} {shlex.quote(str(path))}"
 
 
 def sync(path: Path) -> None:
     handle = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(handle)
+        _flush(handle)
     finally:
         os.close(handle)
 
 
 def sync_file(file: IO[bytes]) -> None:
     file.flush()
-    os.fsync(file.fileno())
+    _flush(file.fileno())
+
+
+def _flush(handle: int) -> None:
+    """On macOS, `fsync` leaves the data in the drive's cache, and a separate request empties that."""
+    if full_sync := getattr(fcntl, "F_FULLFSYNC", None):
+        with suppress(OSError):  # network volumes do not support it
+            fcntl.fcntl(handle, full_sync)
+            return
+    os.fsync(handle)
 
 
 def read(path: Path) -> bytes:
@@ -86,13 +101,29 @@ def write_at(path: str, pieces: Sequence[tuple[int, bytes]]) -> tuple[os.stat_re
         os.close(handle)
 
 
+def replace(source: Path, target: Path) -> None:
+    os.replace(source, target)
+
+
+def remove(path: Path) -> None:
+    try:
+        path.unlink(missing_ok=True)
+    except PermissionError:
+        if os.path.isdir(path) and not os.path.islink(path):  # macOS reports a folder as a denied access
+            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), os.fspath(path)) from None
+        raise
+
+
 def sync_volume(folder: Path) -> bool:
     import ctypes
 
+    syncfs = getattr(ctypes.CDLL(None), "syncfs", None)
+    if syncfs is None:
+        return False
     handle = os.open(folder, os.O_RDONLY)
     try:
         # After a failure the caller syncs each file, which reports the errors that concern it.
-        return bool(ctypes.CDLL(None).syncfs(handle) == 0)
+        return bool(syncfs(handle) == 0)
     finally:
         os.close(handle)
 

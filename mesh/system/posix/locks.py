@@ -6,6 +6,8 @@ import fcntl
 import os
 from pathlib import Path
 
+INHERITED: bool = True
+
 
 def open_lock(path: Path, *, private: bool = True) -> int:
     return os.open(path, os.O_RDWR | os.O_CREAT, 0o600 if private else 0o644)

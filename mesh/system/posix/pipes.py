@@ -20,10 +20,19 @@ def close(stream: trio.abc.Stream) -> None:
     cast("trio.lowlevel.FdStream", stream).close()
 
 
+def number_in_child(pipe: int) -> int:
+    return pipe
+
+
 def read_within(pipe: int, size: int, seconds: float) -> bytes | None:
     with selectors.DefaultSelector() as selector:
         selector.register(pipe, selectors.EVENT_READ)
         return os.read(pipe, size) if selector.select(seconds) else None
+
+
+def discard_input() -> None:
+    while os.read(0, 4096):
+        pass
 
 
 async def wait_for_end_of_input() -> None:

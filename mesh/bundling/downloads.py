@@ -1,0 +1,132 @@
+"""Finds the wheels that the node needs on a target, and downloads those that are not cached.
+
+pip does the downloading, so the user's index, proxy and certificate settings apply. It cannot follow the dependencies
+for another platform, so this module does that, one level at a time.
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+import tempfile
+import zipfile
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from importlib import metadata
+from importlib.util import find_spec
+from pathlib import Path
+
+from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
+from packaging.utils import canonicalize_name, parse_wheel_filename
+
+from mesh.bundling.targets import WheelTarget
+from mesh.errors import MeshError
+from mesh.system import locations
+
+LEFT_OUT = frozenset({"numba", "dracopy", "apprise", "numpy"})
+"""The libraries of the built-in renderer and of notification URLs, and NumPy, which every Blender has."""
+_OFFLINE = re.compile("NewConnectionError|NameResolutionError|ProxyError|SSLError|TimeoutError|ProtocolError")
+
+
+class IndexUnreachable(MeshError):
+    """The extension for {platform} needs libraries from the Python package index, which this machine cannot reach.
+    Check its internet connection and pip's proxy settings, or build the extension on another machine."""
+
+
+class WheelsUnavailable(MeshError):
+    """The libraries of the extension for {platform} could not be downloaded: {reason}. Check pip's index settings, or build
+    the extension on another machine."""
+
+
+class WheelCache:
+    def __init__(self, folder: Path, report: Callable[[str], None]) -> None:
+        """Raises OSError."""
+        folder.mkdir(parents=True, exist_ok=True)
+        self._folder = folder
+        self._report = report
+        self._versions: dict[str, str] = {}
+
+    def resolve(self, requirements: Iterable[str], target: WheelTarget) -> dict[str, Path]:
+        """Return the wheel of each project that is required, directly or not. Raises IndexUnreachable, WheelsUnavailable."""
+        found: dict[str, Path] = {}
+        level = list(target.applicable(requirements))
+        while wanted := {
+            name: self._pinned(name, requirement)
+            for requirement in level
+            if (name := canonicalize_name(requirement.name)) not in LEFT_OUT and name not in found
+        }:
+            if missing := [one for one in wanted.values() if self._cached(one, target) is None]:
+                self._download(missing, target)
+            level = []
+            for name, requirement in wanted.items():
+                wheel = self._cached(requirement, target)
+                if wheel is None:
+                    raise WheelsUnavailable(
+                        platform=target.platform.label, reason=f"pip saved no wheel of {name}"
+                    )
+                found[name], self._versions[name] = wheel, str(parse_wheel_filename(wheel.name)[1])
+                level += target.applicable(_requirements_of(wheel), requirement.extras)
+        return found
+
+    def _pinned(self, name: str, requirement: Requirement) -> Requirement:
+        """Every target gets the same version, which is the installed one if there is one."""
+        requirement.marker = None
+        with suppress(metadata.PackageNotFoundError):
+            requirement.specifier = SpecifierSet(f"=={self._versions.get(name) or metadata.version(name)}")
+        return requirement
+
+    def _cached(self, requirement: Requirement, target: WheelTarget) -> Path | None:
+        suitable = []
+        for wheel in self._folder.glob("*.whl"):
+            name, version, _, tags = parse_wheel_filename(wheel.name)
+            is_wanted = name == canonicalize_name(requirement.name) and version in requirement.specifier
+            if is_wanted and tags & target.supported_tags and zipfile.is_zipfile(wheel):
+                suitable.append((version, wheel))
+        return max(suitable)[1] if suitable else None
+
+    def _download(self, requirements: Sequence[Requirement], target: WheelTarget) -> None:
+        libraries = requirements[0].name if len(requirements) == 1 else f"{len(requirements)} libraries"
+        self._report(
+            f"Downloading {libraries} for {target.platform.label} and Python {target.python_version}."
+        )
+        # Only whole files may appear in the cache.
+        with tempfile.TemporaryDirectory(dir=self._folder) as folder:
+            _run(
+                target,
+                *(self._python_with_pip(target), "-I", "-m", "pip", "download", "--dest", folder),
+                *("--quiet", "--no-input", "--disable-pip-version-check", "--retries", "2"),
+                *("--no-deps", "--only-binary", ":all:", "--python-version", target.python_version),
+                *(f"--platform={platform}" for platform in target.wheel_platforms),
+                *map(str, requirements),
+            )
+            for wheel in Path(folder).glob("*.whl"):
+                wheel.replace(self._folder / wheel.name)
+
+    def _python_with_pip(self, target: WheelTarget) -> str:
+        """The environments that uv and the extension create have no pip."""
+        if find_spec("pip"):
+            return sys.executable
+        environment = self._folder / "pip"
+        python = locations.python_of(environment)
+        if not (python.exists() and (environment / "complete").exists()):
+            _run(target, sys.executable, "-I", "-m", "venv", "--clear", str(environment))
+            (environment / "complete").touch()
+        return str(python)
+
+
+def _run(target: WheelTarget, *command: str) -> None:
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    if done.returncode:
+        output = (done.stdout + done.stderr).decode(errors="replace").strip()
+        if _OFFLINE.search(output):
+            raise IndexUnreachable(platform=target.platform.label)
+        reason = output.rpartition("\n")[2].removeprefix("ERROR: ").rstrip(".")
+        raise WheelsUnavailable(platform=target.platform.label, reason=reason or "pip gave no reason")
+
+
+def _requirements_of(wheel: Path) -> list[str]:
+    with zipfile.ZipFile(wheel) as archive:
+        (folder,) = (one for one in zipfile.Path(archive).iterdir() if one.name.endswith(".dist-info"))
+        return metadata.PathDistribution(folder).requires or []

@@ -1,0 +1,34 @@
+"""What differs for a node that runs from the Blender extension. The add-on's `runtime.py` writes these files."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from mesh.config.paths import Paths
+
+FULL_INSTALLATION = "Use a machine on which mesh was installed with pipx."
+"""The remedy for everything that the extension leaves out."""
+
+
+def runtime_name() -> str:
+    """Return the name of the extension's runtime that this process runs from, or nothing in other installations."""
+    return os.path.basename(sys.prefix) if os.path.exists(os.path.join(sys.prefix, "runtime.json")) else ""
+
+
+def builds_folder(paths: Paths) -> Path:
+    """Return the folder of the extensions that were built here, and of their wheels."""
+    return paths.home / "extension"
+
+
+def registered_blenders(paths: Paths) -> Iterator[str]:
+    """Yield the programs of the Blenders in which the extension has run, if they still exist."""
+    for file in sorted((paths.home / "engines" / "blenders").glob("*.path")):
+        with suppress(OSError, ValueError):
+            if os.path.isfile(program := os.fsdecode(file.read_bytes())):
+                yield program

@@ -1,0 +1,77 @@
+"""Assembles pictures from their bands. A picture counts only once it is whole, so a sender may die at any point."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import numpy as np
+
+from mesh.live.context import SILENCE_SECONDS, LiveContext
+from mesh.live.pictures import LivePicture, Values, decode_band, is_sound, live_sums, shape_of
+from mesh.model.ids import NodeId
+from mesh.wire.live import BandVerdict, LiveBand, LiveId, LiveReceipt, PictureLabel, PictureRole
+
+_MAX_PARTIAL = 8
+"""How many full-size sums of a session may arrive at once. This bounds the memory on a farm of any size."""
+
+
+@dataclass(slots=True, eq=False)
+class _Partial:
+    transfer: int
+    label: PictureLabel
+    values: Values
+    heard_at: float
+    offset: int = 0
+
+
+class PictureReceiver:
+    def __init__(self, context: LiveContext, judge: Callable[[NodeId, PictureLabel], BandVerdict]) -> None:
+        """`judge(sender, label)` decides whether this node wants a picture."""
+        self._context = context
+        self._judge = judge
+        self._partial: dict[tuple[NodeId, LiveId, PictureRole], _Partial] = {}
+
+    def on_band(self, sender: NodeId, band: LiveBand) -> LivePicture | None:
+        """Answer the band, and return its picture if that is now whole."""
+        label = band.label
+        key = sender, label.session, label.role
+        verdict = self._judge(sender, label) if is_sound(label) else BandVerdict.UNWANTED
+        partial = self._partial.pop(key, None)
+        if verdict is BandVerdict.TAKEN and band.offset == 0 and self._has_room(label):
+            partial = _Partial(band.transfer, label, np.empty(shape_of(label), np.float32), self._context.now)
+        if verdict is BandVerdict.TAKEN:
+            verdict = BandVerdict.LATER if partial is None else self._add(partial, band)
+        self._context.send(sender, LiveReceipt(band.transfer, verdict))
+        if partial is None or verdict is not BandVerdict.TAKEN:
+            return None
+        if partial.offset < partial.values.size:
+            self._partial[key] = partial
+            return None
+        return LivePicture(label.session, label.epoch, label.role, live_sums(label.samples, partial.values))
+
+    def advance(self) -> None:
+        """Forget the pictures whose senders have gone silent."""
+        for key, partial in list(self._partial.items()):
+            if self._context.reached(partial.heard_at + SILENCE_SECONDS):
+                del self._partial[key]
+
+    def _has_room(self, label: PictureLabel) -> bool:
+        if label.role is not PictureRole.SUMS:
+            return True
+        others = {key: one for key, one in self._partial.items() if key[1:] == (label.session, label.role)}
+        outdated = [key for key, one in others.items() if one.label.epoch < label.epoch]
+        for key in outdated:
+            del self._partial[key]
+        return len(others) - len(outdated) < _MAX_PARTIAL
+
+    def _add(self, partial: _Partial, band: LiveBand) -> BandVerdict:
+        if (partial.transfer, partial.offset, partial.label) != (band.transfer, band.offset, band.label):
+            return BandVerdict.LATER  # a band was lost with its connection
+        values = decode_band(band.data, band.format, band.label.samples.count)
+        if values is None or band.offset + values.size > partial.values.size:
+            return BandVerdict.UNWANTED
+        partial.offset += values.size
+        partial.values.reshape(-1)[band.offset : partial.offset] = values
+        partial.heard_at = self._context.now
+        return BandVerdict.TAKEN

@@ -1,0 +1,143 @@
+"""Feeds the live machine with messages, timers and the answers of renderers, and performs its effects."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+from itertools import count
+from pathlib import Path
+
+import trio
+
+from mesh.gossip import events as gossip
+from mesh.identity.roles import RIGHTS, Right, Role
+from mesh.live import events as ev
+from mesh.live.context import LiveEffect
+from mesh.live.machine import Live
+from mesh.model.ids import NodeId
+from mesh.node.live.renderer import SessionRenderer
+from mesh.node.machines.live_farm import CoreLiveFarm
+from mesh.node.machines.timers import TimerQueue
+from mesh.node.runtime import Node
+from mesh.orders.events import HoldChanged
+from mesh.roster.roster import RosterChanged
+from mesh.sched.events import PeerVanished
+from mesh.sched.notifications import UnitStarted
+from mesh.system import files
+from mesh.wire.effects import MessageReceived, Notify, Send, SendFailed, SetTimer, TimerFired, Token
+from mesh.wire.live import LIVE_MESSAGES, LiveId
+
+_MESSAGES = frozenset(LIVE_MESSAGES.values())
+_FARM_CHANGES = (gossip.MemberUp, gossip.MemberDown, PeerVanished, HoldChanged, RosterChanged)
+
+
+class LiveService:
+    """Create it after the node has started, and then call `run` once."""
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._farm = CoreLiveFarm(node.core, self._may_submit, self._max_rate)
+        self.machine = Live(node.me, self._farm)
+        self.changed = trio.Event()
+        """It is set and replaced whenever one of this node's sessions changes or ends."""
+        self._spool = node.paths.spool / "live"
+        self._folders = count()
+        self._timers = TimerQueue(self._on_timers)
+        self._renderers: dict[LiveId, SessionRenderer] = {}
+        self._events: deque[object] = deque()
+        self._listed: object = []
+        self._nursery: trio.Nursery
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled."""
+        node = self._node
+        await trio.to_thread.run_sync(files.remove_tree, self._spool)
+        node.listeners.append(self._listen)
+        node.before_leaving.append(self._close_sessions)
+        node.rendering.live_folders = self._scene_folders
+        try:
+            async with trio.open_nursery() as self._nursery:
+                task_status.started()
+                await self._timers.run()
+        finally:
+            node.listeners.remove(self._listen)
+
+    def feed(self, event: object) -> None:
+        """An effect may cause another event, which then waits until the earlier effects have been started."""
+        self._events.append(event)
+        if len(self._events) > 1:
+            return
+        while self._events:
+            outcome = []
+            with self._node.survived(self._events[0]):
+                outcome.append(self.machine.handle(self._events[0], trio.current_time()))
+            for effect in outcome[0] if outcome else self._restart():
+                with self._node.survived(effect):
+                    self._perform(effect)
+            self._events.popleft()
+
+    def _restart(self) -> list[LiveEffect]:
+        """After an internal error, start with no sessions. Clients open theirs again, and viewers repeat their offers."""
+        ended = [Notify(ev.SessionChanged(number)) for number in self.machine.sessions]
+        self.machine = Live(self._node.me, self._farm)
+        return [*map(ev.CloseLiveScene, self._renderers), *ended, Notify(ev.LivePresence())]
+
+    def _listen(self, event: object) -> None:
+        if isinstance(event, MessageReceived | SendFailed):
+            if type(event.message) in _MESSAGES:
+                self.feed(event)
+        elif isinstance(event, _FARM_CHANGES) and (self.machine.sessions or self._renderers):
+            self.feed(ev.FarmChanged())
+        elif isinstance(event, UnitStarted) and self._renderers:
+            self.feed(ev.BatchWorkStarted())
+
+    def _on_timers(self, tokens: Sequence[Token]) -> None:
+        for token in tokens:
+            self.feed(TimerFired(token))
+
+    def _perform(self, effect: LiveEffect) -> None:
+        match effect:
+            case Send(to, message):
+                self._node.transport.send(to, message)
+            case SetTimer(token, at):
+                self._timers.set(token, at)
+            case Notify(ev.LivePresence() as presence):
+                self._node.announcer.live(presence)
+            case Notify():
+                self._on_session_changed()
+            case ev.OpenLiveScene(session):
+                if session not in self._renderers:
+                    spool = self._spool / str(next(self._folders))
+                    self._renderers[session] = SessionRenderer(self._node, session, spool, self.feed)
+                    self._nursery.start_soon(self._renderers[session].run)
+                self._renderers[session].open(effect)
+            case ev.RenderLive(session) | ev.DenoiseLive(session):
+                self._renderers[session].render(effect)
+            case ev.StopLive(session, attempt):
+                self._renderers[session].stop(attempt)
+            case ev.CloseLiveScene(session):
+                self._renderers.pop(session).close()
+
+    def _on_session_changed(self) -> None:
+        self.changed.set()
+        self.changed = trio.Event()
+        listed = [(number, one.state()[0]) for number, one in self.machine.sessions.items()]
+        if listed != self._listed:  # the farm's status must not be rebuilt for every picture
+            self._listed = listed
+            self._node.revision.bump()
+
+    async def _close_sessions(self) -> None:
+        for number in list(self.machine.sessions):
+            self.feed(ev.CloseSession(number))
+
+    def _scene_folders(self) -> set[Path]:
+        return {folder for renderer in self._renderers.values() for folder in renderer.folders}
+
+    def _may_submit(self, member: gossip.Member) -> bool:
+        role = self._node.trust.role_of(member.node, member.warrant)
+        is_member = bool(role) and not self._node.directory.is_removed(member.node)
+        return is_member and Right.SUBMIT in RIGHTS[Role(role)]
+
+    def _max_rate(self, node: NodeId) -> float:
+        pace = self._node.routing.pace(node)
+        return 0.0 if pace is None else pace.rate

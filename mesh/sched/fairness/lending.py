@@ -1,0 +1,91 @@
+"""Which nodes may render a live session, and how many of them are its fair share.
+
+A session competes with jobs and other sessions like one more job (`shares.py`). It never enters the scheduler's state.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import islice
+
+from mesh.model.features import Feature
+from mesh.model.ids import JobId, NodeId
+from mesh.model.live_status import LiveNotice, category_checksum
+from mesh.model.manifest import Manifest
+from mesh.model.policy import JobPolicy
+from mesh.sched.events import PeerInfo
+from mesh.sched.fairness.ranking import waits_for
+from mesh.sched.fairness.shares import Demand, due
+from mesh.sched.ledger.facts import Facts
+from mesh.sched.ledger.layout import Layout
+from mesh.sched.state.constraints import obstacle
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.view_types import Obstacle
+
+_MAX_RIVALS = 32
+"""So many jobs and sessions are weighed, which bounds the time on a farm of any size."""
+_SESSION = JobId(b"session")
+
+
+@dataclass(frozen=True, slots=True)
+class LiveShare:
+    able: Mapping[NodeId, int]
+    """The nodes that may render the session, and how many jobs could use each."""
+    obstacles: Mapping[Obstacle, int]
+    """Why the others may not."""
+    due: int
+    """At least 1, because taking turns at a single node would freeze the view."""
+    spare: int
+    """How many nodes are left if everybody else has all that they can use."""
+
+
+def live_share(
+    core: Core, manifest: Manifest, policy: JobPolicy, lent: Collection[NodeId], rivals: Sequence[LiveNotice]
+) -> LiveShare:
+    """`lent` are the nodes that are on hold only because live sessions have them. `rivals` are the other sessions."""
+    everyone = (core.myself(), *(one for one in core.peers.infos() if core.here(one.node)))
+    nodes = [replace(one, held=False) if one.node in lent else one for one in everyone]
+    layout = Layout(manifest, policy.order)
+    features = manifest.features | Feature.LIVE
+    as_job = Job(_SESSION, manifest, policy, core.me, b"", layout, Facts(layout, 1), features)
+    found = {one.node: obstacle(as_job, one) for one in nodes}
+    able = [node for node, why in found.items() if why is None]
+    demands, wanted = _job_demands(core, nodes)
+    demands += [
+        Demand(JobId(b"%d" % number), one.priority, str(one.category), one.wanted)
+        for number, one in enumerate(rivals[:_MAX_RIVALS])
+        if not one.at_rest
+    ]
+    pool = len({*able, *wanted, *lent})
+    limit = min(len(able), core.config.user_nodes or pool)
+    spare = min(limit, max(0, int(pool - sum(one.most for one in demands))))
+    most = min(limit, core.config.job_share * pool)
+    mine = Demand(_SESSION, policy.priority, str(category_checksum(policy.category)), most)
+    return LiveShare(
+        {node: wanted[node] for node in able},
+        Counter(why for why in found.values() if why is not None),
+        max(1, spare, _rounded_due((*demands, mine), pool)),
+        spare,
+    )
+
+
+@lru_cache(maxsize=16)
+def _rounded_due(demands: tuple[Demand, ...], nodes: int) -> int:
+    """Solving takes tens of milliseconds, which the view would show as a stutter at every heartbeat."""
+    return round(due(demands, nodes)[_SESSION])
+
+
+def _job_demands(core: Core, nodes: Sequence[PeerInfo]) -> tuple[list[Demand], Counter[NodeId]]:
+    """Return what the open jobs could use, and for each node how many of them could use it."""
+    demands, wanted = [], Counter[NodeId]()
+    jobs = (job for job in core.jobs.values() if not (job.ended or job.paused or waits_for(core, job)))
+    for job in islice(jobs, _MAX_RIVALS):
+        able = [one.node for one in nodes if obstacle(job, one) is None]
+        wanted.update(able)
+        most = min(len(able), job.open_work().size)
+        demands.append(Demand(job.id, core.priority(job), str(category_checksum(core.category(job))), most))
+    return demands, wanted

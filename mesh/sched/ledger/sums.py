@@ -1,0 +1,197 @@
+"""What the ledger of a progressive still adds up to (docs/design/progressive.md).
+
+Its results are sums of samples, and the finished frame. Buckets may overlap, but sums must not, so the picture consists of
+a disjoint choice of the sums that count. The choice depends only on the set of entries. All other samples are missing.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
+
+from mesh.model.ids import Digest, NodeId
+from mesh.model.progressive import Progressive
+from mesh.model.traits import Picture
+from mesh.model.units import Unit
+from mesh.sched.ledger.facts import Change, Facts
+from mesh.sched.ledger.intervals import IntervalSet, from_numbers
+from mesh.sched.ledger.layout import Layout
+from mesh.sched.ledger.sessions import SamplingSession
+from mesh.sched.notifications import JobResult
+from mesh.wire.ledger import ResultFact, is_named
+
+_PLACE = 0
+"""A still has one frame."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class LedgerSum:
+    index: int
+    """Its place in `Facts.results`."""
+    author: NodeId
+    fact: ResultFact
+    samples: IntervalSet
+
+    @property
+    def is_merged(self) -> bool:
+        return self.fact.merged is not None
+
+    @property
+    def rank(self) -> tuple[bool, int, Digest, NodeId]:
+        """Of two sums that overlap, the one with the lower rank is chosen."""
+        return not self.is_merged, -self.samples.size, self.fact.pixels, self.author
+
+    def overlaps(self, samples: IntervalSet) -> bool:
+        return any(samples.meets(*span) for span in self.samples)
+
+
+def choose_disjoint(sums: Iterable[LedgerSum]) -> tuple[list[LedgerSum], IntervalSet]:
+    """Return the best sums that share no sample, best first, and all of their samples."""
+    chosen, samples = [], IntervalSet()
+    for one in sorted(sums, key=lambda one: one.rank):
+        if not one.overlaps(samples):
+            chosen.append(one)
+            samples.add_all(one.samples)
+    return chosen, samples
+
+
+class SumFacts(Facts):
+    """Entries take effect at the next `add_up`. A node that catches up learns thousands of sums before it learns that they
+    were freed, and choosing among them after each entry would take quadratic time."""
+
+    def __init__(self, layout: Layout, attempts: int, picture: Picture, limits: Progressive) -> None:
+        super().__init__(layout, attempts)
+        self.session = SamplingSession(limits)
+        self.chosen: list[LedgerSum] = []
+        self.samples = IntervalSet()
+        """Those of the chosen sums."""
+        self._frame_unit = Unit(layout.frame(_PLACE), 0, picture.positions)
+        self._sums: dict[int, LedgerSum] = {}
+        self._candidates: dict[int, LedgerSum] = {}
+        """The sums that may still count."""
+        self._rendered = IntervalSet()
+        self._frames: list[int] = []
+        """The finished frames that count, as indices of results."""
+        self._shown: tuple[list[LedgerSum], Counter[NodeId]] | None = None
+        self._is_stale = False
+
+    @property
+    def is_stopped(self) -> bool:
+        """A still that has no sample yet renders until it has one."""
+        return bool(self.session.stopped_by and self.samples)
+
+    def enter_session(self, session: SamplingSession) -> None:
+        self.session, self._is_stale = session, True
+
+    def add_up(self) -> bool:
+        """Apply the entries and edits since the last call. Returns whether there were any."""
+        if not self._is_stale:
+            return False
+        self._is_stale, self._shown = False, None
+        self._candidates = {index: one for index, one in self._candidates.items() if self.counts(index)}
+        self.chosen, self.samples = choose_disjoint(self._candidates.values())
+        self._frames = list(filter(self.counts, self.results_of(_PLACE)))
+        total = self._layout.total
+        if self._frames or self.is_stopped:
+            self.done = IntervalSet([(0, total if self._frames else total - 1)])
+        else:
+            self.done = self.samples.copy()
+        rest = IntervalSet(self.done.outside(0, total))
+        has_failed = any(self.failures.in_vain(*span) for span in rest)
+        if self._frames or self.frames_done or has_failed or self.failed:
+            self.changed_frames.append(self._frame_unit.frame)
+        self.failed, self.missing = (rest, IntervalSet()) if has_failed else (IntervalSet(), rest)
+        self.frames_done = int(bool(self._frames))
+        self.awaiting_last_step = {_PLACE: None} if self.missing.size == 1 else {}
+        return True
+
+    def shown(self) -> tuple[list[LedgerSum], Counter[NodeId]]:
+        """Return the sums of the picture that users see, best first, and how many of its samples each node rendered."""
+        if self._shown is None:
+            current = [one for one in self._sums.values() if not self.is_replaced(one.fact)]
+            sums = self.chosen[:1]
+            if self._frames:
+                names = self.results[self._frames[-1]][1].pieces
+                sums, _ = choose_disjoint(one for one in current if is_named(one.fact.pixels, names))
+            uncredited = IntervalSet(span for one in sums for span in one.samples)
+            shares = Counter[NodeId]()
+            for one in current:
+                if not one.is_merged:
+                    shares[one.author] += uncredited.remove_all(one.samples)
+            self._shown = sums, +shares
+        return self._shown
+
+    def is_superseded(self, pixels: Digest, here: Callable[[NodeId], bool]) -> bool:
+        """Whether a blob is a sum that is no longer needed, because a rerender or a reachable merged sum replaces it."""
+        sums = [self._sums.get(index) for index in self._by_pixels.of(pixels)]
+        merged = [one for one in self.chosen if one.is_merged and self._can_be_had(one.index, here)]
+
+        def is_useless(one: LedgerSum) -> bool:
+            better = (other for other in merged if other.rank < one.rank)
+            return self.is_replaced(one.fact) or any(one.overlaps(other.samples) for other in better)
+
+        return bool(sums) and all(one is not None and is_useless(one) for one in sums)
+
+    def reachable(self, here: Callable[[NodeId], bool]) -> list[LedgerSum]:
+        """Return the chosen sums that have a holder online."""
+        return [one for one in self.chosen if self._can_be_had(one.index, here)]
+
+    def out_of_reach(self, here: Callable[[NodeId], bool]) -> Iterator[int]:
+        if not any(self._can_be_had(index, here) for index in self._frames):
+            needed = self._frames or [one.index for one in self.chosen]
+            yield from (index for index in needed if self.counts(index) and not self._can_be_had(index, here))
+
+    def lost(self) -> Iterator[Digest]:
+        frames = (self.results[index] for index in self.results_of(_PLACE))
+        current = ((author, fact) for author, fact in frames if not self.is_replaced(fact))
+        return (fact.pixels for author, fact in current if not self.holders.anybody(author, fact))
+
+    def is_replaced(self, fact: ResultFact) -> bool:
+        return fact.epoch < (
+            self.session.sums_epoch if self._layout.is_sum(fact.unit) else self.session.epoch
+        )
+
+    def result(self, index: int) -> JobResult:
+        """The finished frame has the unit of a frame that one node rendered whole, so clients need to know nothing of sums."""
+        result = super().result(index)
+        return result if index in self._sums else replace(result, unit=self._frame_unit)
+
+    def _learn_result(self, author: NodeId, fact: ResultFact, change: Change) -> None:
+        if not self._layout.has(fact.unit):
+            return
+        index, self._is_stale = len(self.results), True
+        if self._layout.is_sum(fact.unit):
+            self._learn_sum(index, author, fact)
+        else:
+            self._remember_result(author, fact, _PLACE)
+            self.effort.finish(author, fact.seconds)
+        if self.counts(index):
+            change.result = fact
+
+    def _learn_sum(self, index: int, author: NodeId, fact: ResultFact) -> None:
+        """Sums are left out of `results_of`, whose callers look for the pixels of a frame."""
+        samples = IntervalSet([self._layout.span(fact.unit)])
+        if fact.merged is None:
+            self.effort.spend(
+                author, samples.size, fact.seconds, redone=samples.size - self._rendered.add_all(samples)
+            )
+        else:
+            samples.add_all(from_numbers(fact.merged.samples, self._layout.total - 1))
+        self._sums[index] = self._candidates[index] = LedgerSum(index, author, fact, samples)
+        self._by_pixels.add(fact.pixels, index)
+        self.results.append((author, fact))
+
+    def _learn_who_holds(self, pixels: Iterable[Digest], learn: Callable[[], None], change: Change) -> None:  # noqa: ARG002 - `add_up` recounts
+        learn()
+        indices = (index for one in pixels for index in self._by_pixels.of(one))
+        self._candidates |= {index: self._sums[index] for index in indices if index in self._sums}
+        self._is_stale = True
+
+    def _add_up_all(self) -> None:
+        self._candidates, self._is_stale = dict(self._sums), True
+
+    def _add_up(self, place: int) -> None:  # noqa: ARG002 - there is only one
+        self._is_stale = True
+
+    _see_to_last_step = _add_up

@@ -1,0 +1,58 @@
+"""The sandbox profile of a renderer, in the language of sandbox-exec(1). Whatever it does not allow is denied."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+# Without the two explicit denials, a renderer could read the arguments and environment of the user's other processes.
+_BASE = """\
+(version 1)
+(deny default)
+(import "system.sb")
+(allow process-fork)
+(allow file-read-metadata sysctl-read)
+(deny sysctl-read (sysctl-name-prefix "kern.procargs"))
+(deny process-info-pidinfo)
+(allow signal process-info* process-info-pidinfo (target same-sandbox))
+(allow ipc-posix-sem)
+"""
+_GRAPHICS = """\
+(system-graphics)
+(allow iokit-open (iokit-user-client-class "AGXDeviceUserClient"))
+(allow iokit-get-properties)
+(allow mach-lookup (xpc-service-name "com.apple.MTLCompilerService"))
+"""
+_SYSTEM = (
+    "/bin",
+    "/usr",
+    "/opt",
+    "/System/Library",
+    "/Library/Fonts",
+    "/Library/Frameworks",
+    "/private/var/select",
+)
+
+
+def profile(read: Iterable[Path], write: Iterable[Path], *, gpu: bool) -> str:
+    readable = (*map(Path, _SYSTEM), *map(_with_its_bundle, read))
+    return (
+        _BASE
+        + (_GRAPHICS if gpu else "")
+        + _rules("file-read* file-map-executable process-exec", readable)
+        + _rules("file-read* file-map-executable file-write*", write)
+    )
+
+
+def _rules(operations: str, paths: Iterable[Path]) -> str:
+    """The kernel checks real paths, and /tmp and /var are links."""
+    names = dict.fromkeys(str(path.resolve()).replace("\\", "\\\\").replace('"', '\\"') for path in paths)
+    return "".join(f'(allow {operations} (subpath "{name}"))\n' for name in names)
+
+
+def _with_its_bundle(path: Path) -> Path:
+    """An application keeps its libraries and data beside the folder of its executable."""
+    for folder in (path, path.parent):
+        if folder.match("*.app/Contents/MacOS"):
+            return folder.parent
+    return path

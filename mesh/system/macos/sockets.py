@@ -1,0 +1,31 @@
+"""macOS's TCP and UDP options."""
+
+from __future__ import annotations
+
+import socket
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from mesh.system.posix.sockets import admit_local, allow_rebind, connect_local, interface_index, listen_local
+
+if TYPE_CHECKING:
+    import trio
+
+LOOPBACK_INTERFACE = "lo0"
+
+
+def share_port(datagrams: trio.socket.SocketType) -> None:
+    datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
+
+
+def keep_alive(stream: trio.SocketStream, idle: int, interval: int, probes: int) -> None:
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPALIVE, idle)
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, interval)
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, probes)
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+
+
+def tune_for_throughput(stream: trio.SocketStream, unsent: int, bbr_from: float) -> None:  # noqa: ARG001 - no BBR
+    with suppress(OSError, AttributeError):
+        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, unsent)

@@ -1,0 +1,1 @@
+"""What the Linux and macOS implementations of `mesh/system/interface.py` share."""

@@ -1,0 +1,33 @@
+"""Names, path lengths and links. Paths are already in their portable form."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+HAS_SYMLINKS: bool = True
+ALLOW_LONG_PATHS: str = ""
+
+
+def portable(path: str) -> str:
+    return path
+
+
+def native(path: str) -> str:
+    return path
+
+
+def max_length() -> int | None:
+    return None
+
+
+def problem(folder: str | Path, name: str) -> str:  # noqa: ARG001 - every name is allowed
+    return ""
+
+
+def link(target: str, place: str) -> None:
+    os.symlink(target, place)
+
+
+def is_link(path: str) -> bool:
+    return os.path.islink(path)

@@ -1,0 +1,83 @@
+"""Makes the standard streams and the arguments behave as they do under a Unix shell."""
+
+from __future__ import annotations
+
+import ctypes
+import errno
+import glob
+import io
+import msvcrt
+import os
+import re
+import sys
+from collections.abc import Sequence
+from ctypes import wintypes
+from typing import TYPE_CHECKING, TextIO
+
+from mesh.system.windows.quoting import escaped_quote_warning
+
+if TYPE_CHECKING:
+    from _typeshed import ReadableBuffer
+
+_ESCAPE_SEQUENCES = 0x1 | 0x4
+"""ENABLE_PROCESSED_OUTPUT and ENABLE_VIRTUAL_TERMINAL_PROCESSING."""
+_kernel32 = ctypes.WinDLL("kernel32")
+
+
+class Redirected(io.FileIO):
+    """A standard stream that is not a console."""
+
+    def isatty(self) -> bool:
+        """The C library takes NUL for a terminal."""
+        return False
+
+    def write(self, data: ReadableBuffer, /) -> int:
+        try:
+            return super().write(data)
+        except OSError as error:
+            if error.errno != errno.EINVAL:  # how the C library reports a pipe without a reader
+                raise
+            raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) from error
+
+
+def prepare() -> None:
+    if sys.stdin is sys.__stdin__ and sys.stdin and _console_mode(sys.stdin) is None:
+        reader = io.BufferedReader(Redirected(sys.stdin.fileno(), closefd=False))
+        sys.stdin = io.TextIOWrapper(reader, "utf-8-sig", "surrogateescape")  # PowerShell may send a mark
+    if sys.stdout is sys.__stdout__ and sys.stdout:
+        sys.stdout = _prepare_output(sys.stdout, line_buffering=False)
+    if sys.stderr is sys.__stderr__ and sys.stderr:
+        sys.stderr = _prepare_output(sys.stderr, line_buffering=True)
+
+
+def _prepare_output(stream: TextIO, *, line_buffering: bool) -> TextIO:
+    mode = _console_mode(stream)
+    if mode is not None:
+        _kernel32.SetConsoleMode(_handle(stream), mode | _ESCAPE_SEQUENCES)
+        return stream
+    # Python would use the ANSI code page, which lacks most characters.
+    encoding = stream.encoding if "PYTHONIOENCODING" in os.environ else "utf-8"
+    writer = io.BufferedWriter(Redirected(stream.fileno(), "w", closefd=False))
+    return io.TextIOWrapper(writer, encoding, "replace", line_buffering=line_buffering)
+
+
+def _handle(stream: TextIO) -> wintypes.HANDLE:
+    return wintypes.HANDLE(msvcrt.get_osfhandle(stream.fileno()))
+
+
+def _console_mode(stream: TextIO) -> int | None:
+    mode = wintypes.DWORD()
+    return mode.value if _kernel32.GetConsoleMode(_handle(stream), ctypes.byref(mode)) else None
+
+
+def expand_home(arguments: Sequence[str]) -> list[str]:
+    return [os.path.expanduser(word) if re.match(r"~[\\/]", word) else word for word in arguments]
+
+
+def quoting_warning(arguments: Sequence[str]) -> str:
+    return escaped_quote_warning(arguments)
+
+
+def expand_wildcards(path: str) -> list[str]:
+    """Brackets are ordinary characters, as they are for `dir`."""
+    return (sorted(glob.glob(path.replace("[", "[[]"))) if re.search(r"[*?]", path) else []) or [path]

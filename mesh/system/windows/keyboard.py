@@ -1,0 +1,40 @@
+"""Single key presses from the console on standard input."""
+
+from __future__ import annotations
+
+import ctypes
+import msvcrt
+import struct
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from ctypes import wintypes
+
+_RECORD = struct.Struct("<HxxiHHHHI")
+"""An INPUT_RECORD that holds a KEY_EVENT_RECORD."""
+_KEY_EVENT = 1
+_NAMES = {0x26: "up", 0x28: "down", 0x1B: "escape", 0x0D: "\n"}
+"""By virtual key code."""
+_kernel32 = ctypes.WinDLL("kernel32")
+
+
+@contextmanager
+def single_keys() -> Iterator[Callable[[float], str]]:
+    """Reading input records neither waits for a line nor echoes, so the console's mode can stay as it is."""
+    console = wintypes.HANDLE(msvcrt.get_osfhandle(0))
+    record, count = ctypes.create_string_buffer(_RECORD.size), wintypes.DWORD()
+
+    def read(seconds: float) -> str:
+        deadline = time.monotonic() + seconds
+        # The wait returns 0 if there is input, and -1 if the console is gone.
+        while (
+            _kernel32.WaitForSingleObject(console, max(0, round(1000 * (deadline - time.monotonic())))) <= 0
+        ):
+            if not _kernel32.ReadConsoleInputW(console, record, 1, ctypes.byref(count)):
+                raise EOFError
+            kind, is_down, _, key, _, character, _ = _RECORD.unpack(record.raw)
+            if kind == _KEY_EVENT and is_down and (key in _NAMES or character):
+                return _NAMES.get(key, chr(character))
+        return ""
+
+    yield read

@@ -1,0 +1,93 @@
+"""The control channel, and Winsock's options. Python has no Unix sockets on Windows: see `handshake.py`."""
+
+from __future__ import annotations
+
+import ctypes
+import socket
+import struct
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from ctypes import byref
+from ctypes.wintypes import DWORD, HANDLE, LPCWSTR, LPVOID
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from mesh.system.windows import files
+from mesh.system.windows.api import status_function, unchecked
+from mesh.system.windows.handshake import ControlPort
+
+if TYPE_CHECKING:
+    import trio
+
+LOOPBACK_INTERFACE = "Loopback Pseudo-Interface 1"
+
+_INITIAL_RETRANSMISSION = 0x98000011
+_NO_RETRANSMISSION = struct.pack("HBx", 0xFFFF, 0xFE)
+
+_ioctl = unchecked("ws2_32.WSAIoctl", HANDLE, DWORD, LPVOID, DWORD, LPVOID, DWORD, LPVOID, LPVOID, LPVOID)
+
+
+@contextmanager
+def listen_local(path: Path) -> Iterator[socket.socket]:
+    files.remove(path)
+    with socket.socket() as listener:
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_EXCLUSIVEADDRUSE, 1)
+        listener.bind(("127.0.0.1", 0))
+        listener.listen()
+        listener.setblocking(False)
+        try:
+            with files.create_private(path) as file:
+                file.write(ControlPort.new(listener.getsockname()[1]).encode())
+            yield listener
+        finally:
+            files.remove(path)
+
+
+async def admit_local(path: Path, stream: trio.SocketStream) -> bool:
+    try:
+        control = ControlPort.decode(files.read(path))
+    except OSError:
+        return False
+    return await control.admit(stream)
+
+
+def connect_local(path: Path, timeout: float) -> socket.socket:
+    control = ControlPort.decode(files.read(path))
+    connection = socket.socket()
+    connection.settimeout(timeout)
+    # Windows would try a closed port for two seconds, which would delay every command after a crash.
+    _try_option(connection.fileno(), _INITIAL_RETRANSMISSION, _NO_RETRANSMISSION)
+    control.connect(connection)
+    return connection
+
+
+def allow_rebind(listener: socket.socket) -> None:
+    """Windows allows this by default. Its SO_REUSEADDR would let other programs bind the port as well."""
+
+
+def share_port(datagrams: trio.socket.SocketType) -> None:
+    datagrams.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+
+
+def interface_index(name: str) -> int:
+    """`socket.if_nametoindex` expects internal names such as `ethernet_32768`."""
+    identifier, index = ctypes.c_uint64(), DWORD()
+    status_function("iphlpapi.ConvertInterfaceAliasToLuid", LPCWSTR, LPVOID)(name, byref(identifier))
+    status_function("iphlpapi.ConvertInterfaceLuidToIndex", LPVOID, LPVOID)(byref(identifier), byref(index))
+    return index.value
+
+
+def keep_alive(stream: trio.SocketStream, idle: int, interval: int, probes: int) -> None:
+    _try_option(
+        stream.socket.fileno(), socket.SIO_KEEPALIVE_VALS, struct.pack("3L", 1, 1000 * idle, 1000 * interval)
+    )
+    with suppress(OSError, AttributeError):  # older systems always send ten
+        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, probes)
+
+
+def tune_for_throughput(stream: trio.SocketStream, unsent: int, bbr_from: float) -> None:
+    """Windows sizes the send buffer by itself, and has no congestion control for single sockets."""
+
+
+def _try_option(handle: int, code: int, value: bytes) -> None:
+    _ioctl(handle, code, value, len(value), None, 0, byref(DWORD()), None, None)

@@ -1,0 +1,163 @@
+"""The logic of the macOS modules, with scripts in place of Apple's programs. None of this has run on a Mac."""
+
+import os
+import plistlib
+import re
+import sys
+from pathlib import Path
+
+import pytest
+import trio
+
+from mesh.system.confined import Confined
+from mesh.system.macos import power, processes, sandbox, services, user_input
+from mesh.system.macos.profiles import profile
+from mesh.system.posix import files, sockets
+from mesh.system.service_types import ServiceDefinition
+
+NODE = ServiceDefinition("mesh", "Render mesh", ("/a b/python", "<join>"), {"MESH_HOME": "/h"}, 4)
+LAUNCHCTL = """
+echo "$@" >> "$HOME/calls"
+case $1 in
+bootstrap) printf 'gui/0/mesh = {\\n\\tstate = running\\n\\tpid = 4194303\\n\\t\\tpid = 7\\n}\\n' > "$HOME/loaded" ;;
+bootout) rm "$HOME/loaded" ;;
+print) cat "$HOME/loaded" ;;
+print-disabled) cat "$HOME/disabled" ;;
+esac
+"""
+
+
+@pytest.fixture
+def program(tmp_path, monkeypatch):
+    """Installs a shell script under the name of one of Apple's programs."""
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr(services, "DAEMONS", tmp_path / "daemons")
+    sandbox.confinement.cache_clear()
+
+    def install(name, script):
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+
+    install("sudo", 'exec "$@"')
+    return install
+
+
+@pytest.mark.parametrize(("system", "starts"), [(False, "login"), (True, "boot")])
+def test_a_service_is_installed_started_stopped_and_removed(program, tmp_path, system, starts):
+    program("launchctl", LAUNCHCTL)
+    assert services.state("mesh") is None
+
+    services.install(NODE, system=system)
+    installed = services.state("mesh")
+    job = plistlib.loads(Path(installed.file).read_bytes())
+    assert (installed.system, installed.starts, installed.state) == (system, starts, "stopped")
+    assert (job["ProgramArguments"], "UserName" in job) == (["/a b/python", "<join>"], system)
+
+    services.start(installed)
+    assert (services.state("mesh").state, services.state("mesh").pid) == ("running", 4194303)
+    services.stop(installed)
+    assert services.state("mesh") == installed
+
+    (tmp_path / "loaded").write_text("\tlast exit code = 1\n")
+    (tmp_path / "disabled").write_text('\t\t"mesh" => disabled\n')
+    assert (services.state("mesh").state, services.state("mesh").starts) == ("failed", "never")
+    services.remove(installed)
+    assert services.state("mesh") is None
+
+
+def test_another_users_daemon_is_left_alone_and_launchds_refusal_is_reported(program, tmp_path):
+    program("launchctl", "echo 'Could not find domain.' >&2; exit 112")
+    (tmp_path / "daemons").mkdir()
+    (tmp_path / "daemons/mesh.plist").write_bytes(plistlib.dumps({"UserName": "somebody-else"}))
+
+    assert services.state("mesh") is None
+    with pytest.raises(OSError, match="another user's node"):
+        services.install(NODE, system=True)
+    with pytest.raises(OSError, match=r"^Could not find domain$"):
+        services.install(NODE, system=False)
+
+
+def test_idle_time_comes_from_the_io_registry(program):
+    monitor = user_input.open_monitor()
+    assert (monitor.idle_seconds(), monitor.sources) == (None, ())
+
+    program("ioreg", """echo '  |   "HIDIdleTime" = 2500000000'""")
+    assert (monitor.idle_seconds(), monitor.sources) == (2.5, ("IOKit",))
+
+
+def test_caffeinate_ends_with_this_process_and_its_refusal_is_reported(program):
+    program("caffeinate", 'echo "$@" >&2')
+
+    async def refusal():
+        send, receive = trio.open_memory_channel(1)
+        async with power.awake("rendering", send.send_nowait):
+            return await receive.receive()
+
+    assert power.can_stay_awake()
+    assert trio.run(refusal) == f"-i -w {os.getpid()}"
+
+
+def test_a_profile_allows_only_real_paths_and_keeps_their_names_as_text(tmp_path):
+    (tmp_path / "link").symlink_to(tmp_path / "work")
+    read = [tmp_path / 'a")) (allow default', tmp_path / "Blender.app/Contents/MacOS"]
+
+    rules = profile(read, [tmp_path / "link"], gpu=False)
+
+    assert "(deny default)" in rules and "network" not in rules and "graphics" not in rules
+    assert re.findall(r'file-write\* \(subpath "(.*)"', rules) == [f"{tmp_path}/work"]
+    assert f'(subpath "{tmp_path}/a\\")) (allow default"))' in rules
+    assert f'(subpath "{tmp_path}/Blender.app/Contents"))' in rules
+    assert "(system-graphics)" in profile([], [], gpu=True)
+
+
+@pytest.mark.parametrize("programs", [False, True])
+def test_blender_gets_the_metal_device_without_which_it_does_not_start(monkeypatch, programs):
+    applied = []
+    monkeypatch.setattr(sandbox, "_apply", applied.append)
+
+    sandbox.confine([], [], programs=programs)
+
+    assert ("AGXDeviceUserClient" in applied[0]) == programs
+
+
+def test_refusals_that_mean_something_else_on_macos_are_translated(tmp_path, monkeypatch):
+    def refuse(*_, **__):
+        raise PermissionError
+
+    monkeypatch.setattr(os, "killpg", refuse)
+    monkeypatch.setattr(Path, "unlink", refuse)
+
+    with pytest.raises(ProcessLookupError):
+        processes.kill_group(4194303)
+    with pytest.raises(IsADirectoryError):
+        files.remove(tmp_path)
+    with pytest.raises(PermissionError):
+        files.remove(tmp_path / "file")
+
+
+def test_a_renderer_stops_if_it_cannot_enter_the_sandbox_that_its_node_announced(program):
+    program("sandbox-exec", 'shift 2; exec "$@"')
+
+    assert Confined.from_byte(sandbox.confinement().to_byte()) == sandbox.confinement()
+    assert str(sandbox.confinement()) == "confined to their scene"
+    with pytest.raises(OSError, match="sandbox_init is missing"):
+        sandbox.confine([Path(sys.prefix)], [])
+
+
+def test_a_mac_whose_sandbox_does_not_work_counts_as_unconfined(program):
+    program("sandbox-exec", "exit 71")
+
+    assert "sandbox-exec" in str(sandbox.confinement())
+    assert not sandbox.confinement().whole and not sandbox.confine([], []).whole
+
+
+@pytest.mark.parametrize("length", [1, 150])
+def test_the_control_socket_works_without_proc(tmp_path_factory, monkeypatch, length):
+    monkeypatch.delattr(os, "O_PATH")
+    path = tmp_path_factory.mktemp("x" * length) / "socket"
+
+    with sockets.listen_local(path) as listener, sockets.connect_local(path, 5.0) as client:
+        client.sendall(b"hello")
+        with listener.accept()[0] as served:
+            assert served.recv(5) == b"hello"

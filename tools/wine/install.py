@@ -1,0 +1,174 @@
+"""Installs what the Wine test bed needs into the user's cache folder, which Wine sees as drive T.
+
+Each part is named after a digest of its inputs, so checkouts with the same inputs share it and a second run costs nothing.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import os
+import platform
+import shutil
+import subprocess
+import sys
+import tomllib
+import zipfile
+from collections.abc import Callable, Iterable
+from pathlib import Path, PureWindowsPath
+
+import platformdirs
+from packaging.requirements import Requirement
+
+from mesh.system import locks
+from tools.harness.system_blender import USUAL
+
+ROOT = Path(__file__).parents[2]
+CACHE = platformdirs.user_cache_path("mesh-tests") / "windows"
+PYTHON_VERSION = "3.11"
+
+WINE_SETTINGS = {
+    "WINEDEBUG": "-all",
+    # No installers, menu entries or debugger windows. numpy aborts with Wine's own C runtime.
+    "WINEDLLOVERRIDES": "mscoree=;mshtml=;winemenubuilder.exe=d;winedbg.exe=d;ucrtbase=n,b",
+}
+
+_REVISION = 1
+"""Increase this after changing how a part is built."""
+_PROGRAMS = {"wine": "Debian's wine and wine64", "ld": "Debian's binutils", "micromamba": "micromamba"}
+_MARKERS = {"sys_platform": "win32", "platform_system": "Windows", "os_name": "nt"}
+_FOR_TESTS = ("pytest", "pytest-xdist", "hypothesis")
+_INDIRECT = ("colorama", "tzdata")
+"""Libraries need these only on Windows, and pip evaluates their conditions for the machine that it runs on."""
+
+
+class NoWine(Exception):
+    """This machine cannot run the test bed. The message names what is missing."""
+
+
+def check_programs() -> None:
+    """Raise NoWine unless the test bed can be installed and run here."""
+    if (sys.platform, platform.machine()) != ("linux", "x86_64"):
+        raise NoWine("the Windows tests need Linux on x86-64")
+    if missing := [package for program, package in _PROGRAMS.items() if shutil.which(program) is None]:
+        raise NoWine(f"the Windows tests need {', '.join(missing)}")
+
+
+def on_drive_t(path: Path) -> PureWindowsPath:
+    return PureWindowsPath("T:/", path.relative_to(CACHE))
+
+
+def base_python() -> Path:
+    """Return the folder of conda-forge's Python for Windows."""
+
+    def build(folder: Path) -> None:
+        create = ("micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--platform", "win-64")
+        subprocess.run((*create, "--channel", "conda-forge", f"python={PYTHON_VERSION}"), check=True)
+        # micromamba puts pip where Linux would look for it, and Windows cannot distinguish `lib` from `Lib`.
+        (misplaced,) = folder.glob("lib/python*/site-packages")
+        shutil.copytree(misplaced, folder / "Lib/site-packages", dirs_exist_ok=True)
+        shutil.rmtree(folder / "lib")
+
+    return _cached("python", PYTHON_VERSION, build)
+
+
+def mesh_environment() -> Path:
+    """Return a virtual environment with the project's libraries. It imports `mesh` from drive M."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+    declared = map(Requirement, (*project["dependencies"], *project["optional-dependencies"]["movie"]))
+    # constraints.txt decides the versions.
+    wanted = [one.name for one in declared if not one.marker or one.marker.evaluate(_MARKERS)]
+    constraints = ROOT / "constraints.txt"
+
+    def build(folder: Path) -> None:
+        site = _create_environment(
+            folder, ("--constraint", str(constraints), *wanted, *_FOR_TESTS, *_INDIRECT)
+        )
+        (site / "checkout.pth").write_text("M:\\\nC:\\metadata\n", "utf-8")
+        _add_mesh_command(folder)
+        # Wine lacks the request with which trio checks for third-party network providers.
+        backend = site / "trio/_core/_io_windows.py"
+        source = backend.read_text("utf-8")
+        backend.write_text(
+            source.replace("WSAIoctls.SIO_BSP_HANDLE_SELECT", "WSAIoctls.SIO_BASE_HANDLE"), "utf-8"
+        )
+        # Compiled kernels are named after their sources, so all environments can share them.
+        (CACHE / "var").mkdir(exist_ok=True)
+        (folder / "var").symlink_to(CACHE / "var")
+
+    return _cached("mesh", (base_python().name, wanted, constraints.read_text("utf-8")), build)
+
+
+def blender_environment() -> Path:
+    """Return a virtual environment with Blender for Windows as a Python module."""
+    wanted = (f"bpy=={USUAL}.*", "numpy<2")
+    return _cached(
+        "blender", (base_python().name, wanted), lambda folder: _create_environment(folder, wanted)
+    )
+
+
+def template_prefix() -> Path:
+    """Return a Wine prefix that reports Windows 10. Each simulated computer starts from a copy."""
+
+    def build(folder: Path) -> None:
+        environment = {**os.environ, **WINE_SETTINGS, "WINEPREFIX": str(folder), "DISPLAY": ""}
+        for command in (
+            ("wine", "wineboot", "--init"),
+            ("wine", "winecfg", "-v", "win10"),
+            ("wineserver", "-w"),
+        ):
+            subprocess.run(
+                command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=True
+            )
+        # Libraries written in Rust get random numbers from a DLL that Wine 8 lacks.
+        library = folder / "drive_c/windows/system32/bcryptprimitives.dll"
+        if not library.exists():
+            exports = folder / "exports.def"
+            exports.write_text(f"LIBRARY {library.name}\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n")
+            subprocess.run(("ld", "-m", "i386pep", "--shared", "-e", "0", "-o", library, exports), check=True)
+
+    version = subprocess.run(("wine", "--version"), capture_output=True, check=True).stdout
+    return _cached("prefix", version, build)
+
+
+def _create_environment(folder: Path, requirements: Iterable[str]) -> Path:
+    """Lay out what `python -m venv` would, install Windows wheels into it, and return its site-packages."""
+    base, site = base_python(), folder / "Lib/site-packages"
+    (folder / "Scripts").mkdir(parents=True)
+    for name in ("python.exe", "pythonw.exe"):
+        shutil.copy(base / "Lib/venv/scripts/nt" / name, folder / "Scripts")
+    (folder / "pyvenv.cfg").write_text(f"home = {on_drive_t(base)}\ninclude-system-site-packages = false\n")
+    target = ("--platform", "win_amd64", "--python-version", PYTHON_VERSION, "--only-binary", ":all:")
+    pip = (sys.executable, "-m", "pip", "install", "--quiet", "--no-warn-conflicts")
+    subprocess.run((*pip, "--target", site, *target, *requirements), check=True)
+    return site
+
+
+def _add_mesh_command(environment: Path) -> None:
+    """Write `mesh.exe` as pip does: a launcher, the path of the interpreter, and a zipped script."""
+    script = io.BytesIO()
+    with zipfile.ZipFile(script, "w") as archive:
+        archive.writestr("__main__.py", "from mesh.cli import main\nmain()\n")
+    launcher = (base_python() / "Lib/site-packages/pip/_vendor/distlib/t64.exe").read_bytes()
+    interpreter = f"#!{on_drive_t(environment / 'Scripts/python.exe')}\n".encode()
+    (environment / "Scripts/mesh.exe").write_bytes(launcher + interpreter + script.getvalue())
+
+
+def _cached(name: str, inputs: object, build: Callable[[Path], object]) -> Path:
+    """Return the folder for these inputs, building it first if necessary. Concurrent callers wait for one build."""
+    folder = CACHE / f"{name}-{hashlib.sha256(repr((_REVISION, inputs)).encode()).hexdigest()[:12]}"
+    stamp = folder / "complete"
+    if stamp.exists():
+        return folder
+    CACHE.mkdir(parents=True, exist_ok=True)
+    lock = locks.open_lock(CACHE / f"{name}.lock")
+    try:
+        locks.acquire(lock)
+        if not stamp.exists():
+            print(f"system tests: installing {folder}", file=sys.stderr, flush=True)
+            shutil.rmtree(folder, ignore_errors=True)
+            build(folder)
+            stamp.touch()
+    finally:
+        os.close(lock)
+    return folder
