@@ -3,6 +3,7 @@
 They are generators: at each `yield` Blender goes on for a moment.
 """
 
+import faulthandler
 import json
 import os
 import subprocess
@@ -62,12 +63,6 @@ def key(name: str, window: int = 0) -> Steps:
         yield
 
 
-def go_to(frame: int) -> Steps:
-    """Directly, because nothing confirms that Blender has acted on a simulated arrow key."""
-    bpy.context.scene.frame_current = frame
-    yield
-
-
 def screenshot(name: str, area: Any) -> Steps:
     """Not by Blender's own operator, which has garbled the window when a timer called it."""
     for _ in ("front buffer", "back buffer"):
@@ -111,6 +106,7 @@ def play(steps: Steps, facts: dict[str, object]) -> None:
     todo, last_step = to_the_end(), [time.monotonic()]
 
     def tick() -> float:
+        faulthandler.dump_traceback_later(PATIENCE, exit=True)  # shows where Blender hangs, if it does
         try:
             if not may_write() and time.monotonic() < last_step[0] + PATIENCE:
                 return 0.05

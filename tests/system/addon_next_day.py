@@ -3,12 +3,13 @@
 import os
 import shutil
 import sys
+import time
 from unittest.mock import patch
 
 import bpy
 
 sys.path.append(os.path.dirname(__file__))
-from addon_hands import FOLDER, Steps, button, go_to, install, is_idle, key, play, until
+from addon_hands import FOLDER, Steps, button, install, is_idle, key, play, until
 
 facts: dict[str, object] = {}
 FILE = str(FOLDER / "shot.blend")
@@ -17,19 +18,22 @@ FILE = str(FOLDER / "shot.blend")
 def f12(when: str) -> Steps:
     """Notes whether Cycles renders here, or the mesh's frame is shown."""
     from cycles import engine
-    from render_mesh import session
-    from render_mesh.operators import Finder
+    from render_mesh import errands, session
+
+    search = errands.Finding.do
+
+    def search_slowly(finding: errands.Finding) -> str:
+        """For several timer events, which also reach the operators of earlier key presses."""
+        time.sleep(0.5)
+        return search(finding)
 
     with (
-        patch.object(Finder, "wait_for", autospec=True, side_effect=Finder.wait_for) as begun,
-        patch.object(Finder, "cancel", autospec=True, side_effect=Finder.cancel) as ended,
+        patch.object(errands.Finding, "do", search_slowly),
         patch.object(engine, "render", wraps=engine.render) as render,
         patch.object(session, "_show", wraps=session._show) as show,
     ):
         yield from key("F12")
-        yield from until(lambda: render.called or show.called)
-        # A search that is still running would show its frame during the next step.
-        yield from until(lambda: ended.call_count >= begun.call_count and is_idle())
+        yield from until(lambda: (render.called or show.called) and is_idle())
     facts[when] = "rendered here" if render.called else "from the mesh"
     yield from button(bpy.ops.wm.window_close, window=-1)
 
@@ -52,10 +56,9 @@ def steps() -> Steps:
     mesh.sent.clear()
     shutil.rmtree(FOLDER / "out")
     yield from open_anew()
-    for frame, when in enumerate(("first frame", "second frame", "beyond the end"), 1):
-        yield from go_to(frame)
+    for when in ("first frame", "second frame", "beyond the end"):
         yield from f12(when)
-        assert bpy.context.scene.frame_current == frame
+        yield from key("RIGHT_ARROW")
     yield from open_anew()
     bpy.data.objects["Cube"].location.z += 1
     yield from f12("something moved")

@@ -11,7 +11,7 @@ from unittest.mock import patch
 import bpy
 
 sys.path.append(os.path.dirname(__file__))
-from addon_hands import FOLDER, Steps, button, go_to, install, is_idle, keep, key, play, screenshot, until
+from addon_hands import FOLDER, Steps, button, install, is_idle, keep, key, play, screenshot, until
 
 scene = bpy.context.scene
 facts: dict[str, Any] = {}
@@ -65,11 +65,11 @@ def f12_in_an_animation(mesh: Any) -> Steps:
     yield from button(bpy.ops.wm.window_close, window=-1)
     yield from button(bpy.ops.render_mesh.animation)
     yield from until(lambda: mesh.sent[0].is_over)
-    for frame, when in enumerate(("first frame", "second frame", "beyond the end"), 1):
-        yield from go_to(frame)
+    for when in ("first frame", "second frame", "beyond the end"):
         yield from f12(when)
-        assert bpy.context.scene.frame_current == frame
-    yield from go_to(1)
+        yield from key("RIGHT_ARROW")
+    while scene.frame_current > 1:
+        yield from key("LEFT_ARROW")
     bpy.ops.wm.save_mainfile()
     yield from button(bpy.ops.wm.window_close, window=-1)
     assert len(bpy.context.window_manager.windows) == 1

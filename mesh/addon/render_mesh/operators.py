@@ -140,14 +140,19 @@ class Finder:
         return {"RUNNING_MODAL"}
 
     def modal(self, context, event):
-        if event.type != "TIMER" or not self._finding.is_over:
+        finding = self._finding
+        if finding is None:  # Blender ignores FINISHED from a call that has opened a window
+            return {"FINISHED", "PASS_THROUGH"}
+        if event.type != "TIMER" or not finding.is_over:
             return {"PASS_THROUGH"}
         self.cancel(context)
-        self.take(context, self._finding)
+        self.take(context, finding)
         return {"FINISHED"}
 
     def cancel(self, context):
-        context.window_manager.event_timer_remove(self._timer)
+        if self._finding is not None:
+            self._finding = None
+            context.window_manager.event_timer_remove(self._timer)
 
 
 class RENDER_MESH_OT_show(Finder, bpy.types.Operator):
