@@ -70,7 +70,9 @@ class BaseClient:
         return client
 
     def close(self) -> None:
+        """The next request starts afresh, even if Ctrl-C has left half of one in the old connection's buffer."""
         self._connection.close()
+        self._connection = NodeConnection(self._paths.control)
 
     def __enter__(self) -> Self:
         return self
