@@ -182,7 +182,7 @@ def main(arguments: Sequence[str]) -> int:
         return subprocess.run(end_to_end, check=False).returncode
     if list(arguments) == ["system"]:
         prepare_system()
-        workers = _separate_workers(4) if apart() else ()
+        workers = _separate_workers(3) if apart() else ()
         return subprocess.run([*run, *workers, *system_files()], check=False).returncode
     talking, computing = groups()
     return side_by_side(

@@ -24,14 +24,14 @@ def test_help_lists_every_command_without_loading_one() -> None:
         "try:\n"
         "    main()\n"
         "except SystemExit:\n"
-        "    print(sorted(name for name in sys.modules if name.startswith(('mesh.', 'rich', 'trio'))))\n"
+        "    print(*sorted(name for name in sys.modules if name.startswith(('mesh.', 'rich', 'trio'))))\n"
     )
     done = subprocess.run([sys.executable, "-c", program_text], capture_output=True, text=True, check=True)
     assert all(name in done.stdout for name in COMMANDS)
-    assert (
-        done.stdout.splitlines()[-1]
-        == "['mesh.cli', 'mesh.cli.app', 'mesh.cli.misuse', 'mesh.cli.pipes', 'mesh.errors']"
-    )
+    assert done.stdout.splitlines()[-1].split() == [
+        *("mesh.cli", "mesh.cli.app", "mesh.cli.misuse", "mesh.cli.pipes", "mesh.errors"),
+        *("mesh.system", "mesh.system.posix", "mesh.system.posix.console"),
+    ]
 
 
 @pytest.mark.parametrize("name", sorted(COMMANDS))

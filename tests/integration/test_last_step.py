@@ -54,6 +54,7 @@ def at_work(status: MeshStatus) -> set[str]:
     return {node.name for node in status.nodes if node.activities}
 
 
+@only_in_soak
 def test_a_still_is_finished_of_pieces_though_a_node_dies_over_it(tmp_path: Path) -> None:
     names = ("ada", "grace", "linus")
     with running_mesh(tmp_path, names) as nodes, nodes["ada"].connect() as client:

@@ -136,7 +136,8 @@ def test_changes_beyond_the_limits_are_refused_and_change_nothing(nodes, ada, sc
 
 
 def test_the_command_prints_a_link_and_ends_its_session_at_ctrl_c(nodes, ada, scene):
-    command = (sys.executable, "-m", "mesh.cli", "live", str(scene), *SLEEP, "--on", "ada", "--print")
+    mesh = ("env", "--default-signal=INT", sys.executable, "-m", "mesh.cli")  # ignored in a background run
+    command = (*mesh, "live", str(scene), *SLEEP, "--on", "ada", "--print")
     with subprocess.Popen(
         command, env=nodes["ada"].environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as process:

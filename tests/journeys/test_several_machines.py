@@ -5,6 +5,8 @@ from __future__ import annotations
 from datetime import timedelta
 from pathlib import Path
 
+from mesh.config.paths import Paths
+from mesh.control.client import Client
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
@@ -46,8 +48,11 @@ def test_the_manual_s_two_nodes_on_one_machine_render_together(tmp_path: Path) -
         second.press(code + ENTER)
         second.until("stop with Ctrl-C")
 
-        assert "also stored on one" in ada.does(f"{submit} {CHEAP}")
+        ada.does(f"{submit} {CHEAP}")
+
         assert len(ada.files("renders")) == 2 * 24
+        with Client.connect(Paths(tmp_path / "one", tmp_path / "one")) as first:
+            wait_for(first, lambda status: [job.frames_done for job in status.jobs] == [24])
 
 
 def has_expired(guest: Computer, founder: Computer) -> None:

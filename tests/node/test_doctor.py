@@ -70,7 +70,7 @@ DEAF = replace(ANSWER, hears_beacons=False)
         (healthy("linus", release="0.9.0"), "releases", "install release 0.10.0", linus()),
         (healthy("linus", engines=(BUILTIN,)), "engines", "`mesh engines install blender 4.5.4`", linus()),
         (
-            healthy("linus", engines=(BLENDER,)),
+            healthy("linus", engines=(EngineBuild("builtin", "builtin-0"), BLENDER)),
             "engines",
             "the same release and libraries as on ada",
             linus(),

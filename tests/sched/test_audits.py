@@ -32,7 +32,7 @@ from mesh.wire.stealing import StealGrant, StealRequest, Want
 from mesh.wire.trust import Conviction, Convictions, Finding
 from tests.support.audit_bench import OTHER, PIECE, PIXELS, Auditor, C, renders, result, vote
 from tests.support.sched_bench import ME, A, B, Bench, sent, told
-from tests.support.soak import scaled
+from tests.support.soak import only_in_soak, scaled
 from tools.sim.audit_scenarios import ENGINE, INEXACT_ENGINE
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
@@ -239,12 +239,12 @@ def test_a_node_that_is_convicted_tells_its_owner() -> None:
     "name",
     [
         "audit-liar",
-        "audit-fickle",
+        pytest.param("audit-fickle", marks=only_in_soak),
         "audit-honest",
         "audit-inexact-honest",
         "audit-inexact-lazy",
         "audit-false-witness",
-        "audit-outcast",
+        pytest.param("audit-outcast", marks=only_in_soak),
         "audit-usurper",
     ],
 )

@@ -109,7 +109,7 @@ def test_with_the_founder_s_machine_burnt_another_admin_does_all_that_it_did(tmp
     with running_mesh(tmp_path, ("ada", "bob", "carl")) as nodes:
         ada, bob, carl = nodes.values()
         with ada.connect() as client:
-            job = submit_naps(client, tmp_path, frames=40, milliseconds=500)
+            job = submit_naps(client, tmp_path, frames=4000, milliseconds=500)
             wait_for(client, lambda status: (one := job_in(status, job)) is not None and one.durable)
         assert "no admin" in types(carl, "invite").stderr
         # given another admin

@@ -16,6 +16,7 @@ from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture
 from mesh.wire.base import Message
+from tests.support.real_nodes import PATIENCE
 from tools.harness.jobs import engine_parts
 
 
@@ -53,7 +54,7 @@ class Listener:
                 self._answers.send_nowait(each)
 
     async def next(self) -> EngineEvent:
-        with trio.fail_after(20):
+        with trio.fail_after(PATIENCE):
             return await self._queue.receive()
 
 

@@ -175,6 +175,7 @@ def test_a_movie_is_written_beside_its_frames(tmp_path: Path, blender: Path, ada
     assert len(list((frames / "passes").glob("*.exr"))) == 2
 
 
+@only_in_soak
 def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:

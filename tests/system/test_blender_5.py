@@ -56,6 +56,7 @@ def test_the_button_brings_the_passes_of_f12(blender: Path, tmp_path: Path) -> N
     test_addon.test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(tmp_path, blender)
 
 
+@only_in_soak
 def test_the_files_of_nodes_are_foreseen(blender: Path, tmp_path: Path) -> None:
     test_blender_surprises.test_the_files_of_nodes_are_foreseen_as_blender_writes_them(blender, tmp_path)
 

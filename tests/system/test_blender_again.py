@@ -16,6 +16,7 @@ from mesh.engines.contract import Build, Scene
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture
 from mesh.render.alike import alike
+from tests.support.soak import only_in_soak
 from tests.system.test_blender import pixels, same
 from tests.system.test_blender_pieces import COUNT, FRAME, finish, render, whole
 
@@ -77,7 +78,9 @@ def session(job: Job) -> Iterator[BlenderSession]:
     session.close()
 
 
-@pytest.mark.parametrize("cut", [False, True], ids=["whole", "cut"])
+@pytest.mark.parametrize(
+    "cut", [pytest.param(False, id="whole"), pytest.param(True, id="cut", marks=only_in_soak)]
+)
 def test_after_each_edit_the_picture_is_that_of_a_file_just_opened(
     versions: Path, job: Job, session: BlenderSession, capsys: pytest.CaptureFixture[str], cut: bool
 ) -> None:

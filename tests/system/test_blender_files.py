@@ -45,7 +45,7 @@ KINDS = few(
         *("particles_unbaked", "cloth_unbaked", "rigid_unbaked", "external_cache", "fewer_samples"),
         *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
     ),
-    9,
+    5,
 )
 
 

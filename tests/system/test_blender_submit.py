@@ -124,6 +124,7 @@ def test_an_older_file_is_cut_by_the_newer_blender_that_has_looked_through_it(
     assert "rendered by a single node" not in notes
 
 
+@only_in_soak
 @pytest.mark.needs("blender")
 def test_an_older_blender_renders_it_whole_and_the_flag_that_is_proposed_helps(
     node: Path, tmp_path: Path

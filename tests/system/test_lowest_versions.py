@@ -48,6 +48,7 @@ def farm(tmp_path_factory):
         yield lowest, ada
 
 
+@only_in_soak
 def test_the_lowest_versions_run_a_farm_and_its_commands(farm, tmp_path):
     lowest, ada = farm
     with ada.connect() as client:

@@ -132,10 +132,14 @@ class Forger:
         return self._rng.choice([kind(each) for each in edges if low <= each <= high])
 
     def _text(self, bound: AtMost) -> str:
-        short = (text for text in _ODD_TEXT if len(text.encode()) <= bound.length)
-        fitting = [text for text in short if not bound.form or re.fullmatch(bound.form, text)]
-        letter = "x" if not bound.form or re.fullmatch(bound.form, "x" * bound.length) else "1"
-        return self._rng.choice([*fitting, letter * bound.length])
+        def fits(text: str) -> bool:
+            return len(text.encode()) <= bound.length and bool(
+                not bound.form or re.fullmatch(bound.form, text)
+            )
+
+        fitting = filter(fits, _ODD_TEXT)
+        longest = (letter * bound.length for letter in "x1y")
+        return self._rng.choice([*fitting, next(filter(fits, longest))])
 
     # --- altering -----------------------------------------------------------------------------------
 

@@ -52,7 +52,7 @@ def angle(one, other):
 
 def test_mouse_and_keyboard_orbit_pan_and_zoom(farm, pages, session):
     page = pages.open(farm.link(), width=640)
-    page.get_by_role("link", name="room").click()
+    page.get_by_role("link", name="room", exact=True).click()
     stage = page.get_by_role("application", name="Live view of room")
     start = Camera(farm, page, session)
     assert start.picture.std() > 10, "there is a picture"
