@@ -183,7 +183,8 @@ def main(arguments: Sequence[str]) -> int:
     if list(arguments) == ["system"]:
         prepare_system()
         workers = _separate_workers(3) if apart() else ()
-        return subprocess.run([*run, *workers, *system_files()], check=False).returncode
+        # At the priority of renderers, so that the other workers do not starve the renderer that a test waits for.
+        return subprocess.run(["nice", *run, *workers, *system_files()], check=False).returncode
     talking, computing = groups()
     return side_by_side(
         [*apart(), *run, *_workers(3), *talking], ["nice", *run, *_workers(2), *computing], compile_kernels
