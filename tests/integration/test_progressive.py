@@ -106,3 +106,11 @@ def test_a_waiting_command_ends_at_the_limit_and_reports_the_figures(ada, tmp_pa
     still = closed["progressive"]
     assert (still["stopped_by"], closed["written"]) == ("noise", 1)
     assert sum(share["samples"] for share in still["shares"]) == still["samples"] < 4096
+
+    def frames_in_history() -> list[float]:
+        jobs = json.loads(mesh(ada, "history", "--json"))["jobs"]
+        return [one["frames"] for job in jobs if job["job"] == closed["job"] for one in job["machines"]]
+
+    with ada.connect() as client:
+        wait_for(client, lambda _status: frames_in_history())
+    assert sum(frames_in_history()) == pytest.approx(1, abs=0.01)

@@ -37,6 +37,8 @@ def job_record(
     shares = {node: ShareView(node, 0, 0, 0.0, 0, 0) for node, times in phases.items() if times.transfer}
     shares |= {share.node: share for share in view.shares}
     busiest = sorted(shares.values(), key=lambda share: (-share.seconds, share.node))[:MAX_MACHINES]
+    # A progressive still is one frame, however far below its total it has stopped.
+    per_frame = sum(share.buckets for share in view.shares) if manifest.is_progressive else manifest.divisions
     machines = []
     for share in busiest:
         times = phases.get(share.node)
@@ -44,7 +46,7 @@ def job_record(
             MachineRecord(
                 share.node,
                 clipped(node_name(share.node), 64),
-                share.buckets / manifest.divisions,
+                share.buckets / max(1, per_frame),
                 share.failures,
                 queued=_rounded(times.queued if times else None),
                 transfer=_rounded(times.transfer if times else None),
