@@ -16,7 +16,7 @@ from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
-from mesh.model.words import duration, percent
+from mesh.model.words import duration
 
 
 class NodeState(StrEnum):
@@ -303,7 +303,7 @@ class JobStatus:
                 (
                     one.name,
                     str(one.samples),
-                    percent(one.samples / still.samples),
+                    f"{100 * one.samples / still.samples:3.0f} %",
                     duration(seconds.get(one.node)),
                 )
                 for one in still.shares

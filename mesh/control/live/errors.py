@@ -6,7 +6,7 @@ from mesh.errors import ExitCode, MeshError
 
 
 class UnknownSession(MeshError):
-    """This node has no live session {text!r}. A session ends 30 seconds after its viewer is closed. Start a new one with `mesh live`."""
+    """This node has no live session {text!r}. A session ends with its command, or 30 seconds after its viewer is closed. Start a new one with `mesh live`."""
 
     kind = "UnknownSession"
     exit_code = ExitCode.USAGE

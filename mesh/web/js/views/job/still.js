@@ -2,7 +2,7 @@
 
 import { url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
-import { duration, number, percent } from "../../lib/format.js";
+import { duration, number } from "../../lib/format.js";
 import { callout, card, empty, facts, progress } from "../../lib/widgets.js";
 import { imageUrl, Picture } from "./picture.js";
 
@@ -71,7 +71,7 @@ function drawShares({ shares, samples: all }) {
           "div.row",
           {},
           h("span.grow.clip", {}, name),
-          h("span.muted", {}, `${number(samples)} (${percent(samples / all)})`),
+          h("span.muted", {}, `${number(samples)} (${Math.round((100 * samples) / all)}%)`),
         ),
         progress(`Share of ${name}`, ["busy", samples / all]),
       ),

@@ -135,6 +135,7 @@ export function open(signal, session) {
  * @param {boolean} isCurrent
  */
 function figures({ samples, total, machines }, isCurrent) {
-  const progress = isCurrent ? `${number(samples)} of ${count(total, "sample")}` : "Updating…";
+  const refined = samples ? `${number(samples)} of ${count(total, "sample")}` : "Preview";
+  const progress = isCurrent ? refined : "Updating…";
   return machines.length ? `${progress} · ${count(machines.length, "machine")}: ${machines.join(", ")}` : progress;
 }
