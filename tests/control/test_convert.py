@@ -17,11 +17,9 @@ from mesh.control.convert import BadValue, from_json, to_json
 from mesh.control.feed.messages import FEED_PATH
 from mesh.control.openapi import document
 from mesh.control.routes import DOCUMENT_PATH, EVENTS_PATH, ROUTES
+from mesh.model.extensible import Extensible
 from mesh.model.ids import Digest
-from mesh.model.inputs import Inputs
 from mesh.model.status import JobState, JobStatus
-from mesh.model.tolerance import Tolerance
-from mesh.model.traits import Picture, Traits
 from tests.support.soak import examples
 from tests.support.wire_strategies import instances
 
@@ -77,8 +75,8 @@ def test_what_is_written_is_read_back(value: Outer) -> None:
 
 
 st.register_type_strategy(float, st.floats(allow_nan=False, allow_infinity=False))
-for record in (Picture, Traits, Tolerance, Inputs):  # the fields of later releases have no JSON form
-    st.register_type_strategy(record, instances(record))
+for record in Extensible.__subclasses__():  # the fields of later releases have no JSON form
+    st.register_type_strategy(record, instances)
 
 
 @pytest.mark.parametrize("kind", [JobStatus, SubmitRequest, SubmitReceipt])
