@@ -20,28 +20,19 @@ SCRIPT = Path(__file__).with_name("blender_kinds.py")
 FRAMES = (1, 2, 3)
 KINDS = few(
     (
+        *("baked_nodes", "particles_on_disk", "markers"),  # other tests use these scenes too
         *(
             "sequence",
-            "strip",
             "alembic",
+            "strip",
             "osl",
             "volume",
-            "baked_nodes",
-            "particles_on_disk",
             "zone_unbaked",
-            "markers",
-        ),
-        *(
             "movie",
             "clip_of_pictures",
             "clip",
-            "composited_sequence",
-            "font",
-            "usd",
-            "mesh_cache",
-            "imported_by_nodes",
-            "ies",
         ),
+        *("composited_sequence", "font", "usd", "mesh_cache", "imported_by_nodes", "ies"),
         *("particles_unbaked", "cloth_unbaked", "rigid_unbaked", "external_cache", "fewer_samples"),
         *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
     ),

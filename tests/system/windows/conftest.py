@@ -10,7 +10,7 @@ from tools.wine.install import NoWine, check_programs
 from tools.wine.machine import WindowsMachine, windows_machine
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def windows(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WindowsMachine]:
     try:
         check_programs()
