@@ -21,10 +21,12 @@ def declare(home, formats, **others):
 
 
 @pytest.mark.parametrize("node", NODES)
-def test_a_folder_of_03456bd_keeps_its_bytes_and_every_file_has_a_declared_format(tmp_path, node):
-    unpack("03456bd", tmp_path)
+@pytest.mark.parametrize("release", ["03456bd", "079c3411"])
+def test_a_folder_of_format_2_keeps_its_bytes_and_every_file_has_a_declared_format(tmp_path, release, node):
+    unpack(release, tmp_path)
     paths = Paths(tmp_path / node, tmp_path / node)
     before = contents(paths.home)
+    declared_by = json.loads(before.pop("formats.json", "{}")).get("release", __version__)
 
     upgrade_identity(paths)
     upgrade_jobs(paths, CacheConfig(), load(paths.identity))
@@ -32,7 +34,7 @@ def test_a_folder_of_03456bd_keeps_its_bytes_and_every_file_has_a_declared_forma
     after = contents(paths.home)
     declared = json.loads(after.pop("formats.json"))
     assert after == before
-    assert declared == {"release": __version__, "formats": dict.fromkeys(PARTS, 2)}
+    assert declared == {"release": declared_by, "formats": dict.fromkeys(PARTS, 2)}
     assert not migrated_from_format1(paths.home)
     covered = {file for part in PARTS.values() for pattern in part.files for file in paths.home.glob(pattern)}
     assert {paths.home / name for name in before} - covered == {paths.config_file}

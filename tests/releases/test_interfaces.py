@@ -21,7 +21,7 @@ from mesh.model.look import Look, Metering
 from mesh.model.manifest import RenderSettings
 from tools.releases.comparison import AnyOf, api_record, broken_promises
 from tools.releases.interfaces import RECORDS, error_classes, interfaces
-from tools.releases.python_names import describe
+from tools.releases.python_names import describe, exported_names
 
 RELEASES = sorted(file.parent.name for file in RECORDS.glob("*/interfaces.json"))
 
@@ -112,8 +112,46 @@ def broken_since(release):
     return list(broken_promises(old, new))
 
 
-def test_both_early_releases_are_recorded():
-    assert {"b57ee70", "03456bd"} <= set(RELEASES)
+def test_every_release_is_recorded():
+    assert {"b57ee70", "03456bd", "079c3411"} <= set(RELEASES)
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "mesh.Client",
+        "mesh.engines.sampling.SummingSession",
+        "mesh.sums.sums.Sums",
+        "mesh.control.packages.make_package",
+        "mesh.control.movies.bodies.MovieRequest",
+        "mesh.control.live.bodies.LiveChange",
+        "mesh.control.machines.bodies.MachineRequest",
+        "mesh.config.paths.Paths",
+        "mesh.render.pixels.Payload",
+    ],
+)
+def test_the_records_have_the_names_in_the_manual_and_in_their_signatures(name):
+    module, _, member = name.rpartition(".")
+    assert recorded("079c3411", "interfaces")["python"][module][member]
+    assert today()["python"][module][member]
+
+
+def test_a_name_that_has_moved_is_recorded_where_it_is_exported_again(tmp_path, monkeypatch):
+    (tmp_path / "adapter.py").write_text(
+        "from mesh.model.ids import Boot as Boot, Digest, JobId, short\n"
+        "__all__ = ['Digest']\nlabel = short(Digest(bytes(Boot(4))))\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+
+    assert set(exported_names(importlib.import_module("adapter"))) == {"Boot", "Digest", "JobId", "label"}
+
+
+def test_a_parameter_may_accept_more_types_but_a_result_keeps_its_type():
+    def old(a: int, b: str | None) -> int: ...
+
+    def new(a: int | float, b: str) -> int | None: ...
+
+    assert list(broken_promises(describe(old), describe(new))) == ["() > types > b: None", "() > returns"]
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -4,6 +4,7 @@
 
 The release's own `mesh` program runs three nodes on loopback. The result is `tests/releases/<commit>/farm.tar.xz`, with
 one data folder for each node, and `farm.json`, which lists node ids, jobs, digests of collected files and an open invite.
+From 0.2.0 on, the archive also has a project folder, and the farm does what `studio.py` describes.
 The keys in the archive belong to this test farm only.
 
 The recorded farm has to outlive the usual limits. Its certificates are valid from ten years ago until thirty years from
@@ -14,44 +15,27 @@ from __future__ import annotations
 
 import argparse
 import base64
-import hashlib
 import json
 import os
 import socket
 import struct
-import subprocess
 import tarfile
 import tempfile
-import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, replace
+from contextlib import ExitStack
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
 
+from tools.releases import studio
+from tools.releases.farm import NODES, PICTURE, SITECUSTOMIZE, Farm, digests, wait
+
 RELEASES = Path(__file__).parents[2] / "tests" / "releases"
-NODES = ("founder", "member1", "member2")
 MISSING_SCENE = "/projects/export/late.gltf"
 _SETTINGS = "[jobs]\nkeep_days = 3650\n"
-_PICTURE = ("--resolution", "32x18", "--samples", "4")
 _LARGE_PICTURE = ("--resolution", "72x24", "--aov", "all")
 """Two buckets with Cryptomatte layers, large enough to be stored in files of their own."""
 _NOT_RECORDED = ("logs", "spool", "kernels", "control", "engines")
-_WAIT_SECONDS = 900.0
-
-_MESH = """
-import socket, sys
-from datetime import timedelta
-from mesh.identity import certificates
-certificates.BACKDATED = timedelta(days=3650)
-certificates.NODE_LIFE = timedelta(days=365 * 30)
-certificates.ISSUER_LIFE = certificates.ROOT_LIFE = timedelta(days=365 * 40)
-socket.gethostname = lambda: "workstation"
-from mesh.cli import main
-sys.exit(main())
-"""
-"""The release's `mesh` program, with long-lived certificates and a neutral host name."""
 
 
 def unpack(commit: str, folder: Path) -> dict[str, Any]:
@@ -67,69 +51,6 @@ def unpack(commit: str, folder: Path) -> dict[str, Any]:
             path.chmod(member.mode)
     facts: dict[str, Any] = json.loads((RELEASES / commit / "farm.json").read_text("utf-8"))
     return facts
-
-
-def digests(folder: Path) -> dict[str, str]:
-    """The SHA-256 of each file in `folder`, by name."""
-    return {file.name: hashlib.sha256(file.read_bytes()).hexdigest() for file in sorted(folder.iterdir())}
-
-
-@dataclass(frozen=True, slots=True)
-class Farm:
-    """Runs one release's commands on the data folders in `folder`."""
-
-    python: Path
-    folder: Path
-    cwd: Path | None = None
-
-    def mesh(self, node: str, *arguments: str) -> str:
-        done = subprocess.run(
-            self._command(*arguments), capture_output=True, text=True, check=False, **self._on(node)
-        )
-        if done.returncode:
-            raise RuntimeError(f"mesh {' '.join(arguments)} failed on {node}: {done.stderr}")
-        return str(done.stdout)
-
-    def ask(self, node: str, *arguments: str) -> Any:
-        return json.loads(self.mesh(node, *arguments, "--json"))
-
-    def submit(self, node: str, name: str, *arguments: str) -> None:
-        self.mesh(node, "submit", "triangle.gltf", "--name", name, "--detach", *_PICTURE, *arguments)
-
-    @contextmanager
-    def running(self, node: str, port: int, *arguments: str, code: str | None = None) -> Iterator[None]:
-        (self.folder / node).mkdir()
-        (self.folder / node / "mesh.toml").write_text(_SETTINGS)
-        code_is_argument = "--code " not in self.mesh(node, "join", "--help")
-        if code is not None:
-            arguments = (code if code_is_argument else "--code", *arguments)
-        options = ("--name", node, "--loopback", "--no-discovery", "--port", str(port), "--threads", "1")
-        command = self._command("join", *arguments, *options, "--headless", "--ephemeral")
-        with subprocess.Popen(command, stdin=subprocess.PIPE, text=True, **self._on(node)) as process:
-            assert process.stdin is not None
-            if code is not None and not code_is_argument:
-                print(code, file=process.stdin, flush=True)
-            _wait(f"{node} to start", lambda: self._answers(node))
-            yield
-
-    def _answers(self, node: str) -> bool:
-        done = subprocess.run(self._command("nodes"), capture_output=True, check=False, **self._on(node))
-        return done.returncode == 0
-
-    def _command(self, *arguments: str) -> list[str]:
-        return [str(self.python), "-c", _MESH, *arguments]
-
-    def _on(self, node: str) -> dict[str, Any]:
-        variables = {**os.environ, "MESH_HOME": str(self.folder / node), "LOGNAME": "artist"}
-        return {"cwd": self.cwd or self.folder, "env": variables}
-
-
-def _wait(what: str, happened: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + _WAIT_SECONDS
-    while not happened():
-        if time.monotonic() > deadline:
-            raise RuntimeError(f"timed out waiting for {what}")
-        time.sleep(1.0)
 
 
 def _triangle() -> str:
@@ -157,7 +78,14 @@ def _play(farm: Farm) -> dict[str, Any]:
     """Runs the farm, and returns what the tests compare with."""
     founder, member1, member2 = NODES
     (farm.folder / "triangle.gltf").write_text(_triangle())
+    (farm.folder / "sitecustomize.py").write_text(SITECUSTOMIZE)
+    for node in NODES:
+        (farm.folder / node).mkdir()
+        (farm.folder / node / "mesh.toml").write_text(_SETTINGS)
+    has_studio = not farm.mesh(founder, "--version").strip().endswith(" 0.1.0")
     with ExitStack() as nodes:
+        if has_studio:
+            nodes.enter_context(studio.set_up(farm))
         port = _free_port()
         nodes.enter_context(farm.running(founder, port, "--found"))
         invite = farm.ask(founder, "invite", "--uses", "3", "--hours", "87600")["code"]
@@ -173,7 +101,7 @@ def _play(farm: Farm) -> dict[str, Any]:
         farm.submit(member2, "cancelled", "--frames", "1-2", "--seed", "4", "--paused")
         # A pending job records the working directory, which must not be a folder of this machine.
         waiting = ("--name", "waiting", "--frames", "1-2", "--turntable", "--wait-for-files", "--detach")
-        replace(farm, cwd=Path("/")).mesh(founder, "submit", MISSING_SCENE, *waiting, *_PICTURE)
+        replace(farm, cwd=Path("/")).mesh(founder, "submit", MISSING_SCENE, *waiting, *PICTURE)
         files = {}
         for job in ("finished", "finished-by-member"):
             farm.mesh(founder, "collect", job, "-o", f"out/{job}")
@@ -181,13 +109,15 @@ def _play(farm: Farm) -> dict[str, Any]:
         farm.mesh(member1, "edit", "edited", "--category", "lighting")
         farm.mesh(founder, "edit", "edited", "--priority", "4")
         farm.mesh(member2, "cancel", "cancelled")
+        more = studio.play(farm) if has_studio else {}
         for node in NODES:
-            _wait(f"{node} to know every job", partial(_is_settled, farm, node))
+            wait(f"{node} to know every job", partial(_is_settled, farm, node))
         return {
             "invite": invite,
             "files": files,
             "nodes": farm.ask(founder, "nodes"),
             "jobs": farm.ask(founder, "jobs"),
+            **more,
         }
 
 
@@ -204,7 +134,7 @@ def _is_settled(farm: Farm, node: str) -> bool:
 def _pack(farm: Farm, target: Path) -> None:
     """Raises RuntimeError if a file names the machine that recorded it."""
     host = f"@{socket.gethostname()}"
-    private = [os.fsencode(one) for one in (farm.folder, farm.python.parents[1], host)]
+    private = [os.fsencode(one) for one in (farm.python.parents[1], f"{Path.home()}/", host)]
 
     def recorded(member: tarfile.TarInfo) -> tarfile.TarInfo | None:
         if Path(member.name).name in _NOT_RECORDED:
@@ -216,8 +146,9 @@ def _pack(farm: Farm, target: Path) -> None:
         return member
 
     with tarfile.open(target, "w:xz") as archive:
-        for node in NODES:
-            archive.add(farm.folder / node, node, filter=recorded)
+        for name in (*NODES, studio.NAME):
+            if (farm.folder / name).exists():
+                archive.add(farm.folder / name, name, filter=recorded)
 
 
 def main() -> None:
@@ -227,7 +158,8 @@ def main() -> None:
     options = parser.parse_args()
     target = RELEASES / options.commit
     target.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory() as folder:
+    # The block store records the paths of scenes, so this one must say nothing about the machine.
+    with tempfile.TemporaryDirectory(prefix="recorded-farm-", dir="/tmp") as folder:
         farm = Farm(options.python.absolute(), Path(folder))
         facts = _play(farm)
         _pack(farm, target / "farm.tar.xz")

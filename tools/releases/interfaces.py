@@ -162,7 +162,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Record what a release offers to programs.")
     parser.add_argument("checkout", type=Path, help="a git checkout of the release, installed in its .venv")
     checkout = parser.parse_args().checkout.absolute()
-    commit = subprocess.check_output(["git", "-C", checkout, "rev-parse", "HEAD"], text=True)[:7]
+    commit = subprocess.check_output(["git", "-C", checkout, "rev-parse", "HEAD"], text=True)
+    commit = next((one.name for one in RECORDS.iterdir() if commit.startswith(one.name)), commit[:8])
     # The release's Python must import this package from here and `mesh` from its own installation.
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(Path(__file__).parent, Path(folder, "tools", "releases"))

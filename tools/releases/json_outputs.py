@@ -38,6 +38,10 @@ _SCENARIO = (
     "include paused one",
     "retry paused",
     "cancel paused",
+    "files done",
+    "archive done done.zip",
+    "verify done.zip",
+    "encode done --fps 24 -o done.mp4",
     "resubmit done",
     "jobs",
     "nodes",
@@ -50,6 +54,16 @@ _SCENARIO = (
     "invites",
     "log",
     "rotate-key",
+    "delete done.mp4",
+    "machine list",
+    "machine set one --threads 1",
+    "machine drain one --now",
+    "machine resume one",
+    "busy",
+    "free",
+    "web",
+    "web links",
+    "web revoke all",
 )
 _DEPENDS_ON_TIMING = ("activities", "eta_seconds", "events", "shares")
 """Fields that may be empty or null in a run. The OpenAPI document has their types."""
@@ -80,7 +94,7 @@ def json_outputs(run: Run) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for line in _SCENARIO:
         command = line.split()[0]
-        if command not in COMMANDS or "--json" not in run(f"{command} --help"):
+        if command not in COMMANDS or "--json" not in run(f"{line} --help"):
             continue
         output = run(f"{line} --json")
         if output.startswith('{"event"'):

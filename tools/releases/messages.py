@@ -13,6 +13,7 @@ import dataclasses
 import importlib
 import json
 import pkgutil
+import re
 import types
 import typing
 from collections.abc import Iterator, Sequence
@@ -99,7 +100,10 @@ def sample(hint: Any, numbers: Iterator[int], bound: Any = None) -> Any:
     if hint in (int, float):
         value = number if hint is int else 1 / (number + 1)
         return value if bound is None else hint(min(max(value, bound.low), bound.high))
-    return {bool: number % 2 == 1, str: f"t{number}", bytes: bytes([number, 255])}[hint]
+    if hint is str:
+        form = getattr(bound, "form", "") or ".*"
+        return next(text for text in (f"t{number}", str(number), "y") if re.fullmatch(form, text))
+    return {bool: number % 2 == 1, bytes: bytes([number, 255])}[hint]
 
 
 def _records() -> Iterator[tuple[str, type[Any]]]:

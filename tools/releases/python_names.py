@@ -1,4 +1,4 @@
-"""Describes the public Python modules: their names, members and signatures."""
+"""Describes the public Python names: their members and signatures, and every class of ours that those mention."""
 
 from __future__ import annotations
 
@@ -7,56 +7,139 @@ import dataclasses
 import importlib
 import inspect
 import pkgutil
+import re
+import sys
 from collections.abc import Iterator
 from enum import Enum
-from importlib.util import find_spec
+from functools import cache
+from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, get_args
 
 import mesh.model
 
 PUBLIC = (
+    "mesh",
     "mesh.errors",
     "mesh.engines.contract",
     "mesh.engines.options",
+    "mesh.engines.sampling",
+    "mesh.sums.sums",
     "mesh.control.client",
     "mesh.control.bodies",
+    "mesh.control.live.bodies",
+    "mesh.control.movies.bodies",
+    "mesh.control.packages",
     "mesh.control.submission",
     *(f"mesh.model.{module.name}" for module in pkgutil.iter_modules(mesh.model.__path__)),
 )
-IN_SIGNATURES = {
-    "mesh.config.paths": ("Paths",),
-    "mesh.control.choosing": ("JobChoice",),
-    "mesh.control.terms": ("JobChange", "JobTerms"),
-    "mesh.engines.protocol": ("Story",),
-    "mesh.engines.registry": ("engine", "engine_for", "engines"),
-    "mesh.identity.roles": ("Role",),
-    "mesh.render.pixels": ("Payload",),
-}
-"""Names from other modules that a program needs in order to call the public ones, or to write an engine."""
+_ENGINE_LOOKUP = [("mesh.engines.registry", name) for name in ("engine", "engine_for", "engines")]
+"""A program needs these to get the engine of a `JobWish`."""
+_MISSING = object()
 
 
 def python_names() -> dict[str, Any]:
-    """What each public module of the imported `mesh` defines."""
-    found = {}
-    for path in (*PUBLIC, *IN_SIGNATURES):
-        if find_spec(path):
-            module = importlib.import_module(path)
-            names = IN_SIGNATURES.get(path) or _defined_names(module)
-            found[path] = {name: describe(getattr(module, name)) for name in names if hasattr(module, name)}
-    return found
+    """Describe the public names of the imported `mesh`, by module."""
+    modules = [module for module in map(_look_up, PUBLIC) if module is not _MISSING]
+    wanted = [(module.__name__, name) for module in modules for name in exported_names(module)]
+    wanted += [*_ENGINE_LOOKUP, *_documented_names()]
+    found: dict[str, dict[str, Any]] = {}
+    for path, name in wanted:  # the list grows
+        value = _look_up(f"{path}:{name}")
+        if value is not _MISSING and not inspect.ismodule(value) and name not in found.setdefault(path, {}):
+            found[path][name] = describe(value)
+            wanted += [(one.__module__, one.__name__) for one in _mentioned_classes(value)]
+    return dict(sorted(found.items()))
 
 
-def _defined_names(module: ModuleType) -> Iterator[str]:
-    for statement in ast.parse(inspect.getsource(module)).body:
+def _look_up(name: str) -> Any:
+    """An older release lacks some of the names."""
+    try:
+        return pkgutil.resolve_name(name)
+    except (ModuleNotFoundError, AttributeError):
+        return _MISSING
+
+
+def _documented_names() -> Iterator[tuple[str, str]]:
+    """Yield what the manual imports, or calls by its full name."""
+    for page in sorted(Path(mesh.__file__).parents[1].glob("docs/*.md")):
+        text = page.read_text("utf-8")
+        yield from re.findall(r"`(mesh(?:\.\w+)*)\.(\w+)`", text)
+        for path, names in re.findall(r"from (mesh[\w.]*) import (\([^)]*\)|.*)", text):
+            yield from ((path, name) for name in re.findall(r"\w+", names))
+
+
+@cache
+def _source(module: ModuleType) -> ast.Module:
+    return ast.parse(inspect.getsource(module))
+
+
+def exported_names(module: ModuleType) -> list[str]:
+    """Return the public names that a module defines or re-exports. An import that it does not use is a re-export."""
+    used = {node.id for node in ast.walk(_source(module)) if isinstance(node, ast.Name)}
+    names = list(getattr(module, "__all__", ()))
+    for statement in _source(module).body:
         match statement:
             case (
                 ast.ClassDef(name=name)
                 | ast.FunctionDef(name=name)
+                | ast.AsyncFunctionDef(name=name)
                 | ast.Assign(targets=[ast.Name(id=name)])
                 | ast.AnnAssign(target=ast.Name(id=name))
-            ) if not name.startswith("_"):
-                yield name
+            ):
+                names.append(name)
+            case ast.ImportFrom(module=str() as origin, names=[ast.alias(name="*")]):
+                names += exported_names(importlib.import_module(origin))
+            case ast.ImportFrom(module=origin, names=aliases) if origin != "__future__":
+                bound = {one.asname or one.name: one.asname == one.name for one in aliases}
+                names += [name for name, is_explicit in bound.items() if is_explicit or name not in used]
+    return [name for name in dict.fromkeys(names) if not name.startswith("_") and name != "TYPE_CHECKING"]
+
+
+def _mentioned_classes(value: Any) -> Iterator[type]:
+    """Yield our classes in the annotations of a function, or of a class's public members."""
+    yield from _classes_in(get_args(value))
+    owners = [value]
+    if inspect.isclass(value):
+        owners = [*_own_bases(value), value.__init__, *_members(value).values()]
+    for owner in (one.fget if isinstance(one, property) else one for one in owners):
+        if inspect.isclass(owner) or inspect.isroutine(owner):
+            for name, hint in inspect.get_annotations(owner).items():
+                if isinstance(hint, str) and not name.startswith("_"):
+                    module = sys.modules[owner.__module__]
+                    words = re.findall(r"[A-Za-z_][\w.]*", " ".join(_types(hint)))
+                    yield from _classes_in([_named_in(module, word) for word in words])
+
+
+def _named_in(module: ModuleType, word: str) -> Any:
+    """Also finds what the module imports only for the type checker."""
+    if (found := _look_up(f"{module.__name__}:{word.rstrip('.')}")) is not _MISSING:
+        return found
+    return _look_up(_imports(module)[word]) if word in _imports(module) else _MISSING
+
+
+@cache
+def _imports(module: ModuleType) -> dict[str, str]:
+    imports = (node for node in ast.walk(_source(module)) if isinstance(node, ast.ImportFrom))
+    return {one.asname or one.name: f"{node.module}:{one.name}" for node in imports for one in node.names}
+
+
+def _classes_in(hint: Any) -> Iterator[type]:
+    if inspect.isclass(hint) and hint.__module__.startswith("mesh.") and not hint.__name__.startswith("_"):
+        yield hint
+    for part in hint if isinstance(hint, list | tuple) else get_args(hint):
+        yield from _classes_in(part)
+
+
+def _own_bases(cls: type) -> list[type]:
+    return [base for base in cls.__mro__ if base.__module__.startswith("mesh.")]
+
+
+def _members(cls: type) -> dict[str, Any]:
+    names = [field.name for field in dataclasses.fields(cls)] if dataclasses.is_dataclass(cls) else []
+    for base in _own_bases(cls):
+        names += vars(base)
+    return {name: getattr(cls, name, None) for name in names if not name.startswith("_")}
 
 
 def describe(value: Any) -> dict[str, Any]:
@@ -65,28 +148,39 @@ def describe(value: Any) -> dict[str, Any]:
         return {"()": _signature(value)} if inspect.isfunction(inspect.unwrap(value)) else {}
     if issubclass(value, Enum):
         return {name: literal(member) for name, member in value.__members__.items()}
-    names = [field.name for field in dataclasses.fields(value)] if dataclasses.is_dataclass(value) else []
-    for base in value.__mro__:
-        if base.__module__.startswith("mesh."):
-            names += vars(base)
-    members = {name: getattr(value, name, None) for name in names if not name.startswith("_")}
-    found = {
-        name: _signature(member) if inspect.isroutine(member) else {} for name, member in members.items()
-    }
+    found = {name: _signature(one) if inspect.isroutine(one) else {} for name, one in _members(value).items()}
     if inspect.isfunction(value.__init__):
         found["()"] = _signature(value.__init__)
     return {"required": sorted(getattr(value, "__abstractmethods__", ())), **found}
 
 
 def _signature(function: Any) -> dict[str, Any]:
-    parameters = [one for one in inspect.signature(function).parameters.values() if one.name != "self"]
+    """A parameter's types are a list, to which a later release may add. The result's type is fixed."""
+    signature = inspect.signature(function)
+    parameters = [one for one in signature.parameters.values() if one.name != "self"]
     named = [one for one in parameters if one.kind not in (one.VAR_POSITIONAL, one.VAR_KEYWORD)]
     return {
         "positional": [one.name for one in named if one.kind is not one.KEYWORD_ONLY],
         "keywords": [one.name for one in named if one.kind is not one.POSITIONAL_ONLY],
         "required": [one.name for one in named if one.default is one.empty],
         "defaults": {one.name: literal(one.default) for one in named if one.default is not one.empty},
+        "types": [f"{one.name}: {kind}" for one in parameters for kind in _types(one.annotation)],
+        "returns": " | ".join(sorted(_types(signature.return_annotation))),
     }
+
+
+def _types(hint: object) -> list[str]:
+    """Return the alternatives of an annotation as its source spells them, without the bounds in `Annotated`."""
+    if hint is None:
+        return ["None"]
+    match ast.parse(hint, mode="eval").body if isinstance(hint, str) else hint:
+        case ast.BinOp(left=left, right=right):
+            return _types(left) + _types(right)
+        case ast.Subscript(value=ast.Name(id="Annotated"), slice=ast.Tuple(elts=[first, *_])):
+            return _types(first)
+        case ast.expr() as other:
+            return [ast.unparse(other)]
+    return []
 
 
 def literal(value: object) -> object:
