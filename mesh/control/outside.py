@@ -1,7 +1,7 @@
 """Which files a scene takes along by itself, and about which its user is asked: it may be a stranger's, and name private files.
 
 By itself it takes what lies in its project (`Plan.project`), what is installed for everybody, and what lies in a folder of
-`libraries` in mesh.toml. Links count as what they lead to. What is hidden is always asked about.
+`libraries` in mesh.toml. Links count as what they lead to. Hidden files and the node's own are always asked about.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from pathlib import Path
 
+from mesh.config.node_files import node_file_test
 from mesh.config.paths import Paths
 from mesh.errors import MeshError
 from mesh.scenes.pack import SceneFile, counted, listed
@@ -39,7 +40,7 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
         return
     scene = Path(os.path.abspath(files[0].local))
     project = project or project_of(scene)
-    is_inside = inside_test((project, *locations.SHARED_FOLDERS, *libraries))
+    is_inside = inside_test((project, scene, *locations.SHARED_FOLDERS, *libraries))
     outside = {file: _real(file.local) for file in files[1:] if not is_inside(file.local)}
     if outside:
         raise (NoProject if project == scene else FilesOutside)(
@@ -55,17 +56,17 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
 def inside_test(folders: Iterable[str | Path]) -> Callable[[str | Path], bool]:
     """Return a test for whether one of `folders` holds a file. It resolves each folder once, because that is slow."""
     places = list(map(_real, folders))
+    is_node_file = node_file_test(*places)
 
     @cache
     def holds(path: str) -> bool:
         real = _real(path)
-        return any(_holds(place, real) for place in places)
+        return any(_holds(place, real) for place in places) and not is_node_file(real)
 
     def is_inside(file: str | Path) -> bool:
         folder, name = os.path.split(file)
-        return (not name.startswith(".") and holds(folder) and not os.path.islink(file)) or holds(
-            os.fspath(file)
-        )
+        is_plain = not (name.startswith(".") or os.path.islink(file) or is_node_file(file))
+        return (is_plain and holds(folder)) or holds(os.fspath(file))
 
     return is_inside
 

@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import fnmatch
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
 
 from mesh.config.load import load_config
+from mesh.config.node_files import NODE_ENTRIES
+from mesh.control.missing.extra import find_extra
 from mesh.control.outside import FilesOutside, check_outside
 from mesh.engines.blender.plan import ABOVE
+from mesh.engines.command import Command, Options
+from mesh.engines.contract import Wish
+from mesh.migration.formats import PARTS
 from mesh.scenes.pack import SceneFile
 from mesh.scenes.project import project_of
+from tests.support.command_lab import as_toml, settings_for
 
 
 @pytest.fixture(autouse=True)
@@ -108,3 +115,53 @@ def test_folders_that_hold_too_much_are_not_proposed(home: Path) -> None:
     assert asked.endswith(f'libraries = ["{home}/lib/a", "{home}/maps"]')
     for private in ("taxes.txt", "Downloads/bill.png"):
         assert asked_about(home / "film" / "shot.blend", [home / private]).endswith("--allow-outside.")
+
+
+@pytest.fixture
+def film(home: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A project that contains the node's data folder, and in that a checkout and a folder of the user's."""
+    film = home / "film"
+    monkeypatch.setenv("MESH_HOME", str(film / "farm"))
+    for name in (
+        "shot.txt",
+        "farm/identity.key",
+        "farm/identity/root.key",
+        "farm/checkouts/a/x.png",
+        "farm/mine/y.png",
+    ):
+        (film / name).parent.mkdir(parents=True, exist_ok=True)
+        (film / name).write_text("content")
+    return film
+
+
+@pytest.mark.parametrize(
+    ("scene", "file", "goes"),
+    [
+        ("shot.blend", "farm/identity.key", False),
+        ("shot.blend", "farm/identity/root.key", False),
+        ("shot.blend", "link.png", False),
+        ("shot.blend", "farm/checkouts/a/x.png", False),
+        ("shot.blend", "farm/mine/y.png", True),
+        ("farm/checkouts/a/shot.blend", "farm/checkouts/a/x.png", True),
+        ("farm/checkouts/a/shot.blend", "farm/identity.key", False),
+    ],
+)
+def test_the_nodes_own_files_are_no_part_of_a_project_that_contains_them(film, scene, file, goes):
+    (film / "link.png").symlink_to(film / "farm/identity.key")
+
+    assert bool(asked_about(film / scene, [film / file])) != goes
+
+
+@pytest.mark.parametrize("pattern", ["farm", "farm/**/*"])
+def test_a_folder_that_is_added_by_hand_leaves_out_the_nodes_own_files(film, pattern):
+    (film / "farm/mesh.toml").write_text(as_toml(settings := settings_for(film / "scribble.py")))
+    wish = Wish(film / "shot.txt", Options(template="scribble", extra=(pattern,)), settings=settings)
+
+    assert find_extra([pattern], wish) == (film / "farm/mine/y.png",)
+    assert [file.name for file in Command().plan(wish).files] == ["shot.txt", "farm/mine/y.png"]
+
+
+def test_every_part_of_the_data_folder_counts_as_the_nodes_own():
+    patterns = {file.partition("/")[0] for part in PARTS.values() for file in part.files}
+
+    assert [one for one in patterns if not fnmatch.filter(NODE_ENTRIES, one)] == []

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from mesh.blocks.tree import TreeEntry, check_tree
+from mesh.config.paths import Paths
 from mesh.engines import file_map as file_maps
 from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.inside.disk import Spellings, numbered_like
@@ -28,6 +29,8 @@ from mesh.engines.file_map import (
     decode_map,
     take_inventory,
 )
+from mesh.engines.gpu_cache import JOB_CACHE
+from mesh.engines.launch import node_environment
 from mesh.model.traits import Picture
 from mesh.scenes.folder import NotOfScene
 from mesh.system import processes
@@ -99,6 +102,30 @@ def test_what_follows_from_looking_for_a_file(tmp_path: Path, path: str, expecte
     monitor.accessed(path, named=path, opens=True)
 
     assert outcome(monitor) == expected
+
+
+@pytest.mark.parametrize("home", ["/srv/mesh", "/film/farm"])
+def test_the_nodes_caches_are_no_files_of_the_scene(tmp_path, monkeypatch, home):
+    for name, value in node_environment(Paths(Path(home), Path(home)), {}).items():
+        monkeypatch.setenv(name, value)
+    monitor, _ = monitored(tmp_path)
+
+    for name in ("mesa/index", "cuda/0/1", "optix/optix7cache.db", "cycles/kernels/a.cubin"):
+        path = f"{home}/engines/gpu-cache/5f3a/{name}"
+        monitor.accessed(path, named=path, opens=True)
+    monitor.accessed(f"{home}/assets/tree.obj", named="/", opens=True)
+
+    assert outcome(monitor) == f"waits for {home}/assets/tree.obj"
+
+
+def test_a_cache_is_recognised_by_its_real_path_too(tmp_path, monkeypatch):
+    (tmp_path / "home").symlink_to("/data/mesh")
+    monkeypatch.setenv(JOB_CACHE, str(tmp_path / "home/cache"))
+    monitor, _ = monitored(tmp_path)
+
+    monitor.accessed("/data/mesh/cache/mesa/index", named="/", opens=True)
+
+    assert outcome(monitor) == "harmless"
 
 
 def test_later_frames_wait_too_because_blender_looks_only_once(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.blocks.tree import FILES_MAX
+from mesh.config.node_files import node_file_test
 from mesh.control.missing.lookup import files_below
 from mesh.engines.contract import Needed, Plan, Wish
 from mesh.engines.file_map import TreeNames
@@ -36,7 +37,9 @@ def find_extra(patterns: Iterable[str], wish: Wish[Any]) -> tuple[Path, ...]:
     mistakes = Mistakes()
     found: dict[str, None] = {}
     for pattern in patterns:
-        files = _matching(pattern, wish.folder) or _matching(pattern, wish.scene.parent)
+        files = _matching(pattern, wish.folder, wish.scene) or _matching(
+            pattern, wish.scene.parent, wish.scene
+        )
         if not files:
             mistakes.add(NoExtraFile(pattern=pattern or "''", scene=wish.scene.name))
         elif len(files) > FILES_MAX:
@@ -65,10 +68,11 @@ def with_extra(plan: Plan[Any], extra: tuple[Path, ...]) -> Plan[Any]:
     return replace(plan, files=(*plan.files, *added))
 
 
-def _matching(pattern: str, folder: Path) -> list[str]:
+def _matching(pattern: str, folder: Path, scene: Path) -> list[str]:
     if not pattern:
         return []
     pattern = os.path.expanduser(pattern)
     is_literal = os.path.exists(os.path.join(folder, pattern))
     names = [pattern] if is_literal else sorted(glob.glob(pattern, root_dir=folder, recursive=True))
-    return [file for name in names for file in files_below(os.path.abspath(folder / name), FILES_MAX + 1)]
+    places, is_node_file = [os.path.abspath(folder / name) for name in names], node_file_test(scene)
+    return [file for place in places for file in files_below(place, FILES_MAX + 1, skip=is_node_file)]

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
-from itertools import islice
+from itertools import filterfalse, islice
 from pathlib import Path
 
 from mesh.blocks.tree import FILES_MAX
@@ -74,9 +74,9 @@ def _is_on_share(path: Path) -> bool:
     return path.drive.startswith(os.sep)
 
 
-def files_below(path: str, limit: int) -> list[str]:
+def files_below(path: str, limit: int, skip: Callable[[str], bool] = lambda _file: False) -> list[str]:
     """Return `path` if it is a regular file, or else up to `limit` files below it that are not hidden."""
-    return [path] if os.path.isfile(path) else list(islice(_walk(path), limit))
+    return list(islice(filterfalse(skip, [path] if os.path.isfile(path) else _walk(path)), limit))
 
 
 def _walk(folder: str) -> Iterator[str]:

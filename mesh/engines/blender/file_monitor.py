@@ -20,6 +20,7 @@ from mesh.engines.blender.scene_view import SceneView, default_map, read_map
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, Scene
 from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
+from mesh.engines.launch import cache_folders
 from mesh.system import file_access, files, paths
 
 if TYPE_CHECKING:
@@ -64,6 +65,7 @@ class FileMonitor:
     def __init__(self, work: Path) -> None:
         self._work = work
         self._scratch = (f"{work}/", f"{os.path.realpath(work)}/")
+        self._caches = tuple(f"{normalized(paths.portable(folder))}/" for folder in cache_folders())
         self._view: SceneView | None = None
         self._watch: FileWatch | None = None
         self._is_loading = False
@@ -263,8 +265,8 @@ class FileMonitor:
         (self._absent if is_absent else self._unknown).append(reported)
 
     def _belongs_to_machine(self, path: str, project: str) -> bool:
-        """Return whether an absolute path is one of those where programs look for libraries, drivers and settings."""
-        prefixes = (*file_access.SYSTEM_PREFIXES, *self._installed)
+        """Return whether an absolute path is one of those where programs look for libraries, drivers, settings and caches."""
+        prefixes = (*file_access.SYSTEM_PREFIXES, *self._installed, *self._caches)
         longest = max((len(prefix) for prefix in prefixes if f"{path}/".startswith(prefix)), default=0)
         if path.startswith(f"{project}/") and len(project) + 1 >= longest:
             return False

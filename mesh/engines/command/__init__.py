@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePath
 
+from mesh.config.node_files import node_file_test
 from mesh.engines.command.templates import (
     GIVEN,
     BadArgument,
@@ -168,6 +169,8 @@ def _like(scene: Path, pattern: str) -> list[Needed]:
         names = sorted(_files_below(folder, f"{inside.as_posix()}/" if inside.parts else ""))
     else:
         names = sorted(file.relative_to(folder).as_posix() for file in folder.glob(pattern) if file.is_file())
+    is_node_file = node_file_test(scene)
+    names = [name for name in names if not is_node_file(f"{folder}/{name}")]
     if not names:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
     return [Needed(name, folder / name) for name in names]
