@@ -140,7 +140,7 @@ def collect(
     with mistakes:
         look = read_look(options)
     with mistakes, connect() as client:
-        status = client.job(job).status
+        status = client.job(job, changing=deliver).status
         check_look(look, status.files)
         chosen: Sequence[int] = parse_frames(status.frames)
         if frames is not None:

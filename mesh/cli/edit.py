@@ -122,7 +122,7 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
     named = JobTerms(on=(*(change.on or ()), *change.exclude, *change.include), after=change.after or ())
     with mistakes, connect() as client:
         with mistakes:
-            job = client.job(job).status.job
+            job = client.job(job, changing=True).status.job
         client.check(CheckRequest(terms=named))
     mistakes.tell()
     with connect() as client:

@@ -63,7 +63,7 @@ def files(
       mesh files shot --without /mnt/library/logo.png
     """
     with connect() as client:
-        status = client.job(job).status
+        status = client.job(job, changing=bool(upload or without)).status
         if not (upload or without):
             _show(status, client.missing_files(status.job), as_json)
             return

@@ -188,7 +188,7 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
         with connect() as client:
             for name in jobs:
                 with mistakes:
-                    status = client.job(name).status
+                    status = client.job(name, changing=True).status
                     found[status.job] = status
             mistakes.tell()
             for job, before in found.items():

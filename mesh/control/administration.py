@@ -6,6 +6,7 @@ import time
 from collections.abc import Collection
 from dataclasses import dataclass
 
+from mesh.config.references import id_prefix
 from mesh.control.bodies import InviteEntry, LogEntry, Removed, RotatedKey
 from mesh.control.finding import find_member
 from mesh.errors import ExitCode, MeshError
@@ -70,6 +71,12 @@ class UnknownInvite(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class AmbiguousInvite(UnknownInvite):
+    """{text!r} matches several invites: {candidates}. Use the whole id."""
+
+    kind = "UnknownInvite"  # as released
+
+
 @dataclass(frozen=True, slots=True)
 class Subject:
     """A machine that something is done to."""
@@ -112,14 +119,14 @@ class Administration:
     def withdraw(self, text: str) -> int:
         """Takes back the invite that `text` begins, or all where it is empty; how many. Raises NotIssuer, UnknownInvite."""
         identity = self._admin()
-        wanted = text.replace("-", "").lower()
-        found = [
-            one
-            for one in open_invites(self._node.roster.standing, time.time_ns() // 1_000_000)
-            if one.subject.hex().startswith(wanted)
-        ]
-        if wanted and len(found) != 1:
-            raise UnknownInvite(text=text)
+        found = list(open_invites(self._node.roster.standing, time.time_ns() // 1_000_000))
+        if text:
+            prefix = id_prefix(text, min_digits=1)
+            found = [one for one in found if prefix and one.subject.hex().startswith(prefix)]
+            if not found:
+                raise UnknownInvite(text=text)
+            if len(found) > 1:
+                raise AmbiguousInvite(text=text, candidates=", ".join(short(one.subject) for one in found))
         for one in found:
             self._node.say(deeds.withdrawal(identity, one))
         return len(found)

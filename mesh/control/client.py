@@ -7,6 +7,7 @@ import json
 from collections.abc import Iterator
 from urllib.parse import urlencode
 
+from mesh.config.references import id_prefix, is_id
 from mesh.control import errors
 from mesh.control.base_client import (
     CHUNK,
@@ -129,7 +130,10 @@ class Client(
             query["last"] = choice.last
         return self._get(JobList, "/v1/jobs", **query).jobs
 
-    def job(self, text: str) -> JobDetail:
+    def job(self, text: str, *, changing: bool = False) -> JobDetail:
+        """Set `changing` if you are about to change the job. A name that is also the start of another id is then refused."""
+        if changing and id_prefix(text) and not is_id(text):  # a node of 0.2.0 refuses the parameter
+            return self._get(JobDetail, job_path(text), changing=1)
         return self._get(JobDetail, job_path(text))
 
     def frames(self, text: str) -> Iterator[FrameStatus]:

@@ -1,12 +1,13 @@
-"""Finds the node or job that people mean: by its name, its short id, or the beginning of its id."""
+"""Finds the node or job that a user names, by the rule in `mesh/config/references.py`."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import PurePosixPath
 
 from mesh.config.names import composed
+from mesh.config.references import id_prefix, is_id, resolve
 from mesh.control.pending import PendingJobs
 from mesh.migration.format1_job_ids import former_id
 from mesh.model.ids import JobId, NodeId, short
@@ -20,54 +21,89 @@ _SHORT_ID = 8
 
 
 def find_node(node: Node, text: str) -> NodeId:
-    """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
-    members = node.core.membership.members()
-    found = [one.node for one in members if one.name == text]
-    found = found or [one.node for one in members if _begins(one.node, text)]
-    if not found:
-        raise UnknownNode(text, (one.name for one in members))
-    if len(found) > 1:
-        raise AmbiguousNode(text=text, candidates=", ".join(map(short, found)))
-    return found[0]
+    """Find a node that gossip knows, in order to report on it. Raises UnknownNode, AmbiguousNode."""
+    found = find_member(node, text, reading=True)
+    members = {one.node: one.name for one in node.core.membership.members()}
+    if found not in members:
+        raise UnknownNode(text, members.values())
+    return found
 
 
-def find_member(node: Node, text: str, removed: Collection[NodeId] = ()) -> NodeId:
-    """Like `find_node`, but also finds members that have been off for long, and those in `removed`."""
+def find_member(node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False) -> NodeId:
+    """Find a member, even if it has been off for long or is in `removed`. Raises UnknownNode, AmbiguousNode."""
     text, standing = composed(text), node.roster.standing
-    try:
-        return find_node(node, text)
-    except UnknownNode:
-        known = {one.node: one.name for one in node.core.membership.members()}
-    admitted = (one for one in standing.admitted if one in removed or one not in standing.removed)
-    members = {one: node.directory.node_name(one) for one in admitted}
-    found = [one for one in members if text in (members[one], standing.admitted[one].name)]
-    found = found or [one for one in members if _begins(one, text)]
+    gossiped = {one.node: one.name for one in node.core.membership.members()}
+    admitted = [one for one in standing.admitted if one in removed or one not in standing.removed]
+    names = {one: node.directory.node_name(one) for one in admitted} | gossiped
+    named = [one for one, name in gossiped.items() if name == text]
+    named = named or [one for one in admitted if text in (names[one], standing.admitted[one].name)]
+    return choose_node(text, names, named, removed_names(node), reading=reading)
+
+
+def choose_node(
+    text: str,
+    names: Mapping[NodeId, str],
+    named: Collection[NodeId],
+    removed: Collection[str],
+    *,
+    reading: bool,
+) -> NodeId:
+    """Choose among the nodes in `names`, of which `named` are called `text`. Raises UnknownNode, AmbiguousNode."""
+    found = resolve(text, {one: one for one in names}, named, reading=reading, was_name=text in removed)
     if not found:
-        raise UnknownNode(text, (members | known).values())
+        raise UnknownNode(text, names.values())
     if len(found) > 1:
-        raise AmbiguousNode(text=text, candidates=", ".join(map(short, found)))
+        raise AmbiguousNode(text=text, candidates=", ".join(f"{short(one)} ({names[one]})" for one in found))
     return found[0]
 
 
-def find_job(node: Node, pending: PendingJobs, text: str) -> JobId:
-    """By short id, hex prefix, exact name, or the id that a migrated job used to have. Raises UnknownJob, AmbiguousJob."""
-    if _FULL_ID.fullmatch(text) and node.core.scheduler.views.manifest(job := JobId(bytes.fromhex(text))):
-        return _current_id(node, pending.become(job))  # the web page asks this way, many times a second
-    jobs, waiting = node.core.scheduler.views.jobs(), pending.ids()
-    matches = (pending.become(job) for job in (*jobs, *waiting) if _begins(job, text))
-    found = list(dict.fromkeys(_current_id(node, job) for job in matches))
-    if not found or len(text) < _SHORT_ID:  # a short prefix that fits both kinds of id is ambiguous
-        found += [job for job in jobs if job not in found and _began(node, job, text)]
-    found = found or _listed_first(node, [job for job in jobs if node.directory.job_name(job) == text])
-    found = found or [job for job in waiting if pending.name(job) == text]
-    found = found or [job for job in jobs if _is_scene_of(node, job, text)]
+def removed_names(node: Node) -> set[str]:
+    return {removal.name for removal in node.roster.standing.removed.values()}
+
+
+def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = False) -> JobId:
+    """Raises UnknownJob, JobWasDeleted, AmbiguousJob."""
+    views = node.core.scheduler.views
+    if _FULL_ID.fullmatch(text) and views.manifest(job := JobId(bytes.fromhex(text))):
+        return job  # the web page asks this way, many times a second
+    jobs, waiting, tombstones = views.jobs(), pending.ids(), views.tombstones()
+    prefix = id_prefix(text, _SHORT_ID)
+    deleted_ids = [job for job in tombstones if prefix and job.hex().startswith(prefix)]
+    deleted = deleted_ids or [job for job, tombstone in tombstones.items() if tombstone.name == text]
+    named = [] if deleted_ids and is_id(text) else _named(node, pending, text)
+    found = resolve(text, _job_ids(node, pending), named, reading=reading, was_name=bool(deleted))
+    if not found and deleted:
+        tombstone = tombstones[deleted[-1]]
+        author = node.directory.node_name(tombstone.deletion.author)
+        raise JobWasDeleted(tombstone.name, short(deleted[-1]), author)
     if not found:
-        _check_not_deleted(node, text)
         names = (pending.name(job) or "" for job in waiting)
         raise UnknownJob(text, (*map(node.directory.job_name, jobs), *names))
     if len(found) > 1:
-        raise AmbiguousJob(text=text, candidates=", ".join(_candidate(node, job) for job in found))
+        candidates = (_candidate(node, pending, job) for job in found)
+        raise AmbiguousJob(text=text, candidates=", ".join(candidates))
     return found[0]
+
+
+def _job_ids(node: Node, pending: PendingJobs) -> dict[JobId, JobId]:
+    """Map every id to its job. A job had another one in data format 1, and while it waited for its files."""
+    views = node.core.scheduler.views
+    ids = {job: job for job in views.jobs()}
+    for job in views.jobs():
+        if (manifest := views.manifest(job)) and (former := former_id(manifest)):
+            ids.setdefault(former, job)
+    for job in pending.ids():
+        ids[job] = ids.get(pending.become(job), pending.become(job))
+    return ids
+
+
+def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
+    jobs = node.core.scheduler.views.jobs()
+    return (
+        _listed_first(node, [job for job in jobs if node.directory.job_name(job) == text])
+        or [job for job in pending.ids() if pending.name(job) == text]
+        or [job for job in jobs if _is_scene_of(node, job, text)]
+    )
 
 
 def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
@@ -80,44 +116,14 @@ def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
     )
 
 
-def _check_not_deleted(node: Node, text: str) -> None:
-    """Raises JobWasDeleted."""
-    for job, tombstone in reversed(list(node.core.scheduler.views.tombstones().items())):
-        if text == tombstone.name or (len(text) >= _SHORT_ID and _begins(job, text)):
-            raise JobWasDeleted(
-                tombstone.name, short(job), node.directory.node_name(tombstone.deletion.author)
-            )
-
-
 def _listed_first(node: Node, jobs: list[JobId]) -> list[JobId]:
     """Finished single frames from the add-on have the name of their animation, and must not make it ambiguous."""
     views = (node.core.scheduler.views.job(job) for job in jobs)
     return [view.job for view in views if view and not (view.unlisted and view.state in ENDED)] or jobs
 
 
-def _candidate(node: Node, job: JobId) -> str:
-    """`7f3a-91c2 (running)`: of two jobs of one name people mean the one in that state."""
+def _candidate(node: Node, pending: PendingJobs, job: JobId) -> str:
+    """Describe one of several jobs that a word matches, as in `7f3a-91c2 (010, running)`."""
     view = node.core.scheduler.views.job(job)
     state = JobState.WAITING if view is None else view.state
-    return f"{short(job)} ({state.value})"
-
-
-def _current_id(node: Node, job: JobId) -> JobId:
-    """A pending job that started under data format 1 refers to its job by the old id."""
-    views = node.core.scheduler.views
-    if views.manifest(job) is not None:
-        return job
-    return next((one for one in views.jobs() if _began(node, one, job.hex())), job)
-
-
-def _began(node: Node, job: JobId, text: str) -> bool:
-    """Whether `text` is the beginning of the id that the job had in data format 1."""
-    manifest = node.core.scheduler.views.manifest(job)
-    former = None if manifest is None else former_id(manifest)
-    return former is not None and _begins(former, text)
-
-
-def _begins(name: bytes, text: str) -> bool:
-    """Whether `text` is the beginning of an id in hex, with or without the dash of its short form."""
-    typed = text.replace("-", "").lower()
-    return len(typed) >= 2 and name.hex().startswith(typed)
+    return f"{short(job)} ({pending.name(job) or node.directory.job_name(job)}, {state.value})"

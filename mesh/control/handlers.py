@@ -39,7 +39,7 @@ from mesh.control.choosing import JobChoice, choose
 from mesh.control.legacy.answers import with_frames, with_settings
 from mesh.control.service import MeshService
 from mesh.control.web.visitor import Visitor
-from mesh.model.ids import Digest
+from mesh.model.ids import Digest, JobId
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import JobStatus, MeshStatus, NodeStatus
 
@@ -56,6 +56,12 @@ class Call:
     visitor: Visitor | None = None
     """The sender, if the request came through a port of the web page."""
     headers: Mapping[str, str] = field(default_factory=dict)
+    reading: bool = False
+    """Whether the request changes nothing."""
+
+    def job(self) -> JobId:
+        """Return the job that the path or the query names. Raises UnknownJob, AmbiguousJob."""
+        return self.service.find_job(self.path.get("id") or self.query["job"], reading=self.reading)
 
 
 async def program(_call: Call) -> ProgramInfo:
@@ -91,28 +97,29 @@ async def jobs(call: Call) -> JobList:
 
 
 async def job(call: Call) -> JobDetail:
-    return await with_frames(call.service, call.service.find_job(call.path["id"]))
+    found = call.service.find_job(call.path["id"], reading=not call.query["changing"])
+    return await with_frames(call.service, found)
 
 
 async def frames(call: Call) -> FramePage:
-    return call.service.frames(call.service.find_job(call.path["id"]), call.query["after"])
+    return call.service.frames(call.job(), call.query["after"])
 
 
 async def plan(call: Call) -> JobPlan:
-    return with_settings(await call.service.plan(call.service.find_job(call.path["id"])))
+    return with_settings(await call.service.plan(call.job()))
 
 
 async def results(call: Call) -> ResultPage:
-    return call.service.results(call.service.find_job(call.path["id"]), call.query["after"])
+    return call.service.results(call.job(), call.query["after"])
 
 
 async def attempts(call: Call) -> AttemptList:
     frame = call.query["frame"]
-    return call.service.attempts(call.service.find_job(call.path["id"]), None if frame < 0 else frame)
+    return call.service.attempts(call.job(), None if frame < 0 else frame)
 
 
 async def frame_attempts(call: Call) -> AttemptList:
-    return call.service.attempts(call.service.find_job(call.path["id"]), int(call.path["frame"]))
+    return call.service.attempts(call.job(), int(call.path["frame"]))
 
 
 async def put_blob(call: Call) -> StoredBlob:
@@ -126,18 +133,18 @@ async def known_blobs(call: Call) -> KnownBlobs:
 
 
 async def get_blob(call: Call) -> AsyncIterator[bytes]:
-    job = call.service.find_job(call.query["job"])
+    job = call.job()
     return call.service.get_blob(Digest(bytes.fromhex(call.path["digest"])), job, call.query["wait"])
 
 
 async def pixels(call: Call) -> AsyncIterator[bytes]:
-    job, planes = call.service.find_job(call.query["job"]), tuple(call.query["planes"].split(","))
+    job, planes = call.job(), tuple(call.query["planes"].split(","))
     root = Digest(bytes.fromhex(call.path["digest"]))
     return call.service.pixels(root, job, planes, call.query["wait"])
 
 
 async def frame_file(call: Call) -> AsyncIterator[bytes]:
-    job = call.service.find_job(call.path["id"])
+    job = call.job()
     return call.service.frame_file(job, int(call.path["frame"]), call.query["name"], call.query["wait"])
 
 
@@ -155,13 +162,13 @@ async def submit_pending(call: Call) -> SubmitReceipt:
 
 
 async def act(call: Call) -> JobStatus:
-    job = call.service.find_job(call.path["id"])
+    job = call.job()
     await call.service.act(job, JobAction(call.path["action"]))
     return call.service.job(job).status
 
 
 async def change(call: Call) -> JobStatus:
-    job = call.service.find_job(call.path["id"])
+    job = call.job()
     await call.service.change(job, call.body)
     return call.service.job(job).status
 

@@ -12,7 +12,6 @@ import trio
 
 from mesh import __version__
 from mesh.config.extension import builds_folder
-from mesh.config.names import composed
 from mesh.control.administration import Administration
 from mesh.control.bodies import (
     AttemptList,
@@ -88,9 +87,7 @@ class NodeService:
 
     def __init__(self, node: Node, folder: Path) -> None:
         self._node = node
-        self._steering = Steering(
-            node.me, partial(find_member, node), self._find_begun, node.core.scheduler.views.after
-        )
+        self._steering = self._new_steering(reading=True)  # a new job only refers to other jobs and machines
         self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
         self.supplier: Supplier = Supplier(node, self._view)
         self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
@@ -151,16 +148,21 @@ class NodeService:
 
     def find_node(self, text: str) -> NodeId:
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
-        return find_node(self._node, composed(text))
+        return find_node(self._node, text)
 
-    def find_job(self, text: str) -> JobId:
+    def find_job(self, text: str, *, reading: bool = False) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
-        return find_job(self._node, self.pending, text)
+        return find_job(self._node, self.pending, text, reading=reading)
 
-    def _find_begun(self, text: str) -> JobId:
+    def _new_steering(self, *, reading: bool) -> Steering:
+        node = self._node
+        nodes, jobs = partial(find_member, node, reading=reading), partial(self._find_begun, reading=reading)
+        return Steering(node.me, nodes, jobs, node.core.scheduler.views.after)
+
+    def _find_begun(self, text: str, *, reading: bool) -> JobId:
         """As `find_job`, for a job to come after. Raises NothingToFollow for one that waits for its files, which other
         nodes know nothing of, and JobHasEnded where it is cancelled."""
-        job = self.find_job(text)
+        job = self.find_job(text, reading=reading)
         try:
             self.pending.check_begun(job)
         except NotBegun as error:
@@ -271,7 +273,7 @@ class NodeService:
         engine(request.engine)
         if request.terms.destination is not None:
             check_destination(request.terms.destination)
-        after = tuple(self.find_job(text).hex() for text in request.terms.after)
+        after = tuple(self.find_job(text, reading=True).hex() for text in request.terms.after)
         self._steering.policy(replace(request.terms, after=()))
         kept = replace(request, terms=replace(request.terms, after=after))
         return SubmitReceipt(await self.pending.add(kept), ())
@@ -306,7 +308,7 @@ class NodeService:
         self._check_steered(view, "change")
         if view.state in (JobState.DONE, JobState.CANCELLED):
             raise JobHasEnded(name=view.manifest.name, state=view.state, action="change")
-        for event in self._steering.edits(job, change, view.manifest.frames):
+        for event in self._new_steering(reading=False).edits(job, change, view.manifest.frames):
             self._opening.bakes.feed(event)
 
     async def leave(self) -> None:

@@ -168,6 +168,15 @@ ROUTES: tuple[Route, ...] = (
         f"Get one job. `id` is {_JOB}. `frames` is null if the job has more than {MAX_LISTED_FRAMES:,} frames.",
         handlers.job,
         JobDetail,
+        (
+            Query(
+                "changing",
+                int,
+                0,
+                "1 refuses a name that is also the start of another job's ID, as requests that change a job do.",
+                high=1,
+            ),
+        ),
         web=Web.VIEWER,
     ),
     Route(

@@ -150,7 +150,7 @@ class MeshService(Protocol):
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
         ...
 
-    def find_job(self, text: str) -> JobId:
+    def find_job(self, text: str, *, reading: bool = False) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
         ...
 

@@ -56,7 +56,7 @@ class UnknownNode(MeshError):
 
 
 class AmbiguousNode(MeshError):
-    """{text!r} matches several nodes: {candidates}. Use a longer part of the id."""
+    """{text!r} matches several nodes: {candidates}. Use the id instead."""
 
     kind = "AmbiguousNode"
     exit_code = ExitCode.USAGE

@@ -13,17 +13,17 @@ from mesh.model.status import JobStatus
 
 
 async def delivery(call: Call) -> DeliveryDetail:
-    return call.service.deliveries.detail(call.service.find_job(call.path["id"]), call.query["after"])
+    return call.service.deliveries.detail(call.job(), call.query["after"])
 
 
 async def deliver(call: Call) -> JobStatus:
-    job = call.service.find_job(call.path["id"])
+    job = call.job()
     await call.service.deliveries.deliver(job, call.body)
     return call.service.job(job).status
 
 
 async def report_written(call: Call) -> Nothing:
-    await call.service.deliveries.note_written(call.service.find_job(call.path["id"]), call.body)
+    await call.service.deliveries.note_written(call.job(), call.body)
     return Nothing()
 
 

@@ -17,11 +17,11 @@ from mesh.errors import Mistakes
 
 
 async def resubmit(call: Call) -> Resubmission:
-    return await call.service.job_operations.resubmit(call.service.find_job(call.path["id"]), call.body)
+    return await call.service.job_operations.resubmit(call.job(), call.body)
 
 
 async def rerender(call: Call) -> RerenderReceipt:
-    return await call.service.job_operations.rerender(call.service.find_job(call.path["id"]), call.body)
+    return await call.service.job_operations.rerender(call.job(), call.body)
 
 
 async def delete_jobs(call: Call) -> DeletedJobs:

@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from mesh.config.names import composed
+from mesh.control.finding import choose_node
 from mesh.control.machines.bodies import MachineRequest
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.gossip.events import Member
 from mesh.model.features import Feature
-from mesh.model.ids import NodeId, short
+from mesh.model.ids import NodeId
 from mesh.model.machines import Hold
 from mesh.model.sites import is_in
 from mesh.model.status import NodeState
 from mesh.model.words import listed
-from mesh.node.errors import AmbiguousNode, UnknownNode
 from mesh.node.runtime import Node
 from mesh.wire.orders import MAX_WAKERS, MachineProfile
 
@@ -109,17 +109,19 @@ def known_machine(node: Node, machine: NodeId) -> KnownMachine | None:
     return KnownMachine(machine, name, member, profile)
 
 
-def select(machines: Sequence[KnownMachine], request: MachineRequest) -> dict[NodeId, bool]:
+def select(
+    machines: Sequence[KnownMachine], request: MachineRequest, removed: Collection[str] = ()
+) -> dict[NodeId, bool]:
     """Return the selected machines, and for each whether it was named. This machine must be the first of `machines`.
 
-    Raises NoMachineChosen, NoMachineMatches, UnknownNode and AmbiguousNode.
+    `removed` has the names of former members. Raises NoMachineChosen, NoMachineMatches, UnknownNode and AmbiguousNode.
     """
     if not (request.names or request.tags or request.site or request.all):
         raise NoMachineChosen
     mistakes, chosen = Mistakes(), {}
     for text in request.names:
         with mistakes:
-            chosen[_find(machines, composed(text)).node] = True
+            chosen[_find(machines, composed(text), removed)] = True
     if request.tags or request.site or request.all:
         tags, site = [composed(tag) for tag in request.tags], request.site.strip("/")
         found = [one for one in machines if set(tags) <= set(one.tags) and is_in(site, one.site)]
@@ -132,19 +134,14 @@ def select(machines: Sequence[KnownMachine], request: MachineRequest) -> dict[No
     return chosen
 
 
-def _find(machines: Sequence[KnownMachine], text: str) -> KnownMachine:
-    found = [one for one in machines if one.name == text]
-    if not found and text == LOCAL:
-        return machines[0]
+def _find(machines: Sequence[KnownMachine], text: str, removed: Collection[str]) -> NodeId:
+    named = [one for one in machines if one.name == text]
+    if not named and text == LOCAL:
+        return machines[0].node
     # A machine that was set up again leaves a former member of the same name behind.
-    found = [one for one in found if one.online] or found
-    prefix = text.replace("-", "").lower()
-    found = found or [one for one in machines if len(prefix) > 1 and one.node.hex().startswith(prefix)]
-    if not found:
-        raise UnknownNode(text, (one.name for one in machines))
-    if len(found) > 1:
-        raise AmbiguousNode(text=text, candidates=", ".join(short(one.node) for one in found))
-    return found[0]
+    named = [one for one in named if one.online] or named
+    names = {one.node: one.name for one in machines}
+    return choose_node(text, names, [one.node for one in named], removed, reading=False)
 
 
 def wakers_for(target: KnownMachine, machines: Sequence[KnownMachine], me: NodeId) -> list[KnownMachine]:

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import trio
 
+from mesh.control.finding import removed_names
 from mesh.control.machines.bodies import (
     MAX_ORDER_WAIT,
     BusyRequest,
@@ -61,7 +62,7 @@ class MachineService:
         mistakes = Mistakes()
         changes: dict[str, str | None] = {"": None}
         with mistakes:
-            chosen = select(machines, request)
+            chosen = select(machines, request, removed_names(node))
         if isinstance(request, SetMachinesRequest):
             with mistakes:
                 changes = setting_texts(request.settings)

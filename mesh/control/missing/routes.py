@@ -9,11 +9,11 @@ from mesh.control.web.checks import check_file_decision
 
 
 async def missing_files(call: Call) -> MissingList:
-    return call.service.supplier.missing(call.service.find_job(call.path["id"]))
+    return call.service.supplier.missing(call.job())
 
 
 async def decide_files(call: Call) -> FilesDecided:
-    return await call.service.supplier.decide(call.service.find_job(call.path["id"]), call.body)
+    return await call.service.supplier.decide(call.job(), call.body)
 
 
 MISSING_FILE_ROUTES: tuple[Route, ...] = (

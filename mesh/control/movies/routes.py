@@ -26,7 +26,7 @@ def requested_range(header: str, size: int) -> range | None:
 
 
 async def movie(call: Call) -> Content:
-    found = await call.service.movies.open(call.service.find_job(call.path["id"]))
+    found = await call.service.movies.open(call.job())
     tag = f'"{found.version}"'
     headers = {
         "Accept-Ranges": "bytes",
@@ -44,7 +44,8 @@ async def movie(call: Call) -> Content:
 
 
 async def make_movie(call: Call) -> MovieJobs:
-    return await call.service.movies.submit(call.service.find_job(call.path["id"]), call.body)
+    source = call.service.find_job(call.path["id"], reading=True)
+    return await call.service.movies.submit(source, call.body)
 
 
 def _check_output(call: Call, visitor: Visitor) -> None:

@@ -27,7 +27,7 @@ _FORMAT = Query(
 
 
 def _job(call: Call) -> JobId:
-    return call.service.find_job(call.path["id"])
+    return call.job()
 
 
 async def frame_sheet(call: Call) -> FrameSheet:

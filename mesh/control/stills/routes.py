@@ -12,23 +12,23 @@ from mesh.model.status import JobStatus
 
 
 async def finish_still(call: Call) -> JobStatus:
-    job = call.service.find_job(call.path["id"])
+    job = call.job()
     await call.service.stills.finish(job)
     return call.service.job(job).status
 
 
 async def continue_still(call: Call) -> JobStatus:
-    job = call.service.find_job(call.path["id"])
+    job = call.job()
     await call.service.stills.resume(job, call.body)
     return call.service.job(job).status
 
 
 async def still_pixels(call: Call) -> Content:
-    return Content(_once(await call.service.stills.pixels(call.service.find_job(call.path["id"]))))
+    return Content(_once(await call.service.stills.pixels(call.job())))
 
 
 async def still_image(call: Call) -> Content:
-    image = await call.service.stills.image(call.service.find_job(call.path["id"]))
+    image = await call.service.stills.image(call.job())
     caching = "private, max-age=60" if call.query["version"] else "no-store"
     return Content(_once(image), "image/jpeg", {"Cache-Control": caching})
 

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 
 from mesh.config.names import composed
+from mesh.config.references import id_prefix, resolve
 from mesh.journal.table import DAY_MS
 from mesh.model.delivery import DeliveryState
 from mesh.model.history import FarmHistory, HistoryFilter, JobHistory, MachineHistory, MachineWork
@@ -75,14 +78,9 @@ def _rounded(seconds: float | None) -> float | None:
 
 def farm_history(entries: Collection[JournalEntry], wanted: HistoryFilter, now_ms: int) -> FarmHistory:
     """Select from the journal's entries. It takes a while for many jobs, so a node calls it in a thread."""
-    jobs: list[JobHistory] = []
-    of_jobs = (entry for entry in entries if entry.kind == EntryKind.JOB)
-    for entry in sorted(of_jobs, key=lambda entry: (-entry.at_ms, entry.key)):
-        job = _selected(entry, wanted, now_ms)
-        if job is not None:
-            jobs.append(job)
-            if len(jobs) == wanted.last:
-                break
+    of_jobs = [entry for entry in entries if entry.kind == EntryKind.JOB and len(entry.key) == DIGEST_SIZE]
+    of_jobs.sort(key=lambda entry: (-entry.at_ms, entry.key))
+    jobs = list(islice(_selected(of_jobs, wanted, now_ms), wanted.last or None))
     work: dict[str, list[MachineWork]] = {}
     for job in jobs:
         for one in job.machines:
@@ -91,28 +89,36 @@ def farm_history(entries: Collection[JournalEntry], wanted: HistoryFilter, now_m
     return FarmHistory(tuple(jobs), tuple(machines), cloud_runs(entries, wanted, now_ms))
 
 
-def _matches(text: str, name: str, identifier: bytes) -> bool:
-    digits = text.lower().replace("-", "")
-    return composed(text) in ("", composed(name)) or (
-        len(digits) >= _MIN_PREFIX and identifier.hex().startswith(digits)
+def _records(entries: Iterable[JournalEntry]) -> Iterator[tuple[JournalEntry, JobHistoryRecord]]:
+    for entry in entries:
+        with suppress(BadMessage):
+            yield entry, decode_record(JobHistoryRecord, entry.body, MAX_BODY)
+
+
+def _filter(text: str, known: Iterable[tuple[bytes, str]]) -> Callable[[bytes, str], bool]:
+    """Return a test for the ids and names that `text` selects. `known` is read only if the word could be an id."""
+    if not id_prefix(text, _MIN_PREFIX):
+        return lambda _id, name: composed(text) in ("", composed(name))
+    pairs = set(known)
+    named = (one for one, name in pairs if name == text)
+    found = set(resolve(text, {one: one for one, _ in pairs}, named, reading=True))
+    return lambda one, _name: one in found
+
+
+def _selected(entries: Collection[JournalEntry], wanted: HistoryFilter, now_ms: int) -> Iterator[JobHistory]:
+    is_job = _filter(wanted.job, ((entry.key, record.name) for entry, record in _records(entries)))
+    is_machine = _filter(
+        wanted.machine, ((one.node, one.name) for _, record in _records(entries) for one in record.machines)
     )
-
-
-def _selected(entry: JournalEntry, wanted: HistoryFilter, now_ms: int) -> JobHistory | None:
-    try:
-        record = decode_record(JobHistoryRecord, entry.body, MAX_BODY)
-    except BadMessage:
-        return None
-    machines = tuple(one for one in record.machines if _matches(wanted.machine, one.name, one.node))
-    if (
-        len(entry.key) != DIGEST_SIZE
-        or not _matches(wanted.job, record.name, entry.key)
-        or wanted.user not in ("", record.submitter, record.submitter.partition("@")[0])
-        or (wanted.days and record.ended_ms < now_ms - wanted.days * DAY_MS)
-        or (wanted.machine and not machines)
-    ):
-        return None
-    return _job(entry, replace(record, machines=machines))
+    for entry, record in _records(entries):
+        machines = tuple(one for one in record.machines if is_machine(one.node, one.name))
+        if (
+            is_job(entry.key, record.name)
+            and wanted.user in ("", record.submitter, record.submitter.partition("@")[0])
+            and (not wanted.days or record.ended_ms >= now_ms - wanted.days * DAY_MS)
+            and (machines or not wanted.machine)
+        ):
+            yield _job(entry, replace(record, machines=machines))
 
 
 def _total(seconds: Iterable[float | None]) -> float | None:
