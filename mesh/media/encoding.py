@@ -50,8 +50,8 @@ def encode_segment(
             ENCODERS[settings.codec].name, settings.rate, encoder_options(settings, threads)
         )
         assert isinstance(stream, VideoStream)
-        stream.width, stream.height, stream.pix_fmt = *size, pixels
         context = stream.codec_context
+        context.width, context.height, context.pix_fmt = *size, pixels
         context.thread_count, context.thread_type = threads, "AUTO"
         context.color_primaries = context.color_trc = _BT709
         if pixels.startswith("yuv"):
@@ -169,6 +169,9 @@ def _writing(target: Path, settings: MovieSettings, *, streamable: bool = False)
         options["movie_timescale"] = str(settings.rate.numerator * -(-48_000 // settings.rate.numerator))
         if streamable:
             options["movflags"] = "+faststart"
+    if settings.container is Container.AVI:
+        # Otherwise the muxer makes room for a sound encoder's delay by showing the first frame twice.
+        options["avoid_negative_ts"] = "disabled"
     try:
         with av.open(
             str(target.absolute()), "w", settings.container.value, container_options=options

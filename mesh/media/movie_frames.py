@@ -55,7 +55,11 @@ def read_timeline(path: Path) -> MovieTimeline:
             ):
                 raise UnusableMovie(path=path, reason="its frames are not evenly spaced", remedy=_CONVERT)
             return MovieTimeline(
-                (video.width, video.height), len(times), rate, times[0] * tick, bool(file.streams.audio)
+                (video.codec_context.width, video.codec_context.height),
+                len(times),
+                rate,
+                times[0] * tick,
+                bool(file.streams.audio),
             )
     except av.FFmpegError as error:
         reason = "it is damaged, or it is not a movie in a supported format"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import av
 from av.container import InputContainer
@@ -13,6 +14,8 @@ from mesh.media.errors import UnreadableMovie
 
 _FORMATS = "wav,w64,aiff,caf,flac,mp3,aac,ac3,eac3,ogg,mov,matroska,avi,mxf,mpeg,mpegts"
 """FFmpeg also reads playlists, which could name other files or addresses. Those formats are not listed."""
+_LENIENT_TAGS: dict[str, Any] = {"metadata_errors": "replace"} if av.__version__.startswith("18.") else {}
+"""Tags are often not UTF-8. From version 19 on, PyAV always accepts them, and refuses this argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +31,7 @@ class MovieInfo:
 def open_media(path: Path) -> InputContainer:
     """Open a sound or movie file for reading. Raises av.FFmpegError."""
     options = {"format_whitelist": _FORMATS, "protocol_whitelist": "file"}
-    return av.open(str(path.absolute()), container_options=options, metadata_errors="replace")
+    return av.open(str(path.absolute()), "r", container_options=options, **_LENIENT_TAGS)
 
 
 def probe(path: Path) -> MovieInfo:
@@ -39,7 +42,14 @@ def probe(path: Path) -> MovieInfo:
                 raise UnreadableMovie(path=path, reason="it has no video track")
             video = file.streams.video[0]
             frames = sum(1 for packet in file.demux(video) if packet.size)
-            codec, has_sound = video.codec_context.codec.canonical_name, bool(file.streams.audio)
-            return MovieInfo(codec, video.width, video.height, frames, video.guessed_rate, has_sound)
+            context, has_sound = video.codec_context, bool(file.streams.audio)
+            return MovieInfo(
+                context.codec.canonical_name,
+                context.width,
+                context.height,
+                frames,
+                video.guessed_rate,
+                has_sound,
+            )
     except av.FFmpegError as error:
         raise UnreadableMovie(path=path, reason=error.strerror) from error

@@ -48,7 +48,7 @@ def decode_sound(path: Path) -> Generator[av.AudioFrame, None, None]:
         with open_media(path) as file:
             if not file.streams.audio:
                 raise UnusableSound(path=path, reason="it has no sound track")
-            if file.streams.audio[0].channels > len(_LAYOUTS):
+            if file.streams.audio[0].codec_context.channels > len(_LAYOUTS):
                 raise UnusableSound(path=path, reason=f"it has more than {len(_LAYOUTS)} channels")
             yield from file.decode(audio=0)
     except av.FFmpegError as error:
@@ -71,7 +71,7 @@ class SoundTrack:
         stream = movie.add_stream(codec.value, self._rate, layout=self._layout)
         assert isinstance(stream, AudioStream)
         kbps = settings.audio_kbps or 96 * self._channels
-        stream.bit_rate = 1000 * min(kbps, _MAX_KBPS.get(codec, 256 * self._channels))
+        stream.codec_context.bit_rate = 1000 * min(kbps, _MAX_KBPS.get(codec, 256 * self._channels))
         self._stream = stream
         self._written, self._total = 0, round(frames / settings.rate * self._rate)
         resampler = av.AudioResampler("fltp", self._layout, self._rate)
