@@ -29,9 +29,12 @@ class Suspicion:
     not_before: float = 0.0
     """Nobody is declared dead earlier than this: we were not there to hear an objection."""
 
-    def add(self, accusation: Accusation) -> bool:
-        """Notes an accusation. Returns False where its accuser is known, or where there are enough."""
-        if accusation.accuser in self.accusations or len(self.accusations) > self.wanted:
+    def add(self, accusation: Accusation, quorum: int) -> bool:
+        """Note an accusation. Returns False if its accuser is known, or if there are enough.
+
+        There is always room for a full `quorum`, because nodes that join during the suspicion raise the number needed.
+        """
+        if accusation.accuser in self.accusations or len(self.accusations) >= max(self.wanted + 1, quorum):
             return False
         self.accusations[accusation.accuser] = accusation
         return True

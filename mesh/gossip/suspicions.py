@@ -86,7 +86,7 @@ class Suspicions:
         case = self._case_of(target) or self._open(target, now)
         if state is NodeState.ALIVE:
             case.start = now
-        if not case.add(accusation):
+        if not case.add(accusation, self._config.quorum):
             return Outcome.NOTHING
         self._table.apply(target.handle, Fact.ACCUSED, now)
         self._outbox.rumour(accusation, now)
@@ -219,7 +219,9 @@ class Suspicions:
             assert case.accusations, "a suspicion that nobody has"
             assert self._table[handle].version == case.version, "a suspicion of a claim that is outdated"
             assert handle not in case.accusations, "a node that accuses itself"
-            assert len(case.accusations) <= case.wanted + 1, "more accusers than are of use"
+            assert len(case.accusations) <= max(case.wanted + 1, self._config.quorum), (
+                "more accusers than are of use"
+            )
             assert all(
                 (a.target, a.boot, a.incarnation, a.accuser) == (handle, *case.version, accuser)
                 for accuser, a in case.accusations.items()

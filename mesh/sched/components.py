@@ -52,7 +52,7 @@ class Components:
         self.roll_call = RollCall(core, self.dissemination, self.convictions)
         self.parts = PartFetcher(core, self.recorder, self.replication.watch)
         self.part_copies = PartCopies(core, self.parts, self.replication.watch)
-        self.scenes = Scenes(core, self.recorder, self.parts)
+        self.scenes = Scenes(core, self.recorder, self.parts, self.replication.watch)
         self.copies = Copies(core, self.recorder)
         self.audits = Audits(core, self.recorder, self.convictions, rights)
         self.scrub = Scrub(core, self.recorder, self.copies)

@@ -191,6 +191,7 @@ def whole(
     orders: Callable[[Place, Boot, Membership], Orders] = unused_orders,
     node: Callable[[Place, NodeCore, Disk], WholeNode] = lambda _place, core, disk: WholeNode(core, disk),
     size_of: Callable[[Message], int] | None = None,
+    renders: Callable[[Place], bool] = lambda _place: True,
 ) -> Whole:
     """`nodes` whole nodes, or those of `cast`, that know the first three addresses and nothing else; nothing runs yet.
     `node` may put something else around a core."""
@@ -200,7 +201,8 @@ def whole(
     hosts: list[Host] = []
 
     def birth(at: Place, boot: Boot, rng: random.Random) -> Birth:
-        meta = Meta(engines=(ENGINE,), slots=1, site=at.site, fitness=1, features=SUPPORTED)
+        engines = (ENGINE,) if renders(at) else ()
+        meta = Meta(engines=engines, slots=1, site=at.site, fitness=1, features=SUPPORTED)
         membership = Membership(
             at.node,
             at.name,
@@ -227,7 +229,7 @@ def whole(
         doors = tuple(other.address for other in places[:3] if other.index != at.index)
         events = (
             sched.Restore(world.records(host)),
-            sched.SetCapacity(1, (ENGINE,), site=at.site),
+            sched.SetCapacity(1, engines, site=at.site),
             sites.Start(at.address, meta.site),
             gossip.Start(),
             sched.Start(others=bool(doors)),

@@ -10,6 +10,7 @@ of the scene is there from other jobs, so the transfer begins, is measured, and 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 from mesh.model.features import Feature
@@ -39,7 +40,11 @@ _MEASURE_SECONDS = 120.0
 
 
 class Scenes:
-    def __init__(self, core: Core, recorder: Recorder, parts: PartFetcher) -> None:
+    def __init__(
+        self, core: Core, recorder: Recorder, parts: PartFetcher, watch: Callable[[Job], None]
+    ) -> None:
+        """`watch(job)` has the job's ledger sent to this node."""
+        self._watch = watch
         self._parts = parts
         self._core = core
         self._recorder = recorder
@@ -132,6 +137,7 @@ class Scenes:
                 job.stored.scene = SceneState.ABSENT
                 if core.me in job.facts.scene_holders:  # as an earlier life said, whose disk has lost it
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
+                self._watch(job)  # only the ledger names the holders other than the submitter
                 core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
                 continue
             self.have(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
