@@ -32,9 +32,9 @@ from mesh.wire.stealing import StealGrant, StealRequest, Want
 from mesh.wire.trust import Conviction, Convictions, Finding
 from tests.support.audit_bench import OTHER, PIECE, PIXELS, Auditor, C, renders, result, vote
 from tests.support.sched_bench import ME, A, B, Bench, sent, told
-from tests.support.soak import only_in_soak, scaled
+from tests.support.soak import few, scaled
 from tools.sim.audit_scenarios import ENGINE, INEXACT_ENGINE
-from tools.sim.farm import manifest
+from tools.sim.farm import farm, manifest
 from tools.sim.scenarios import play
 
 JOB = JobId(b"j" * 32)
@@ -239,12 +239,12 @@ def test_a_node_that_is_convicted_tells_its_owner() -> None:
     "name",
     [
         "audit-liar",
-        pytest.param("audit-fickle", marks=only_in_soak),
+        "audit-fickle",
         "audit-honest",
         "audit-inexact-honest",
         "audit-inexact-lazy",
         "audit-false-witness",
-        pytest.param("audit-outcast", marks=only_in_soak),
+        "audit-outcast",
         "audit-usurper",
     ],
 )
@@ -255,3 +255,18 @@ def test_audit_story(name: str) -> None:
 def test_two_nodes_alone_cannot_tell_who_lies() -> None:
     with pytest.raises(AssertionError, match="the liar was not caught"):
         play("audit-liar", 1, nodes=2, check_every=20)
+
+
+@pytest.mark.parametrize("seed", few(range(200), 10))
+def test_at_a_hundred_percent_even_a_single_incorrect_result_is_found(seed: int) -> None:
+    made = farm(seed, 4, config=SchedConfig(audit_share=1.0), engines=lambda _: (ENGINE,), check_every=20)
+    made.start_all()
+    made.simulation.run(1.0)
+    made.world.lies = lambda host, _unit: host == 3
+    of = manifest(frames=1, buckets=1, engine=ENGINE)
+    job = made.submit(3, of)
+
+    made.simulation.run(20.0)
+
+    assert made.scheduler(0).views.job(job).distrusted == (made.node(3),)
+    made.check_results(job, of)

@@ -158,6 +158,8 @@ class Audits:
 
     def _consider(self, job: Job, author: NodeId, fact: ResultFact) -> None:
         core = self._core
+        if core.config.audit_share >= 1:  # every keeper's dice could skip the same result
+            self._see_to(job, author, fact)
         budget = core.config.audit_share * job.facts.effort.buckets
         keepers = [node for node in job.keepers if node == core.me or core.alive(node)]
         # Everybody keeps to a part of the budget, whatever others say that they have looked at: that may be a liar's word.
