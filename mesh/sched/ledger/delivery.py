@@ -7,6 +7,7 @@ too long is cut short, which only means that the other frames are protected like
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 from mesh.errors import BadFrameSet
 from mesh.model.delivery import Delivery, DeliveryState
@@ -45,12 +46,12 @@ class DeliveredFrames:
         """`frames` are all frames of the job."""
         self._rerenders = rerenders
         self._report = Delivery()
-        self._sets: Sequence[Sequence[int]] = ()
+        self._sets: tuple[Sequence[int], ...] = ()
         edit = _report(edits, submitter)
         if edit is not None:
             state = next((one for one in DeliveryState if one == edit.words[0]), DeliveryState.PARTIAL)
             self._report = Delivery(state, min(edit.number, len(frames)), edit.counter)
-            self._sets = (frames,) if state is DeliveryState.DELIVERED else _ranges(edit.words[1])
+            self._sets = (frames,) if state is DeliveryState.DELIVERED else tuple(_ranges(edit.words[1]))
 
     def __contains__(self, frame: int) -> bool:
         return self._was_reported(frame) and self._rerenders.epoch(frame) < self._report.unix_ms
@@ -59,14 +60,20 @@ class DeliveredFrames:
         """The submitter's report, corrected for the rerenders that it has not answered yet."""
         report = self._report
         newer = (one for one in self._rerenders.requests if one.epoch > report.unix_ms and report.frames)
-        named = {frame for one in newer for part in few_ranges(one.frames) for frame in part}
-        outdated = sum(map(self._was_reported, named))
+        outdated = _count_named(tuple(one.frames for one in newer), self._sets) if self._rerenders else 0
         if not outdated:
             return report
         return Delivery(DeliveryState.PENDING, max(0, report.frames - outdated), report.unix_ms)
 
     def _was_reported(self, frame: int) -> bool:
         return any(frame in one for one in self._sets)
+
+
+@lru_cache(maxsize=64)
+def _count_named(requests: tuple[str, ...], reported: tuple[Sequence[int], ...]) -> int:
+    """Count the reported frames that these frame sets name. Every view of the job asks, and the sets may be huge."""
+    named = {frame for text in requests for part in few_ranges(text) for frame in part}
+    return sum(any(frame in one for one in reported) for frame in named)
 
 
 def _report(edits: Edits, submitter: NodeId) -> Edit | None:
