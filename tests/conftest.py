@@ -17,12 +17,17 @@ from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
 from tests.support.soak import examples
+from tools.harness import dataclass_cache, fork_server
 from tools.sim.host import dealt_out
 
 # Without this numba would go on running kernels compiled before an edit of a file they inline.
 os.environ.update(kernel_environment(Paths.locate({}).kernels))
 
 os.environ[STRICT] = "1"  # a mistake that a node would survive fails the test that meets it
+
+os.environ[dataclass_cache.VARIABLE] = "1"
+os.environ["OMP_NUM_THREADS"] = "1"  # numpy's idle threads spin in every process that imports it
+fork_server.enable()
 
 # Compilers and simulations make millions of objects that stay, which Python would look through again and again.
 gc.set_threshold(100_000, 20, 20)
@@ -35,6 +40,16 @@ settings.load_profile("patient")
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sites", type=int, default=1, help="simulated nodes are dealt out to so many sites")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _visible_temporary_folder(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Renderers ignore misses in hidden folders, so data folders there would conceal faults."""
+    folder = tmp_path_factory.getbasetemp()
+    if any(part.startswith(".") for part in folder.parts):
+        pytest.exit(
+            f"{folder} is in a hidden folder. Set TMPDIR to another one.", pytest.ExitCode.USAGE_ERROR
+        )
 
 
 class ByFile(LoadFileScheduling):

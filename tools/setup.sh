@@ -35,6 +35,6 @@ if [ ! -x "$venv/bin/pip" ]; then
     "$python" -m venv --clear "$venv"
 fi
 echo "setup: installing the mesh and its libraries into $venv (about a minute, once)"
-"$venv/bin/python" -m pip install --quiet --disable-pip-version-check -c constraints.txt -e '.[dev,denoise]'
-# pip does this for all but an editable install. Where Python may not keep bytecode, each of the many processes would compile anew.
-"$venv/bin/python" -m compileall -q mesh tools
+"$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile -c constraints.txt -e '.[dev,denoise]'
+# pip would use one core, and skip the editable install. Where Python may not keep bytecode, every process would compile again.
+"$venv/bin/python" -m compileall -qq -j 0 "$venv/lib" mesh tools || true  # some libraries ship files for other Pythons

@@ -4,7 +4,7 @@
 set -eu
 missing=
 for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap git pipx curl jq gcc strace chromium nginx \
-    systemd:systemd-analyze dbus:dbus-daemon polkitd:pkaction git-lfs subversion:svn wine binutils:ld; do
+    systemd:systemd-analyze dbus:dbus-daemon polkitd:pkaction git-lfs subversion:svn wine binutils:ld chromium-headless-shell; do
     command -v "${package#*:}" >/dev/null 2>&1 || missing="$missing ${package%:*}"
 done
 # Wine's loader, what the README has people install for Blender, and what a user's systemd needs.

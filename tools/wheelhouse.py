@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import shutil
 import subprocess
@@ -47,6 +48,7 @@ def prepare() -> Path:
     return folder
 
 
+@functools.cache
 def prepare_extension() -> Path:
     """Return a folder with the wheels of the Blender extension for all platforms. It needs the network only for new ones."""
     folder = platformdirs.user_cache_path("mesh-tests") / "extension-wheels"

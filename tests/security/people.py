@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shutil
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -23,20 +22,13 @@ from mesh.net.transport.tls import connected
 from mesh.net.transport.websocket import dialled
 from mesh.wire.effects import Address
 from tests.support.real_nodes import PATIENCE, job_in, wait_for
+from tools.harness.fork_server import run_mesh
 from tools.harness.processes import NodeProcess
 
 
 def types(node: NodeProcess, *words: str, answer: str = "") -> subprocess.CompletedProcess[str]:
     """A `mesh` command on the machine of `node`, to its end; `answer` comes by its standard input."""
-    return subprocess.run(
-        [sys.executable, "-m", "mesh.cli", *words],
-        env=dict(node.environment),
-        input=answer,
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=PATIENCE,
-    )
+    return run_mesh(node.environment, *words, typed=answer, timeout=PATIENCE)
 
 
 def does(node: NodeProcess, *words: str, answer: str = "") -> str:

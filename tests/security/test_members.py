@@ -185,7 +185,7 @@ def test_a_code_is_in_no_process_list_and_a_data_folder_open_to_nobody(tmp_path:
         assert [stat.S_IMODE(one.stat().st_mode) for one in (nodes["ada"].home, blocks)] == [0o700] * 2
         assert str(confinement()) in does(nodes["ada"], "nodes", "ada")
         code = does(nodes["ada"], "invite").strip()
-        bob = start_node("bob", tmp_path / "bob", *LOOPBACK, code=code)
+        bob = start_node("bob", tmp_path / "bob", *LOOPBACK, code=code, may_fork=False)
         try:
             wait_for_members(bob, 2)
             for file in ("cmdline", "environ"):
@@ -194,7 +194,7 @@ def test_a_code_is_in_no_process_list_and_a_data_folder_open_to_nobody(tmp_path:
             bob.end()
         # when the code is given as an argument, it is visible, and the user is warned
         code = does(nodes["ada"], "invite").strip()
-        cleo = start_node("cleo", tmp_path / "cleo", *LOOPBACK, code)
+        cleo = start_node("cleo", tmp_path / "cleo", *LOOPBACK, code, may_fork=False)
         try:
             wait_for_members(cleo, 2)
             assert code.encode() in Path(f"/proc/{cleo.process.pid}/cmdline").read_bytes()

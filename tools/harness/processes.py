@@ -16,6 +16,7 @@ from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from mesh.engines.registry import TEST_ENGINES
 from mesh.model.status import NodeState
+from tools.harness.fork_server import ForkedCommand, can_fork
 
 START_SECONDS = 120.0
 LOOPBACK = ("--loopback", "--port", "0")
@@ -25,7 +26,7 @@ LOOPBACK = ("--loopback", "--port", "0")
 class NodeProcess:
     name: str
     home: Path
-    process: subprocess.Popen[bytes]
+    process: subprocess.Popen[bytes] | ForkedCommand
     environment: Mapping[str, str]
 
     @property
@@ -69,37 +70,40 @@ def start_node(
     program: str = "mesh.cli",
     within: Sequence[str] = (),
     python: Path = Path(sys.executable),
+    may_fork: bool = True,
 ) -> NodeProcess:
     """Start `mesh join` with a data folder of its own; `arguments` are more of its options, `code` an invite, `program`
     the module that is the `mesh` command, `within` a command that becomes the one that follows it, `python` that of
-    another installation. It has the engines for tests."""
+    another installation. It has the engines for tests. In tests it is forked if possible: see `fork_server.py`."""
     home.mkdir(parents=True, exist_ok=True)
     variables = {**os.environ, TEST_ENGINES: "1", **(environment or {}), "MESH_HOME": str(home)}
     if python != Path(sys.executable):
         variables["PYTHONSAFEPATH"] = (
             "1"  # or `python -m` would import this checkout from the working directory
         )
-    with (home / "node.out").open("ab") as log:
-        process = subprocess.Popen(
-            [
-                *within,
-                python,
-                "-m",
-                program,
-                "join",
-                "--name",
-                name,
-                "--headless",
-                "--ephemeral",
-                *(() if code is None else ("--code",)),
-                *arguments,
-            ],
-            stdin=subprocess.PIPE,
-            stdout=log,
-            stderr=log,
-            env=variables,
-            start_new_session=True,
-        )
+    words = [
+        "join",
+        "--name",
+        name,
+        "--headless",
+        "--ephemeral",
+        *(() if code is None else ("--code",)),
+        *arguments,
+    ]
+    command, output = (*within, str(python), "-m", program), home / "node.out"
+    process: subprocess.Popen[bytes] | ForkedCommand
+    with output.open("ab") as log:
+        if may_fork and command == (sys.executable, "-m", "mesh.cli") and can_fork(variables):
+            process = ForkedCommand(words, variables, output, output)
+        else:
+            process = subprocess.Popen(
+                [*command, *words],
+                stdin=subprocess.PIPE,
+                stdout=log,
+                stderr=log,
+                env=variables,
+                start_new_session=True,
+            )
     if code is not None:
         assert process.stdin is not None
         process.stdin.write(f"{code}\n".encode())

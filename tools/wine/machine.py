@@ -18,6 +18,7 @@ import sysconfig
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path, PureWindowsPath
@@ -125,10 +126,11 @@ def windows_machine(folder: Path, within: Sequence[str] = ()) -> Iterator[Window
 def prepare() -> None:
     """Install everything, because the tests have no network. Raises NoWine."""
     install.check_programs()
-    install.template_prefix()
-    install.mesh_environment()
-    install.blender_environment()
-    compile_kernels()
+    with ThreadPoolExecutor() as pool:
+        others = [pool.submit(step) for step in (install.template_prefix, install.blender_environment)]
+        compile_kernels()
+    for step in others:
+        step.result()
 
 
 def compile_kernels() -> None:
@@ -139,6 +141,7 @@ def compile_kernels() -> None:
         return
     print("compiling the built-in renderer for Windows", flush=True)
     with tempfile.TemporaryDirectory() as folder, windows_machine(Path(folder, "windows")) as machine:
+        machine.run("python", "-m", "tools.harness.dataclass_cache").check_returncode()
         command = (machine.python, "-m", "mesh.engines.builtin.self_check", machine.path(kernels), "frames")
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check:
             # Wait before its input is closed, which would end it. The tests report a failure.

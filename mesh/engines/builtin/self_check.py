@@ -6,6 +6,7 @@ is a JSON object with a digest for each stage. Only the stage `frames` compiles 
 
 from __future__ import annotations
 
+import gc
 import hashlib
 import json
 import os
@@ -106,5 +107,6 @@ def main(cache: str, *stages: str) -> None:
 
 if __name__ == "__main__":
     end_with_parent()
+    gc.set_threshold(100_000, 20, 20)  # see `compiling.main`
     main(*sys.argv[1:])
     os._exit(0)  # no library may print after the result
