@@ -4,7 +4,7 @@ PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 WEB     := node_modules/.ready
 
-.PHONY: help setup demo gallery reference screenshots test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-arm soak-tests soak-simulated soak-real bench clean
+.PHONY: help setup demo gallery reference screenshots test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -40,7 +40,7 @@ test-system: $(READY)  ## end-to-end tests, and those that need root or Debian p
 lint: $(READY) $(WEB) ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
-	$(MAKE) -s -j2 lint-linux lint-win32 lint-darwin lint-web
+	$(MAKE) -s -j4 lint-linux lint-win32 lint-darwin lint-web
 lint-linux: $(READY)
 	$(VENV)/bin/mypy --platform linux --exclude 'mesh/system/(macos|windows)'
 lint-win32: $(READY)
@@ -57,11 +57,14 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff format .
 	node_modules/.bin/biome check --write
 
-soak: soak-tests soak-simulated soak-real soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-newest soak-simulated soak-real soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY) $(WEB)
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	sh tools/system_packages.sh
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
+soak-newest: $(READY) $(WEB) | $(if $(filter soak,$(MAKECMDGOALS)),soak-tests)  # not beside it: they share installations
+	sh tools/system_packages.sh
+	$(PYTHON) -m tools.tests newest
 soak-simulated: $(READY)
 	$(PYTHON) -m tools.seeds --last $(or $(SEEDS),10000)
 	$(PYTHON) -m tools.simulate all --seeds 1-20 --jobs 2

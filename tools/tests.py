@@ -1,6 +1,7 @@
 """Runs the test suite (`python -m tools.tests`) or the system tests (`python -m tools.tests system`).
 
 `python -m tools.tests end-to-end` runs the part of the system tests that needs only PyPI.
+`python -m tools.tests newest` runs all tests on the newest Python, with the newest libraries.
 
 Two pytest runs work side by side. Tests with real nodes spend much of their time waiting, so that run has more workers than
 there are cores. As root on Linux it also gets its own network namespace, which keeps it away from any real mesh nearby. Tests
@@ -22,6 +23,7 @@ from pathlib import Path
 from mesh.config.paths import Paths
 from tools import wheelhouse
 from tools.harness.system_blender import BETWEEN, NEWEST, USUAL, NoPythonForBlender, set_up
+from tools.newest import install_newest, newest_python
 from tools.releases.install import install_all
 from tools.wine.install import NoWine
 from tools.wine.machine import prepare as prepare_windows
@@ -36,7 +38,8 @@ SLOWEST = (
     "test_manual",
     "test_blender_upgrade",
     "test_replay",
-    "test_hostile",
+    "test_blender_submit",
+    "test_processors",
     "web",
 )
 END_TO_END = ("journeys", "integration", "security")
@@ -177,14 +180,22 @@ def main(arguments: Sequence[str]) -> int:
     # Without cached bytecode, every worker would rewrite and compile every test module.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     run = (sys.executable, "-m", "pytest")
+    subprocess.run((sys.executable, "-m", "tools.harness.dataclass_cache"), check=True)
     end_to_end = [*apart(), *run, *_workers(3), *(str(TESTS / name) for name in END_TO_END)]
     if list(arguments) == ["end-to-end"]:
         return subprocess.run(end_to_end, check=False).returncode
     if list(arguments) == ["system"]:
-        prepare_system()
         workers = _separate_workers(3) if apart() else ()
         # At the priority of renderers, so that the other workers do not starve the renderer that a test waits for.
-        return subprocess.run(["nice", *run, *workers, *system_files()], check=False).returncode
+        system = ["nice", *run, *workers, *system_files()]
+        # The smoke test needs the package index, so it runs outside the tests' networks.
+        smoke = [sys.executable, "-m", "tools.smoke", "--python", str(newest_python())]
+        return side_by_side(system, smoke, prepare_system)
+    if list(arguments) == ["newest"]:
+        prepare_system()  # past releases and the lowest versions do not install on the newest Python
+        tests = (install_newest(TESTS.parent / "build" / "newest"), "-m", "tools.tests")
+        statuses = [subprocess.run((*tests, *part), check=False).returncode for part in ((), ("system",))]
+        return statuses[0] or statuses[1]
     talking, computing = groups()
     return side_by_side(
         [*apart(), *run, *_workers(3), *talking], ["nice", *run, *_workers(2), *computing], compile_kernels

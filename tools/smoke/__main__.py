@@ -1,0 +1,44 @@
+"""The command line of the smoke test."""
+
+from __future__ import annotations
+
+import argparse
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+from tools.smoke.installing import SmokeFailure, build_wheel, install
+from tools.smoke.journey import run_journey
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(
+        prog="python -m tools.smoke",
+        description="Install the wheel with the newest libraries, and use it on two local nodes.",
+    )
+    parser.add_argument(
+        "--python", default=sys.executable, help="the Python to install it for; default: this one"
+    )
+    parser.add_argument(
+        "--wheel", type=Path, help="the wheel to install; default: one built from this checkout"
+    )
+    options = parser.parse_args()
+    if (python := shutil.which(options.python)) is None:
+        parser.error(f"--python: there is no program {options.python}")
+    if options.wheel and not options.wheel.is_file():
+        parser.error(f"--wheel: there is no file {options.wheel}")
+    folder = Path(tempfile.mkdtemp(prefix="smoke-")).resolve()
+    try:
+        wheel = options.wheel or build_wheel(folder / "wheel")
+        run_journey(install(wheel.absolute(), Path(python), folder / "env"), folder)
+    except SmokeFailure as failure:
+        print(f"smoke: failed: {failure}\nThe nodes' logs and files are in {folder}.", file=sys.stderr)
+        return 1
+    shutil.rmtree(folder, ignore_errors=True)
+    print("smoke: passed")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
