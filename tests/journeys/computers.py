@@ -37,7 +37,7 @@ port = 0
 loopback_only = true
 port = {beacons}
 """
-_CLOCK = """\
+LATE_CLOCK = """\
 import datetime, time
 from mesh.identity import certificates
 seconds, nanoseconds, moment = time.time, time.time_ns, certificates.utc_now
@@ -210,7 +210,7 @@ class Computer:
 
     def is_in_the_past(self, days: int) -> None:
         """From now on its commands find the clock set so far back."""
-        self._pretends(_CLOCK.format(late=days * 86400))
+        self._pretends(LATE_CLOCK.format(late=days * 86400))
 
     def follows_clock(self, file: Path) -> None:
         """From now on its clock is ahead by the number of seconds in `file`."""

@@ -8,39 +8,12 @@ import pytest
 
 from mesh.control.convert import to_json
 from mesh.identity.folder import load
-from mesh.model.status import NodeState
-from tests.support.recorded_farms import mesh
-from tools.harness.processes import LOOPBACK, START_SECONDS, start_node, wait_for_members
-from tools.releases.folders import NODES, digests, unpack
+from tests.support.recorded_farms import UpgradedFarm, mesh
+from tools.harness.processes import START_SECONDS, wait_for_members
+from tools.releases import studio
+from tools.releases.farm import NODES, digests
 
 STARTED_AS = "5a" * 32
-
-
-class UpgradedFarm:
-    def __init__(self, commit, folder, stack):
-        self.folder, self.facts, self.nodes, self._stack = folder, unpack(commit, folder), {}, stack
-
-    def start(self, name, *, through=None, code=None):
-        """The recorded ports are gone, so a node is given the address of one that runs."""
-        at = () if through is None else ("--at", self.seen_by(through)[through].address)
-        node = start_node(
-            name, self.folder / name, *LOOPBACK, "--no-discovery", "--no-render", *at, code=code
-        )
-        self._stack.callback(node.end)
-        self.nodes[name] = node
-        return node
-
-    def seen_by(self, name):
-        with self.nodes[name].connect() as client:
-            return {node.name: node for node in client.nodes() if node.state is NodeState.ALIVE}
-
-    def wait_until(self, name, observe, expected=True):
-        deadline = time.monotonic() + START_SECONDS
-        with self.nodes[name].connect() as client:
-            status = client.status()
-            while (seen := observe()) != expected:
-                assert time.monotonic() < deadline, f"{seen}\n{self.nodes[name].log()}"
-                status = client.wait_status(status.revision, 0.2)
 
 
 def add_started_pending_job(farm):
@@ -51,13 +24,15 @@ def add_started_pending_job(farm):
     waiting.with_stem(STARTED_AS).write_text(json.dumps(json.loads(waiting.read_text()) | record))
 
 
-@pytest.fixture(scope="module", params=["b57ee70", "03456bd"])
+@pytest.fixture(scope="module", params=["b57ee70", "03456bd", "079c3411"])
 def farm(request, tmp_path_factory):
     """The founder is upgraded last, so the members first have to find each other without it."""
     with ExitStack() as stack:
         farm = UpgradedFarm(request.param, tmp_path_factory.mktemp(request.param), stack)
         if request.param == "b57ee70":
             add_started_pending_job(farm)
+        if (farm.folder / studio.NAME).exists():
+            stack.enter_context(studio.mounted(farm.folder / studio.NAME))
         farm.start("member1")
         wait_for_members(farm.start("member2", through="member1"), 2)
         farm.start("founder", through="member1")

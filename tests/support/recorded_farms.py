@@ -2,21 +2,55 @@
 
 import os
 import shutil
-import subprocess
-import sys
+import time
 
 import pytest
+
+from mesh.model.status import NodeState
+from tools.harness.fork_server import run_mesh
+from tools.harness.processes import LOOPBACK, START_SECONDS, start_node
+from tools.releases.folders import unpack
 
 _CHANGES = ("mkdir", "rename", "replace", "unlink", "rmdir", "fdopen")
 """Functions of `os` that come before or after each change to a folder."""
 
 
 def mesh(home, *arguments):
-    command = [sys.executable, "-m", "mesh.cli", *arguments]
-    variables = {**os.environ, "MESH_HOME": str(home)}
-    return subprocess.run(
-        command, env=variables, input="", capture_output=True, text=True, timeout=120, check=False
-    )
+    return run_mesh({**os.environ, "MESH_HOME": str(home)}, *arguments, timeout=120)
+
+
+class UpgradedFarm:
+    def __init__(self, commit, folder, stack):
+        self.folder, self.facts, self.nodes, self._stack = folder, unpack(commit, folder), {}, stack
+
+    def start(self, name, *, through=None, code=None, options=("--no-render",), environment=None):
+        """The recorded ports are gone, so a node is given the address of one that runs."""
+        at = () if through is None else ("--at", self.seen_by(through)[through].address)
+        node = start_node(
+            name,
+            self.folder / name,
+            *LOOPBACK,
+            "--no-discovery",
+            *options,
+            *at,
+            code=code,
+            environment=environment,
+        )
+        self._stack.callback(node.end)
+        self.nodes[name] = node
+        return node
+
+    def seen_by(self, name):
+        with self.nodes[name].connect() as client:
+            return {node.name: node for node in client.nodes() if node.state is NodeState.ALIVE}
+
+    def wait_until(self, name, observe, expected=True):
+        deadline = time.monotonic() + START_SECONDS
+        with self.nodes[name].connect() as client:
+            status = client.status()
+            while (seen := observe()) != expected:
+                assert time.monotonic() < deadline, f"{seen}\n{self.nodes[name].log()}"
+                status = client.wait_status(status.revision, 0.2)
 
 
 def contents(folder):

@@ -1,0 +1,147 @@
+"""What 0.2.0 stored beyond plain jobs (`tools/releases/studio.py`) opens in this release, and unfinished work continues."""
+
+import json
+import time
+from contextlib import ExitStack
+
+import pytest
+
+from mesh.control.convert import to_json
+from tests.journeys.computers import LATE_CLOCK
+from tests.security.people import does
+from tests.support.real_nodes import is_done, wait_for
+from tests.support.recorded_farms import UpgradedFarm
+from tests.support.web_requests import WebUser
+from tests.system.test_blender import same
+from tools.harness.processes import wait_for_members
+from tools.releases.comparison import broken_promises
+from tools.releases.farm import digests
+from tools.releases.studio import FOLDER, NAME, mounted
+
+
+@pytest.fixture(scope="module")
+def farm(blender, tmp_path_factory):
+    """Its clocks show an hour after the recording, because logins and history expire."""
+    folder = tmp_path_factory.mktemp("079c3411")
+    with ExitStack() as stack:
+        farm = UpgradedFarm("079c3411", folder, stack)
+        stack.enter_context(mounted(folder / NAME))
+        late = round(time.time()) - farm.facts["recorded_at"] - 3600
+        (folder / "sitecustomize.py").write_text(LATE_CLOCK.format(late=late))
+        with (folder / "founder/mesh.toml").open("a") as settings:
+            settings.write(f'[engines.blender]\nprograms = ["{blender}"]\n')
+        environment = {"PYTHONPATH": str(folder)}
+        founder = farm.start("founder", options=(), environment=environment)
+        for name in ("member1", "member2"):
+            farm.start(name, through="founder", options=(), environment=environment)
+        wait_for_members(founder, 3)
+        yield farm
+
+
+@pytest.fixture
+def client(farm):
+    with farm.nodes["founder"].connect() as client:
+        yield client
+
+
+@pytest.fixture
+def mesh(farm):
+    return lambda line: does(farm.nodes["founder"], *line.split())
+
+
+def test_the_history_keeps_every_job_with_its_times(farm, client):
+    def times(job):
+        return {**job, "machines": {one["node"]: one for one in job["machines"]}}
+
+    then, now = (
+        {job["job"]: times(job) for job in one["jobs"]}
+        for one in (farm.facts["history"], to_json(client.history()))
+    )
+
+    assert len(then) > 5
+    assert list(broken_promises(then, now)) == []
+
+
+def test_orders_still_hold(client):
+    machines = {one.name: one for one in client.machines()}
+
+    assert set(machines["member1"].tags) == {"gpu", "fast"}
+    assert [name for name, one in machines.items() if one.drained] == ["member2"]
+
+
+def test_a_browser_is_still_logged_in(farm, client):
+    assert [one.id for one in client.web_links()] == [one["id"] for one in farm.facts["links"]]
+    browser = WebUser.of(client, shared=False)
+
+    assert browser.with_headers(farm.facts["login"]).get("/v1/jobs").kind == "ok"
+    assert browser.with_headers({}).get("/v1/jobs").status == 401
+
+
+def test_a_deleted_job_stays_deleted(mesh):
+    with pytest.raises(AssertionError, match="was deleted"):
+        mesh("show deleted")
+
+
+def test_a_delivery_continues_and_leaves_its_first_frames_alone(client, mesh):
+    before = {file: file.stat().st_mtime_ns for file in (FOLDER / "delivering").iterdir()}
+
+    mesh("edit delivering --frames 1-4")
+
+    wait_for(client, lambda _: client.job("delivering").status.frames_delivered == 4)
+    assert len(list((FOLDER / "delivering").iterdir())) == 2 * len(before) == 8
+    assert {file: file.stat().st_mtime_ns for file in before} == before
+
+
+def test_a_job_that_waits_for_a_file_gets_it(farm, client, mesh):
+    wait_for(client, lambda _: json.loads(mesh("files tracked --json")) == farm.facts["missing"])
+
+    assert "continues with" in mesh(f"files tracked --upload {FOLDER}/.track --allow-outside")
+
+    plan = client.plan("tracked")
+    (added,) = (file for file in plan.all_files if file.path.endswith(".track"))
+    assert b"".join(client.get_blob(added.blob, "tracked")) == b"1,2,3"
+
+
+def test_a_movie_has_the_same_bytes(client):
+    assert b"".join(client.movie("finished")) == (FOLDER / "review.mp4").read_bytes()
+
+
+def test_a_baked_job_keeps_its_frames_and_its_caches(farm, client, mesh, tmp_path):
+    mesh(f"collect cloth -o {tmp_path}")
+
+    assert digests(tmp_path) == farm.facts["written"]["cloth"]
+    bake = client.plan("cloth").manifest.inputs.job.hex()
+    caches = [b"".join(client.get_blob(one.pixels, bake)) for one in client.results(bake, 0).entries]
+    assert sum(b".bphys" in cache for cache in caches) >= 3
+
+
+def test_a_progressive_still_keeps_its_picture_and_can_be_continued(farm, client, mesh, tmp_path):
+    mesh(f"collect still -o {tmp_path}/then")
+    assert digests(tmp_path / "then") == farm.facts["written"]["still"]
+
+    mesh("continue still")
+
+    wait_for(client, is_done(client.job("still").status.job))
+    mesh(f"collect still -o {tmp_path}/now")
+    assert not same(tmp_path / "then/still.0001.exr", tmp_path / "now/still.0001.exr")
+
+
+def test_a_watched_file_is_not_submitted_again(farm, client):
+    inbox = FOLDER / "inbox"
+    (inbox / "zulu.toml").write_text(
+        (inbox / "watched.toml").read_text().replace("frames/", "new/") + 'name = "zulu"\n'
+    )
+
+    wait_for(client, lambda _: (inbox / "new/watched.0001.png").exists())
+
+    status = json.loads((inbox / "watched.toml.status.json").read_text())
+    recorded = [job["job"] for job in farm.facts["jobs"] if job["name"] == "watched"]
+    assert (status["state"], [job["job"] for job in status["jobs"]]) == ("done", recorded)
+    assert [job.job for job in client.jobs() if job.name == "watched"] == recorded
+
+
+def test_an_archive_is_verified_and_renders_the_same_frames(farm, mesh, tmp_path):
+    mesh(f"verify {FOLDER}/finished.zip")
+    mesh(f"submit {FOLDER}/finished.zip -o {tmp_path}")
+
+    assert digests(tmp_path) == farm.facts["files"]["finished"]
