@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.soak import few, only_in_soak, scaled
+from tests.support.soak import few, scaled
 from tools.sim.scenarios import play
 
 
 @pytest.mark.parametrize(
     "story",
     [
-        pytest.param("links", marks=only_in_soak),
+        "links",
         "elections",
         "cut-for-a-minute",
-        pytest.param("cut-for-good", marks=only_in_soak),  # tests/sim/test_whole.py plays it with a job
+        "cut-for-good",
         "home-alone",
         "wardens-off",
         "relieved-while-cut",
@@ -24,7 +24,6 @@ def test_the_story_of_sites_ends_well(story: str) -> None:
     play(story, seed=1, check_every=scaled(20, 1))
 
 
-@only_in_soak
 def test_a_site_comes_back_after_an_hour() -> None:
     play("cut-for-an-hour", seed=1, nodes=6, check_every=100)
 
@@ -39,6 +38,6 @@ def test_a_starved_node_that_suspects_all_of_its_small_site_declares_nobody_dead
     assert play("starved-in-sites", seed=seed, check_every=100)["recovered"] <= 30.0
 
 
-@pytest.mark.parametrize("story", few(["join", "crash", "loss", "partition", "churn", "grey"], 4))
+@pytest.mark.parametrize("story", ["join", "crash", "loss", "partition", "churn", "grey"])
 def test_what_holds_in_one_site_holds_across_three(story: str) -> None:
     play(f"{story}-in-sites", seed=1, check_every=scaled(20, 1))

@@ -13,7 +13,6 @@ from mesh.model.status import NodeState
 from tests.integration.test_commands import mesh_command
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.namespaces import Network
 from tools.harness.processes import start_node, wait_for_members
 
@@ -40,7 +39,6 @@ mv "$MESH_MACHINE" "$MESH_MACHINE.old"
 """
 
 
-@only_in_soak
 def test_machines_start_for_a_job_and_stop_although_the_node_that_started_them_dies(tmp_path):
     provider = tmp_path / "provider"
     provider.mkdir()

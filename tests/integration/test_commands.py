@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import socket
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -13,11 +12,11 @@ import pytest
 from mesh.control.bodies import JobAction
 from mesh.control.terms import JobChange
 from mesh.errors import ExitCode
-from mesh.model.status import JobState
 from tests.support.gltf_builder import Gltf, triangle
 from tests.support.real_nodes import job_in, wait_for
 from tests.support.shared_scenes import shared_scene
-from tests.support.soak import few, only_in_soak
+from tests.support.soak import few
+from tools.harness.fork_server import run_mesh
 from tools.harness.processes import running_mesh
 
 
@@ -29,14 +28,7 @@ def spinning_triangle() -> Gltf:
 
 
 def mesh_command(home: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [sys.executable, "-m", "mesh.cli", *arguments],
-        env={**os.environ, "MESH_HOME": str(home)},
-        capture_output=True,
-        text=True,
-        check=False,
-        stdin=subprocess.DEVNULL,
-    )
+    return run_mesh({**os.environ, "MESH_HOME": str(home)}, *arguments)
 
 
 def submit_scene(
@@ -100,7 +92,6 @@ if "mallory" in os.environ.get("HOME", "") and "mesh.engines.starter" in sys.ori
 """Makes the renderer of one node add some light to a pixel of every bucket."""
 
 
-@only_in_soak
 def test_a_node_that_renders_falsely_is_found_out_and_its_work_done_again(
     alone: tuple[Path, dict[str, bytes]], tmp_path: Path
 ) -> None:
@@ -120,19 +111,18 @@ def test_a_node_that_renders_falsely_is_found_out_and_its_work_done_again(
         job = client.act("spin", JobAction.RESUME).job
         wait_for(client, lambda status: job_in(status, job).frames_done == 3)  # type: ignore[union-attr]
         # when the others may look at it
-        client.change("spin", JobChange(include=names[:3], frames=""))
+        # (Frame 4 stays open until then, because no node fetches the scene of a job that has ended.)
+        client.change("spin", JobChange(include=names[:3]))
         # then they agree that it is false, and render it again
-        status = wait_for(
-            client,
-            lambda status: (
-                (one := job_in(status, job)) is not None
-                and one.distrusted == ("mallory",)
-                and one.state is JobState.DONE
-            ),
-        )
+        status = wait_for(client, lambda status: job_in(status, job).distrusted == ("mallory",))
+        client.change("spin", JobChange(frames=""))
         assert "node-convicted" in [event.kind for event in status.events]
         with nodes["mallory"].connect() as liar:
             wait_for(liar, lambda status: any(event.kind == "self-convicted" for event in status.events))
+        with nodes["grace"].connect() as collector:  # the votes may reach it later than ada
+            wait_for(
+                collector, lambda _: all(one.node != "mallory" for one in collector.results(job, 0).entries)
+            )
         collected = mesh_command(nodes["grace"].home, "collect", "spin", "-o", str(tmp_path / "frames"))
     assert collected.returncode == 0, collected.stderr
     assert {
@@ -140,7 +130,6 @@ def test_a_node_that_renders_falsely_is_found_out_and_its_work_done_again(
     } == expected
 
 
-@only_in_soak
 def test_frames_can_be_collected_from_another_node(
     alone: tuple[Path, dict[str, bytes]], tmp_path: Path
 ) -> None:
@@ -174,7 +163,6 @@ def test_frames_can_be_collected_from_another_node(
         ]
     ),
 )
-@only_in_soak
 def test_real_scenes_move_and_are_the_same_on_one_node_and_on_three(
     scene: str, frames: str, more: tuple[str, ...], tmp_path: Path
 ) -> None:

@@ -16,7 +16,6 @@ from mesh.model.units import Unit
 from mesh.ui.progress_view import render_progress
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
 from tests.support.terminal_text import text
 from tools.harness.jobs import Patient, engine_parts
 from tools.harness.processes import running_mesh
@@ -54,7 +53,6 @@ def at_work(status: MeshStatus) -> set[str]:
     return {node.name for node in status.nodes if node.activities}
 
 
-@only_in_soak
 def test_a_still_is_finished_of_pieces_though_a_node_dies_over_it(tmp_path: Path) -> None:
     names = ("ada", "grace", "linus")
     with running_mesh(tmp_path, names) as nodes, nodes["ada"].connect() as client:
@@ -78,7 +76,6 @@ def at_last_step(status: MeshStatus) -> list[str]:
     return [node.name for node in status.nodes for one in node.activities if one.buckets == (64, 65)]
 
 
-@only_in_soak
 def test_progress_and_show_tell_who_is_at_the_last_step(tmp_path: Path) -> None:
     with running_mesh(tmp_path, ("ada", "grace")) as nodes, nodes["ada"].connect() as client:
         # given a still whose pieces are rendered, and whose last step outlasts the test

@@ -20,7 +20,6 @@ from mesh.model.status import JobState, MeshStatus, NodeState
 from mesh.model.traits import Picture
 from tests.support.gltf_builder import triangle
 from tests.support.real_nodes import is_done, job_in, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.jobs import engine_parts, nap_pixels
 from tools.harness.processes import running_mesh, start_node
 
@@ -80,7 +79,6 @@ def test_a_job_outlives_its_submitter(tmp_path: Path) -> None:
             wait_for(client, lambda status: state_of(status, "ada") is NodeState.DEAD)
 
 
-@only_in_soak
 def test_what_died_with_two_of_three_nodes_is_rendered_again_by_the_third(tmp_path: Path) -> None:
     names = ("ada", "grace", "linus")
     for name in names:
@@ -102,7 +100,6 @@ def test_what_died_with_two_of_three_nodes_is_rendered_again_by_the_third(tmp_pa
         check_every_pixel(linus, job, 30)
 
 
-@only_in_soak
 def test_the_work_of_a_killed_node_is_taken_up_again(tmp_path: Path) -> None:
     with running_mesh(tmp_path, ("ada", "grace", "linus")) as nodes, nodes["ada"].connect() as client:
         # given a job in the middle of which linus renders

@@ -15,7 +15,6 @@ from mesh.errors import ExitCode
 from tests.engines.test_meter import lamp_over_floor
 from tests.integration.test_commands import mesh_command
 from tests.support.gltf_builder import Gltf, triangle
-from tests.support.soak import only_in_soak
 from tools.harness.processes import running_mesh
 
 
@@ -39,7 +38,6 @@ def tones(folder: Path) -> tuple[int, int]:
     return int(middle.min()), int(middle.max())
 
 
-@only_in_soak
 def test_lamps_in_lux_give_a_picture_and_whoever_has_it_white_is_told_the_way_back(
     home: Path, tmp_path: Path
 ) -> None:
@@ -71,7 +69,6 @@ def test_a_scene_that_no_light_reaches_is_black_and_says_so(home: Path, tmp_path
     assert tones(tmp_path)[0] > 60
 
 
-@only_in_soak
 def test_a_texture_that_cannot_be_read_is_a_choice(home: Path, tmp_path: Path) -> None:
     gltf = triangle(material=0)
     gltf.add("textures", {"source": gltf.add("images", {"uri": "wood.png"})})

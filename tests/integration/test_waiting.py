@@ -15,7 +15,6 @@ from typing import IO
 from tests.integration.test_commands import mesh_command
 from tests.support.gltf_builder import triangle
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 ENDLESS = ("--samples", "1000000", "--resolution", "256x256")
@@ -91,7 +90,6 @@ def test_join_says_that_it_listens_before_it_founds_a_mesh(tmp_path: Path) -> No
         assert next(output) == "Listening for a mesh on this network.\n"
 
 
-@only_in_soak
 def test_collect_says_on_whom_it_waits_and_has_the_frames_once_they_are_back(tmp_path: Path) -> None:
     scene = a_scene(tmp_path, "beach")
     with running_mesh(tmp_path, ("ada", "grace", "linus")) as nodes, nodes["linus"].connect() as client:

@@ -8,7 +8,6 @@ from pathlib import Path
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers, wait_until
 from tests.support.command_lab import as_toml, settings_for, write_program
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 SUBMIT = "mesh submit scene.txt --engine command --template scribble --frames 1-6"
 
@@ -81,7 +80,6 @@ def test_frames_arrive_in_the_morning_after_the_desk_was_switched_off(tmp_path: 
         wait_until(lambda: len(desk.files("later")) == 6, lambda: desk.does("mesh jobs"))
 
 
-@only_in_soak
 def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -> None:
     with computers(tmp_path, "server", "anna", "ben", "cleo") as (server, anna, ben, cleo):
         teach_scribbling(tmp_path, server, anna, ben, cleo)

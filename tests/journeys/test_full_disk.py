@@ -11,7 +11,6 @@ import pytest
 
 from tests.journeys.computers import Computer, computers
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
 
 
 @pytest.fixture
@@ -46,7 +45,6 @@ def test_a_job_on_a_full_disk_waits_and_goes_on_once_there_is_room(ada: Computer
     assert len(ada.files("frames")) == 2 * 16
 
 
-@only_in_soak
 def test_pixels_that_somebody_deletes_are_rendered_again_for_who_collects_them(ada: Computer) -> None:
     ada.joins()
     # given a job that is done, and whose results are nowhere else

@@ -6,7 +6,6 @@ from pathlib import Path
 
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers, wait_until
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 SUBMIT = "mesh submit scene.glb --frames 1-40 --resolution 96x64 --samples 160 -o frames"
 
@@ -51,7 +50,6 @@ def test_a_job_goes_on_whatever_becomes_of_its_machine(tmp_path: Path) -> None:
         assert ada.files("alone").items() <= frames.items()
 
 
-@only_in_soak
 def test_a_job_continues_after_the_upgrade_of_a_library_that_changes_no_pixel(tmp_path: Path) -> None:
     with computers(tmp_path, "ada") as (ada,):
         ada.joins("mesh join --found")

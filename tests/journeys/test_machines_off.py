@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from tests.journeys.computers import computers, wait_until
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 SUBMIT = "mesh submit scene.glb --resolution 48x32 --samples 1 --format png"
 
 
-@only_in_soak
 def test_a_desk_uses_the_farm_whichever_of_them_is_off(tmp_path):
     with computers(tmp_path, "farm", "desk") as (farm, desk):
         settings = farm.home / "mesh.toml"

@@ -18,7 +18,6 @@ from mesh.packages.settings import DcpSettings, ImfSettings
 from tests.journeys.computers import computers
 from tests.support.packages import Packager
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
 from tests.system.movies import Decoded, card, number_on, patch_error, write_click
 
 WIDTH, HEIGHT, COUNT = 64, 48, 100
@@ -142,7 +141,6 @@ def test_a_dcp_is_watched_with_its_colours_and_sound(studio):
     assert abs(movie.click() - 1 / 24) < 0.002
 
 
-@only_in_soak
 def test_a_supplement_is_watched_with_its_original(studio):
     desk, _ = studio
     packager = Packager.of(ImfSettings(lossless=True, color="ycbcr"), (256, 128), rate="24000/1001")

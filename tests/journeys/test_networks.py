@@ -9,7 +9,6 @@ from mesh.control.client import Client
 from mesh.model.status import NodeState
 from tests.journeys.computers import Terminal, computers
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 CHEAP = "--resolution 96x64 --samples 4"
 FAR = "--no-discovery"
@@ -38,7 +37,6 @@ def wait_for_address(client: Client, host: str) -> None:
     wait_for(client, lambda status: any(node.address.startswith(f"{host}:") for node in status.nodes))
 
 
-@only_in_soak
 def test_a_machine_whose_network_comes_late_renders_for_everybody(tmp_path: Path) -> None:
     with computers(tmp_path, "ada", "grace") as (ada, grace):
         # given a node that starts before its machine has a network, and renders what is submitted there
@@ -57,7 +55,6 @@ def test_a_machine_whose_network_comes_late_renders_for_everybody(tmp_path: Path
         assert ada.files("frames") == grace.files("frames")
 
 
-@only_in_soak
 def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_otherwise(tmp_path: Path) -> None:
     with computers(tmp_path, "ada", "grace") as (ada, grace):
         # given a machine in another subnet, whose plug is pulled as soon as it is a member

@@ -13,7 +13,6 @@ from mesh.engines.registry import TEST_ENGINES
 from tests.journeys.computers import CTRL_C, computers
 from tests.support.packages import clairmeta_complaints, ffmpeg, hiss, imf_input, noise, pcm
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 SIZE = (64, 48)
 
@@ -93,7 +92,6 @@ def test_part_of_a_movie_keeps_its_sound_in_step(studio):
     assert heard(*source) == pcm(sound[2 * 1920 : 5 * 1920])
 
 
-@only_in_soak
 def test_a_script_packages_a_job_and_starts_over_if_a_frame_is_rendered_again(studio, monkeypatch):
     monkeypatch.setenv(TEST_ENGINES, "1")
     monkeypatch.setattr(registry, "_points", registry._points.__wrapped__)

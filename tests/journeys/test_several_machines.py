@@ -12,7 +12,6 @@ from mesh.identity.folder import load
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
 from tests.support.manual_pages import page
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 CHEAP = "--resolution 96x64 --samples 4"
 
@@ -65,7 +64,6 @@ def has_expired(guest: Computer, founder: Computer) -> None:
     )
 
 
-@only_in_soak
 def test_who_was_off_for_a_day_or_a_season_finds_its_job_done_and_may_steer_it(tmp_path: Path) -> None:
     with computers(tmp_path, "ada", "grace") as (ada, grace):
         # given yesterday, when somebody submitted a job and pulled the plug

@@ -9,7 +9,6 @@ from mesh.model.status import JobState
 from tests.journeys.computers import CTRL_C, computers, wait_until
 from tests.support.inboxes import webhook
 from tests.support.real_nodes import wait_for
-from tests.support.soak import only_in_soak
 
 FRAMES = 24
 
@@ -18,7 +17,6 @@ def working(status):
     return {node.name for node in status.nodes if node.activities}
 
 
-@only_in_soak
 def test_frames_submitted_in_the_evening_are_in_the_folder_next_morning(tmp_path, monkeypatch):
     monkeypatch.setenv(TEST_ENGINES, "1")
     # The day lies in the past, because OpenSSL checks certificates against the real clock.

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from mesh.render.accel import assemble, build_mesh, inverses, move, world_bounds
 from tests.support.ray_reference import F32, World, any_hits, brute_force, closest_hits, cloud, one_mesh
-from tests.support.soak import few, only_in_soak
+from tests.support.soak import few
 from tools.scenes.rays import boulder
 
 
@@ -253,7 +253,6 @@ def answers_digest() -> str:
     return digest.hexdigest()
 
 
-@only_in_soak
 def test_a_generic_processor_builds_the_same_trees_and_finds_the_same_hits() -> None:
     command = "from tests.render.test_accel_queries import answers_digest; print(answers_digest())"
     environment = {**os.environ, "NUMBA_CPU_NAME": "generic"}

@@ -22,7 +22,6 @@ from mesh.render.lights import (
 )
 from mesh.render.vec3 import Vec3, cross, dot, vec3_at
 from mesh.scenes.description import F32
-from tests.support.soak import few
 
 f32 = np.float32
 HERE = Vec3(f32(0.2), f32(0.1), f32(-0.3))
@@ -213,7 +212,7 @@ def all_kinds(count: int, kinds: str, seed: int) -> Lights:
     return make_lights(0.0, np.array([*powers, *areas], np.float64), punctual, triangles, ids)
 
 
-@pytest.mark.parametrize("kinds", few(["pst", "p", "s", "t"]))
+@pytest.mark.parametrize("kinds", ["pst", "p", "s", "t"])
 @pytest.mark.parametrize("both_sides", [False, True])
 def test_the_tree_leaves_out_no_light_and_its_estimate_is_the_sum_over_all_lamps(
     kinds: str, both_sides: bool

@@ -7,12 +7,13 @@ import pytest
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.node.status.wait_reasons import WaitReasons
+from mesh.sched.config import SchedConfig
 from mesh.sched.events import GoOnWithout, PeerDown, Restore, Start, Woke
 from mesh.wire.codec import job_id
 from mesh.wire.effects import BlobReady, Render
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobWanted
 from tests.support.sched_bench import ME, A, B, Bench, on_disk
-from tests.support.soak import only_in_soak
+from tests.support.soak import scaled
 from tools.sim.farm import manifest
 
 OF = manifest(frames=3, buckets=4)
@@ -57,12 +58,10 @@ def test_its_own_jobs_go_on_at_once() -> None:
     assert not bench.machine.views.leaves_to_others()
 
 
-@pytest.mark.parametrize(
-    "keepers", [(A, ME), pytest.param((A, B), marks=only_in_soak)], ids=["kept here", "kept elsewhere"]
-)
+@pytest.mark.parametrize("keepers", [(A, ME), (A, B)], ids=["kept here", "kept elsewhere"])
 def test_others_jobs_wait_until_people_say_otherwise(keepers: tuple[NodeId, ...]) -> None:
     bench = reborn(A, *keepers)
-    bench.wait(LONG)
+    bench.wait(scaled(5 * SchedConfig().away_seconds, LONG))
     assert not renders(bench)
     assert bench.machine.views.leaves_to_others()
     assert "mesh retry" in reason(bench)

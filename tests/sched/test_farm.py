@@ -8,11 +8,8 @@ from tests.support.soak import few, scaled
 from tools.sim.farm_scenarios import STORIES
 from tools.sim.scenarios import play
 
-LONG = scaled({"farm-shares"}, set())
-"""Left to `make soak`. `tests/sched/test_fairness.py` checks the shares themselves."""
 
-
-@pytest.mark.parametrize("name", [name for name in STORIES if name not in LONG])
+@pytest.mark.parametrize("name", list(STORIES))
 def test_story(name: str) -> None:
     play(name, 1, check_every=scaled(100, 10))
 

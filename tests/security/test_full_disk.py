@@ -17,7 +17,6 @@ from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 FRAMES = 60
@@ -31,7 +30,6 @@ def make_room(pid: int) -> None:
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
 
 
-@only_in_soak
 def test_a_job_waits_for_room_on_the_disk_and_goes_on_by_itself(tmp_path: Path) -> None:
     with running_mesh(tmp_path, ("ada",)) as nodes:
         ada = nodes["ada"]

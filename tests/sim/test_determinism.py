@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.soak import only_in_soak
+from tests.support.soak import soak_repeats
 from tools.sim import scenarios
 from tools.sim.log import Log
 from tools.sim.scenarios import Scenario, play
@@ -53,7 +53,7 @@ def other_patch_version() -> str | None:
     return None
 
 
-@only_in_soak
+@soak_repeats("test_two_processes_with_other_hash_seeds_write_the_same_bytes")
 def test_another_patch_version_of_python_writes_the_same_bytes() -> None:
     other = other_patch_version()
     if other is None:

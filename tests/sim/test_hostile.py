@@ -6,11 +6,10 @@ from collections import Counter
 
 from mesh.wire.jobs import EditName
 from mesh.wire.messages import MESSAGES
-from tests.support.soak import only_in_soak, scaled
+from tests.support.soak import scaled
 from tools.sim.scenarios import play
 
 
-@only_in_soak
 def test_no_message_and_no_register_of_a_member_ends_or_blocks_anybody() -> None:
     reached: Counter[str] = Counter()
     for seed in range(1, 5):

@@ -28,7 +28,7 @@ def test_no_frame_is_lost_to_kills_rebirths_and_partitions(seed: int) -> None:
     play("mesh-chaos", seed, nodes=8, check_every=5)
 
 
-@pytest.mark.parametrize("story", few(["cut-for-good", "behind-routers", "cut-for-a-minute"], 2))
+@pytest.mark.parametrize("story", ["cut-for-good", "behind-routers", "cut-for-a-minute"])
 def test_three_sites_all_go_on_with_a_job(story: str) -> None:
     play(f"mesh-{story}", seed=1, check_every=20)
 

@@ -16,8 +16,10 @@ T = TypeVar("T")
 
 IS_SOAK = os.environ.get("MESH_TEST_SOAK") == "1"
 
-only_in_soak = pytest.mark.skipif(not IS_SOAK, reason="runs in `make soak`, or with MESH_TEST_SOAK=1")
-"""For a slow test that repeats a behaviour in another setting, such as another Blender, processor or network."""
+
+def soak_repeats(test: str) -> pytest.MarkDecorator:
+    """Mark a test that only repeats `test` with another version or size. `tests/tools/test_soak_rules.py` checks that CI runs that one."""
+    return pytest.mark.skipif(not IS_SOAK, reason=f"repeats {test} in `make soak`, or with MESH_TEST_SOAK=1")
 
 
 def scaled(quick: T, soak: T) -> T:
@@ -26,7 +28,7 @@ def scaled(quick: T, soak: T) -> T:
 
 
 def few(cases: Iterable[T], count: int = 1) -> list[T]:
-    """The first `count` seeds or cases in `make test`, and all of them in `make soak`."""
+    """The first `count` seeds, sizes or versions in `make test`, and all of them in `make soak`."""
     return list(cases)[: scaled(count, None)]
 
 

@@ -16,7 +16,6 @@ from mesh.engines.blender.settings import Device
 from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
 from tests.system.movies import Decoded
 from tests.system.test_blender_pieces import run as make_still
 from tools.harness.processes import NodeProcess
@@ -101,7 +100,6 @@ def ada(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Nod
         yield nodes["ada"]
 
 
-@only_in_soak
 def test_a_frame_that_was_cut_comes_denoised_and_composited_with_the_passes_of_f12(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:
@@ -175,7 +173,6 @@ def test_a_movie_is_written_beside_its_frames(tmp_path: Path, blender: Path, ada
     assert len(list((frames / "passes").glob("*.exr"))) == 2
 
 
-@only_in_soak
 def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:

@@ -15,7 +15,6 @@ from mesh.control.terms import JobChange
 from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, job_in, wait_for
-from tests.support.soak import only_in_soak
 from tests.system.test_blender import same
 from tools.harness.processes import running_mesh
 
@@ -66,7 +65,7 @@ class Studio:
         return self.wrong_frames(file.with_suffix(".frames"))
 
 
-@pytest.fixture(scope="module", params=["solids", pytest.param("fluids", marks=only_in_soak)])
+@pytest.fixture(scope="module", params=["solids", "fluids"])
 def studio(request, blender, tmp_path_factory):
     """The module bpy cannot bake fluids, so they need Debian's Blender."""
     program = (

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.soak import few, only_in_soak
+from tests.support.soak import few, soak_repeats
 from tests.system import (
     test_addon,
     test_blender,
@@ -51,17 +51,17 @@ def test_eevee_is_tried_by_the_name_that_it_has_again(blender: Path) -> None:
     test_blender_devices.test_a_card_on_which_only_workbench_works_offers_no_eevee(blender)
 
 
-@only_in_soak
+@soak_repeats("test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit")
 def test_the_button_brings_the_passes_of_f12(blender: Path, tmp_path: Path) -> None:
     test_addon.test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(tmp_path, blender)
 
 
-@only_in_soak
+@soak_repeats("test_the_files_of_nodes_are_foreseen_as_blender_writes_them")
 def test_the_files_of_nodes_are_foreseen(blender: Path, tmp_path: Path) -> None:
     test_blender_surprises.test_the_files_of_nodes_are_foreseen_as_blender_writes_them(blender, tmp_path)
 
 
-@only_in_soak
+@soak_repeats("test_after_each_edit_the_picture_is_that_of_a_file_just_opened")
 def test_an_open_scene_is_reused_without_changing_the_picture(versions, job, session, capsys):
     test_blender_again.test_after_each_edit_the_picture_is_that_of_a_file_just_opened(
         versions, job, session, capsys, cut=False

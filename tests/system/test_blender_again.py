@@ -16,7 +16,6 @@ from mesh.engines.contract import Build, Scene
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture
 from mesh.render.alike import alike
-from tests.support.soak import only_in_soak
 from tests.system.test_blender import pixels, same
 from tests.system.test_blender_pieces import COUNT, FRAME, finish, render, whole
 
@@ -78,9 +77,7 @@ def session(job: Job) -> Iterator[BlenderSession]:
     session.close()
 
 
-@pytest.mark.parametrize(
-    "cut", [pytest.param(False, id="whole"), pytest.param(True, id="cut", marks=only_in_soak)]
-)
+@pytest.mark.parametrize("cut", [pytest.param(False, id="whole"), pytest.param(True, id="cut")])
 def test_after_each_edit_the_picture_is_that_of_a_file_just_opened(
     versions: Path, job: Job, session: BlenderSession, capsys: pytest.CaptureFixture[str], cut: bool
 ) -> None:

@@ -13,30 +13,26 @@ import pytest
 
 from mesh.engines.blender.program import is_module
 from tests.integration.test_commands import mesh_command
-from tests.support.soak import few
 from tests.system.test_blender import planned, same
 
 SCRIPT = Path(__file__).with_name("blender_kinds.py")
 FRAMES = (1, 2, 3)
-KINDS = few(
-    (
-        *("baked_nodes", "particles_on_disk", "markers"),  # other tests use these scenes too
-        *(
-            "sequence",
-            "alembic",
-            "strip",
-            "osl",
-            "volume",
-            "zone_unbaked",
-            "movie",
-            "clip_of_pictures",
-            "clip",
-        ),
-        *("composited_sequence", "font", "usd", "mesh_cache", "imported_by_nodes", "ies"),
-        *("particles_unbaked", "cloth_unbaked", "rigid_unbaked", "external_cache", "fewer_samples"),
-        *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
+KINDS = (
+    *("baked_nodes", "particles_on_disk", "markers"),  # other tests use these scenes too
+    *(
+        "sequence",
+        "alembic",
+        "strip",
+        "osl",
+        "volume",
+        "zone_unbaked",
+        "movie",
+        "clip_of_pictures",
+        "clip",
     ),
-    5,
+    *("composited_sequence", "font", "usd", "mesh_cache", "imported_by_nodes", "ies"),
+    *("particles_unbaked", "cloth_unbaked", "rigid_unbaked", "external_cache", "fewer_samples"),
+    *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
 )
 
 

@@ -19,7 +19,6 @@ from mesh.engines.contract import Wish
 from mesh.model.status import JobState, JobStatus
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, job_in, wait_for
-from tests.support.soak import few
 from tests.system.test_blender import planned, same
 from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node
 
@@ -95,7 +94,7 @@ def farm(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fa
         farm.desk.end()
 
 
-@pytest.mark.parametrize("case", few(SCANNED, 4))
+@pytest.mark.parametrize("case", SCANNED)
 def test_the_scan_finds_every_file_and_no_renderer_raises_an_alarm(
     farm: Farm, tmp_path: Path, case: str
 ) -> None:

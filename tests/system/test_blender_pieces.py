@@ -103,7 +103,7 @@ def name_of(value: tuple[object, ...]) -> str:
     return "-".join(map(str, value)) or "plain"
 
 
-@pytest.mark.parametrize(("variants", "cuts"), few(VARIANTS, 2), ids=name_of)
+@pytest.mark.parametrize(("variants", "cuts"), VARIANTS, ids=name_of)
 def test_pieces_add_up_to_what_blender_makes_alone(
     blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
 ) -> None:

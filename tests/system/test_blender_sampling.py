@@ -23,7 +23,7 @@ from mesh.model.live_view import DeltaKind, LiveView, Projection, SceneDelta, Sc
 from mesh.sums.codec import decode_sums, encode_sums
 from mesh.sums.sums import RGBA, merge
 from mesh.wire.codec import decode_record, encode_record
-from tests.support.soak import few, only_in_soak
+from tests.support.soak import few
 from tests.system.conftest import blender_or_skip
 from tools.harness.system_blender import BETWEEN, NEWEST
 
@@ -305,7 +305,6 @@ def test_merged_sums_are_denoised(live, folder):
     assert after < 0.8 * before
 
 
-@only_in_soak
 @pytest.mark.needs("blender")
 def test_an_artist_with_an_older_blender_is_served_by_a_newer_one(blender, tmp_path):
     old, scene, control = shutil.which("blender"), tmp_path / "shot.blend", Watcher()

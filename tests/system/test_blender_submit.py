@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -13,9 +15,10 @@ from mesh.engines.blender.program import Program
 from mesh.engines.blender.session import NoDevice
 from mesh.engines.blender.settings import Device, Options
 from tests.integration.test_commands import mesh_command
+from tests.support.real_nodes import PATIENCE, wait_for
 from tests.support.shared_scenes import shared_scene
-from tests.support.soak import few, only_in_soak
 from tests.system.test_blender import opened, pixels, render, same
+from tools.harness.processes import running_mesh
 
 GRADED = ("--view", "filmic", "--look", "high-contrast", "--exposure", "-1.5")
 
@@ -77,10 +80,29 @@ def test_every_pass_that_is_proposed_is_added_to_the_view_layer_asked_for(
     assert "--exposure do not affect them" in notes
 
 
-@only_in_soak
-def test_eevee_renders_without_a_display(node: Path, scenes: Path, tmp_path: Path) -> None:
-    submit(node, scenes / "plain.blend", tmp_path, "--renderer", "eevee", "--samples", "1")
+def test_eevee_renders_without_a_display_and_misses_no_file(
+    blender: Path, scenes: Path, tmp_path: Path
+) -> None:
+    """Neither the shader cache nor this Blender is in a hidden folder, where misses would be ignored."""
+    installed = tmp_path / "ada/engines/blender" / blender.parents[1].name
+    copy = os.link if blender.parent.stat().st_dev == tmp_path.stat().st_dev else shutil.copy2
+    shutil.copytree(blender.parents[1], installed, symlinks=True, copy_function=copy)
+    with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
+        submit(
+            nodes["ada"].home,
+            scenes / "plain.blend",
+            tmp_path,
+            "--renderer",
+            "eevee",
+            "--samples",
+            "1",
+            "--deliver",
+        )
+        status = wait_for(
+            client, lambda now: now.jobs[0].frames_delivered or client.missing_files("plain"), 3 * PATIENCE
+        )
 
+        assert (client.missing_files("plain"), status.jobs[0].warnings) == ((), ())
     (eevee,), (cycles,) = pixels(tmp_path / "plain.0001.png"), pixels(scenes / "plain.png")
     assert 0 < abs(eevee.astype(float) - cycles).mean() < 3
     assert eevee[..., 0].std() > 10
@@ -124,7 +146,6 @@ def test_an_older_file_is_cut_by_the_newer_blender_that_has_looked_through_it(
     assert "rendered by a single node" not in notes
 
 
-@only_in_soak
 @pytest.mark.needs("blender")
 def test_an_older_blender_renders_it_whole_and_the_flag_that_is_proposed_helps(
     node: Path, tmp_path: Path
@@ -221,17 +242,14 @@ def test_listings_say_what_a_blender_has_and_a_card_that_none_has_is_refused(
 
 @pytest.mark.parametrize(
     ("name", "flags"),
-    few(
-        [
-            ("earth/blend/earth.blend", "--frames 10"),
-            ("principled/01_principled_material_280.blend", "--frames 1"),
-            ("driver/12_anim_range_driver.blend", "--frames 5"),
-            ("particles/particle.blend", "--frames 5"),
-            ("udim/v01_UDIM_BAT_debugging.blend", "--frames 1"),
-            ("sequence/image_sequencer.blend", "--frames 5 --allow-missing"),
-        ],
-        2,
-    ),
+    [
+        ("earth/blend/earth.blend", "--frames 10"),
+        ("principled/01_principled_material_280.blend", "--frames 1"),
+        ("driver/12_anim_range_driver.blend", "--frames 5"),
+        ("particles/particle.blend", "--frames 5"),
+        ("udim/v01_UDIM_BAT_debugging.blend", "--frames 1"),
+        ("sequence/image_sequencer.blend", "--frames 5 --allow-missing"),
+    ],
 )
 def test_real_files_are_rendered(node: Path, tmp_path: Path, name: str, flags: str) -> None:
     quickly = "--blender 4.5 --renderer cycles --samples 2 --resolution 96x54"

@@ -13,7 +13,6 @@ from mesh.media.codecs import AUDIO_CODECS, ENCODERS, Container, VideoCodec
 from mesh.media.encoding import encode_segment, join
 from mesh.media.frames import SourceImage
 from mesh.media.settings import PRESETS, MovieSettings, ViewTransform, settings_for
-from tests.support.soak import only_in_soak
 from tests.system.movies import SIZE, Decoded, card, number_on, patch_error, write_click
 
 pytestmark = pytest.mark.needs("ffmpeg", "ffprobe")
@@ -76,7 +75,6 @@ def test_prores_4444_keeps_transparency_and_surround_sound(tmp_path):
     assert movie.audio["channels"] == 6
 
 
-@only_in_soak
 @pytest.mark.parametrize(
     ("codec", "container"), [(codec, one) for codec in VideoCodec for one in ENCODERS[codec].containers]
 )
@@ -86,7 +84,6 @@ def test_every_video_codec_works_in_each_of_its_containers(codec, container, tmp
     assert_right(encoded(tmp_path, settings.at_rate(RATE)))
 
 
-@only_in_soak
 @pytest.mark.parametrize(
     ("container", "audio"), [(one, audio) for one in Container for audio in AUDIO_CODECS[one][1:]]
 )
@@ -94,7 +91,6 @@ def test_every_audio_codec_works_in_each_of_its_containers(container, audio, tmp
     assert_right(encoded(tmp_path, MovieSettings(container, audio=audio).at_rate(RATE)))
 
 
-@only_in_soak
 @pytest.mark.parametrize("codec", [VideoCodec.H264, VideoCodec.H265, VideoCodec.VP9, VideoCodec.AV1])
 @pytest.mark.parametrize("change", [{"crf": 0}, {"video_kbps": 2000}, {"deep": True}], ids=str)
 def test_other_qualities_can_be_joined(codec, change, tmp_path):

@@ -17,7 +17,7 @@ from mesh.control.client import Client
 from mesh.control.errors import NoNode
 from mesh.node.storage.folder_lock import occupant
 from tests.integration.test_commands import mesh_command
-from tests.support.soak import few, only_in_soak
+from tests.support.soak import few
 from tests.system.conftest import blender_or_skip
 from tests.system.extensions import LOCAL, as_version, build, until
 from tests.system.test_addon import HERE, press
@@ -109,7 +109,6 @@ def test_an_artist_joins_and_renders_and_neither_an_upgrade_nor_removal_loses_a_
     assert sorted(os.listdir(tmp_path / "out")) == ["0001.png", "0002.png"]
 
 
-@only_in_soak
 def test_a_runtime_builds_the_same_extension_and_those_of_other_platforms(archive, blender, tmp_path):
     zipfile.ZipFile(archive).extractall(tmp_path / "extension")
     unpack = (blender, "-I", tmp_path / "extension/unpack.py", tmp_path / "extension", tmp_path / "runtime")

@@ -136,7 +136,9 @@ def test_a_node_renders_only_while_nobody_moves_the_mouse_and_outlives_the_x_ser
             with ada.client() as client:
                 renderers = renderers_of(client.program().pid)
                 move_mouse(display)
-                status = wait_for(client, lambda status: status.nodes[0].hold == "in-use")
+                status = wait_for(
+                    client, lambda status: status.nodes[0].hold == "in-use" and status.jobs[0].waiting
+                )
                 assert "ada is in use until idle again" in status.jobs[0].waiting
                 wait_for_end(renderers)
         with ada.client() as client:

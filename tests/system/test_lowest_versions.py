@@ -13,7 +13,7 @@ from mesh.engines.builtin.pins import PINS, build_name
 from mesh.engines.builtin.self_check import SCENE
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import only_in_soak
+from tests.support.soak import soak_repeats
 from tests.system.test_blender import same
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 from tools.releases.install import install_lowest
@@ -48,7 +48,6 @@ def farm(tmp_path_factory):
         yield lowest, ada
 
 
-@only_in_soak
 def test_the_lowest_versions_run_a_farm_and_its_commands(farm, tmp_path):
     lowest, ada = farm
     with ada.connect() as client:
@@ -60,7 +59,7 @@ def test_the_lowest_versions_run_a_farm_and_its_commands(farm, tmp_path):
     assert "Traceback" not in ada.log()
 
 
-@only_in_soak  # it compiles the path tracer with another numba
+@soak_repeats("test_a_job_continues_after_the_upgrade_of_a_library_that_changes_no_pixel")
 def test_the_lowest_versions_render_the_same_frame(farm, tmp_path):
     lowest, ada = farm
     frame = (SCENE, "--frames", "9", "--samples", "4", "--resolution", "32x32")

@@ -7,6 +7,7 @@ The git URL and the wheel both have the committed code, not the working tree.
 from __future__ import annotations
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -21,7 +22,6 @@ from PIL import Image
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
 from tests.packages.samples import DCP, write_sample
 from tests.support.manual_pages import ROOT, page
-from tests.support.soak import only_in_soak
 from tools import wheelhouse
 
 pytestmark = pytest.mark.needs("pipx", "git", "curl", "jq")
@@ -59,7 +59,17 @@ def install(machine: Computer, commands: list[str]) -> None:
         machine.does(command.replace("REPOSITORY_URL", REPOSITORY_URL))
     in_a_new_terminal = machine.does("bash --login -c 'printenv PATH'").splitlines()[-1]
     machine.environment = {**machine.environment, "PATH": in_a_new_terminal}
-    machine.does(GET_BLENDER)
+
+
+def share_blender(source: Computer, target: Computer) -> None:
+    """Installing and probing a second copy would take half a minute."""
+    homes = [Path(machine.environment["HOME"]) for machine in (source, target)]
+    engines = ".local/share/mesh/engines/blender"
+    shutil.copytree(homes[0] / engines, homes[1] / engines, symlinks=True, copy_function=os.link)
+    (probes,) = homes[0].glob(".local/**/pipx/venvs/*/var/mesh-kernels/blenders.json")
+    copy = homes[1] / probes.relative_to(homes[0])
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    copy.write_text(probes.read_text().replace(*map(str, homes)))
 
 
 @pytest.fixture(scope="module")
@@ -75,6 +85,8 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
             make_new(machine, wheels)
         with ThreadPoolExecutor() as pool:
             list(pool.map(install, machines, ([FROM_GIT], from_wheel)))
+        machines[0].does(GET_BLENDER)
+        share_blender(*machines)
         yield machines
     shutil.rmtree(folder)  # several gigabytes
 
@@ -180,7 +192,6 @@ def test_the_examples_on_scripting_work(machines: Machines, blender: Path) -> No
         assert archive.namelist() == ["shot.0001.png", "shot.0002.png"]
 
 
-@only_in_soak
 def test_a_machine_is_upgraded_as_printed(machines: Machines) -> None:
     second = machines[1]
     leave, upgrade, join = page("docs/upgrading.md").section("Upgrading").commands()
@@ -197,7 +208,6 @@ def test_a_machine_is_upgraded_as_printed(machines: Machines) -> None:
     assert "4.5" in second.does("mesh engines")
 
 
-@only_in_soak
 def test_pyav_and_the_schemas_are_added_as_the_messages_say(machines: Machines) -> None:
     second = machines[1]
     (second.folder / "plates").mkdir()

@@ -16,7 +16,6 @@ from mesh.model.doctor import Severity
 from tests.journeys.computers import wait_until
 from tests.journeys.test_monitoring import free_port, get
 from tests.support.manual_pages import page
-from tests.support.soak import only_in_soak
 from tools.harness.namespaces import Network
 from tools.harness.processes import LOOPBACK, running_mesh, start_node, wait_for_members
 
@@ -86,7 +85,6 @@ def test_the_doctor_finds_a_firewall_and_a_wrong_clock_and_its_commands_open_the
         assert findings(ada) == []
 
 
-@only_in_soak
 def test_the_doctor_probes_a_node_of_an_older_release_and_proposes_the_upgrade(tmp_path, old):
     with running_mesh(tmp_path, ("ada",)) as nodes, ExitStack() as stack:
         with nodes["ada"].connect() as client:

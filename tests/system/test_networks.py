@@ -17,7 +17,6 @@ from mesh.model.status import JobState, NodeState
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.gltf_builder import triangle
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.namespaces import Network
 from tools.harness.processes import NodeProcess, start_node
 
@@ -70,7 +69,6 @@ def machines(tmp_path: Path) -> Iterator[Machines]:
         yield Machines(tmp_path, network, stack)
 
 
-@only_in_soak
 def test_frames_of_before_the_network_was_up_can_be_had_from_any_machine(machines: Machines) -> None:
     (machines.folder / "shot.glb").write_bytes(triangle().glb())
     # Given a node that is started before its machine has a network, and renders what is submitted there
@@ -85,7 +83,6 @@ def test_frames_of_before_the_network_was_up_can_be_had_from_any_machine(machine
     assert machines.files("adas") == machines.files("bobs")
 
 
-@only_in_soak
 def test_a_job_goes_on_while_machines_get_other_addresses(machines: Machines) -> None:
     machines.start("bob")
     wait_for(machines.ada, lambda status: sum(node.state is NodeState.ALIVE for node in status.nodes) == 2)

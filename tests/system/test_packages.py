@@ -14,7 +14,7 @@ from mesh.packages.frame_format import ColorModel
 from mesh.packages.settings import DcpSettings, ImfSettings, PackageMetadata
 from mesh.packages.verifying import verify
 from tests.support.packages import Packager, clairmeta_complaints, ffmpeg, hiss, imf_input, noise, pcm
-from tests.support.soak import few, only_in_soak
+from tests.support.soak import few
 
 pytestmark = pytest.mark.needs("ffmpeg")
 
@@ -47,11 +47,12 @@ def samples(*source, track=0):
     params=few(
         [
             (DcpSettings(), (1920, 1080), 24, 6),
-            (DcpSettings(), (2048, 858), 25, 2),
-            (DcpSettings(container="full"), (2048, 1080), 60, 6),
-            (DcpSettings(), (3840, 2160), 24, 2),
             (DcpSettings("4k", "scope"), (1920, 804), 30, 6),
-        ]
+            (DcpSettings(container="full"), (2048, 1080), 60, 6),
+            (DcpSettings(), (2048, 858), 25, 2),
+            (DcpSettings(), (3840, 2160), 24, 2),
+        ],
+        2,
     ),
 )
 def dcp(request, tmp_path_factory):
@@ -95,15 +96,17 @@ def test_a_dcp_has_every_sample_of_its_sound(dcp):
     assert {samples("-i", reel) for reel in folder.glob("pcm*")} == {pcm(sound[:48_000]), pcm(sound[48_000:])}
 
 
-@only_in_soak
 @pytest.mark.parametrize(
     ("settings", "size", "rate"),
-    [
-        (DcpSettings(megabits=250), (1998, 1080), 24),
-        (DcpSettings("4k", megabits=250), (3996, 2160), 30),
-        (ImfSettings(), (1920, 1080), 24),
-        (ImfSettings(color=ColorModel.YCBCR, bits=12), (3840, 2160), 60),
-    ],
+    few(
+        [
+            (DcpSettings(megabits=250), (1998, 1080), 24),
+            (ImfSettings(), (1920, 1080), 24),
+            (DcpSettings("4k", megabits=250), (3996, 2160), 30),
+            (ImfSettings(color=ColorModel.YCBCR, bits=12), (3840, 2160), 60),
+        ],
+        2,
+    ),
 )
 def test_noise_of_full_size_stays_within_the_bit_rate(tmp_path, settings, size, rate):
     packager = Packager.of(settings, size, rate)
@@ -163,16 +166,13 @@ def test_ffmpeg_seeks_in_a_track_with_several_index_segments(tmp_path):
 
 @pytest.mark.parametrize(
     ("name", "codec"),
-    few(
-        [
-            ("a.mp4", "libx264 -crf 8 -g 20 -bf 2 -pix_fmt yuv420p"),
-            ("a.mov", "prores_ks -profile:v 3"),
-            ("a.mkv", "libx264 -crf 8 -g 20 -pix_fmt yuv444p -color_range pc"),
-            ("a.mxf", "mpeg2video -q 1 -g 12 -bf 2"),
-            ("a.avi", "png"),
-        ],
-        2,
-    ),
+    [
+        ("a.mp4", "libx264 -crf 8 -g 20 -bf 2 -pix_fmt yuv420p"),
+        ("a.mov", "prores_ks -profile:v 3"),
+        ("a.mkv", "libx264 -crf 8 -g 20 -pix_fmt yuv444p -color_range pc"),
+        ("a.mxf", "mpeg2video -q 1 -g 12 -bf 2"),
+        ("a.avi", "png"),
+    ],
 )
 def test_the_frames_of_a_movie_are_read_in_any_order_with_their_colours(tmp_path, name, codec):
     colors = np.array([(255 - 2 * index, 40 + index, 250) for index in range(100)], np.uint8)

@@ -12,14 +12,12 @@ from mesh.render.cachekey import kernel_environment
 from mesh.render.sky import sky_map
 from tests.render.test_exactness import SETTINGS
 from tests.support.render_scenes import picture, still_life
-from tests.support.soak import only_in_soak
 
 
 def digest_here() -> str:
     return hashlib.sha256(picture(still_life(), SETTINGS, sky_map()).tobytes()).hexdigest()
 
 
-@only_in_soak
 def test_the_oldest_processor_of_the_family_makes_the_same_picture() -> None:
     """numpy goes without its fast paths as well."""
     code = "from tests.system.test_processors import digest_here; print(digest_here())"

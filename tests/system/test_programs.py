@@ -10,7 +10,6 @@ import pytest
 
 from mesh.errors import ExitCode
 from tests.integration.test_commands import mesh_command
-from tests.support.soak import only_in_soak
 from tools.harness.processes import running_mesh
 
 SETTINGS = """
@@ -52,7 +51,6 @@ def pixels(picture: Path) -> bytes:
 
 
 @pytest.mark.needs("povray", "ffmpeg", "ffprobe")
-@only_in_soak
 def test_frames_by_one_program_become_a_movie_by_another(tmp_path: Path) -> None:
     scene = tmp_path / "ball.pov"
     scene.write_text(SCENE)

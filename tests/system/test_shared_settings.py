@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.soak import few
 from tests.system.test_lowest_versions import run
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
@@ -19,7 +18,7 @@ NAME, TAG = "Büro-" + "渲" * 19, "größe"
 SETTINGS = f"threads = 1\n#[since 0.2] tags = ['{TAG}']\n#[since 0.2] holidays = 'nights'\n"
 
 
-@pytest.mark.parametrize("founder", few(["old", NAME]))
+@pytest.mark.parametrize("founder", ["old", NAME])
 def test_both_releases_start_from_one_file_and_work_together(old: Path, founder: str, tmp_path: Path) -> None:
     shared = tmp_path / "mesh.toml"
     shared.write_text(SETTINGS, "utf-8")

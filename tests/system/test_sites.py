@@ -25,10 +25,10 @@ from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from tests.support.manual_pages import page
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.jobs import engine_parts
 from tools.harness.processes import NodeProcess, start_node
 from tools.sites.__main__ import find_keeper
+from tools.sites.keeper import ROOM
 from tools.sites.network import Inbound, Outbound, Site, Sites
 from tools.sites.nodes import joined, name_of, unseen
 
@@ -116,7 +116,6 @@ def test_a_line_can_be_dead_for_a_while(sites: Sites) -> None:
     assert call(sites, "home/1", sites.outside("paris/1"), sites.port("paris/1")) is not None
 
 
-@only_in_soak
 def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
     # given two sites that nobody can enter, and a third one through which they reach each other
     described = [Site("paris", 1, Inbound.FORWARDED), Site("berlin", 2), Site("home", 1)]
@@ -153,7 +152,6 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
         assert "The site paris does not answer" in _mesh(nodes["home/1"], "sites", "check", ends_with=1)
 
 
-@only_in_soak
 def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out(tmp_path: Path) -> None:
     # given a studio of which TCP port 443 is all that can be reached, and the same private addresses everywhere
     described = [
@@ -221,7 +219,6 @@ def test_all_nodes_of_a_site_join_with_the_same_link_and_no_address(tmp_path: Pa
         assert not unseen(nodes, PATIENCE)
 
 
-@only_in_soak
 def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> None:
     # given a site that nobody can enter, and that only its first machine may leave
     described = [
@@ -266,7 +263,6 @@ def test_where_nobody_wants_to_be_a_relay_the_check_names_what_helps(tmp_path: P
             wait_for(client, lambda _: client.sites().sites[0].nodes[0].via == ("paris-1",))
 
 
-@only_in_soak
 def test_a_site_behind_a_slow_link_is_left_out(tmp_path: Path) -> None:
     # given a site that can keep the copies of a submission itself, and a line that takes five minutes for the scene
     described = [Site("paris", 3, Inbound.FORWARDED), Site("home", 1, rate="2mbit")]
@@ -321,7 +317,6 @@ def does(*arguments: str) -> str:
 
 
 def test_nothing_is_left_of_sites_that_are_killed(tmp_path: Path) -> None:
-    before = set(os.listdir("/run"))
     does("up", "paris:1", "home:1", "--no-nodes")
     keeper = find_keeper()
     assert keeper is not None
@@ -334,7 +329,7 @@ def test_nothing_is_left_of_sites_that_are_killed(tmp_path: Path) -> None:
     keeper.send_signal(signal.SIGKILL)
     _, alive = psutil.wait_procs([keeper, *inside], PATIENCE)
     assert not alive
-    assert set(os.listdir("/run")) == before
+    assert not ROOM.exists()
     assert find_keeper() is None
 
 

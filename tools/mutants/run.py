@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -124,8 +125,16 @@ def main() -> int:
     parser.add_argument("names", nargs="*", metavar="NAME", help="all by default")
     parser.add_argument("--jobs", type=int, default=2)
     parser.add_argument("--sites", type=int, default=1, help="simulated nodes are dealt out to so many")
+    parser.add_argument("--sample", type=int, metavar="N", help="try only N of them, chosen at random")
+    parser.add_argument("--seed", type=int, help="makes --sample repeatable")
     arguments = parser.parse_args()
+    if unknown := set(arguments.names) - {mutant.name for mutant in MUTANTS}:
+        parser.error(f"no planted bug is called {', '.join(sorted(unknown))}")
     chosen = [mutant for mutant in MUTANTS if not arguments.names or mutant.name in arguments.names]
+    if arguments.sample is not None:
+        if not 1 <= arguments.sample <= len(chosen):
+            parser.error(f"--sample must be from 1 to {len(chosen)}")
+        chosen = random.Random(arguments.seed).sample(chosen, arguments.sample)
     with ThreadPoolExecutor(arguments.jobs) as pool:
         fates = []
         for mutant, fate in zip(chosen, pool.map(partial(run, sites=arguments.sites), chosen), strict=True):

@@ -16,7 +16,6 @@ from mesh.cli.app import COMMANDS
 from mesh.identity.folder import found_mesh
 from mesh.system.windows.quoting import Shell, quote
 from tests.support.real_nodes import PATIENCE
-from tests.support.soak import only_in_soak
 from tools.wine.machine import WindowsMachine
 
 SETTINGS = r"""
@@ -73,7 +72,6 @@ def mesh(windows: WindowsMachine, work: Path) -> Iterator[Terminal]:
             process.kill()
 
 
-@only_in_soak
 def test_every_command_works(windows: WindowsMachine, work: Path, mesh: Terminal) -> None:
     (local,) = windows.drive_c.glob("users/*/AppData/Local")
     assert windows.path(local / "mesh") in mesh("service", "install", code=4)
@@ -185,7 +183,6 @@ def test_installed_blenders_are_found(windows: WindowsMachine, work: Path) -> No
     )
 
 
-@only_in_soak
 def test_idle_time_keeping_awake_batch_files_and_restarts(windows: WindowsMachine, work: Path) -> None:
     done = windows.run("python", Path(__file__).with_name("user_areas.py"), cwd=work, timeout=PATIENCE)
 

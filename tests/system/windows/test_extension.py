@@ -8,7 +8,6 @@ import OpenImageIO
 
 from mesh.bundling.platforms import AddonPlatform
 from mesh.config.paths import Paths
-from tests.support.soak import only_in_soak
 from tests.system.extensions import LOCAL, as_version, build, for_wine, until
 from tests.system.test_addon import printed_json
 from tools.harness.processes import running_mesh
@@ -18,7 +17,6 @@ from tools.wine.nodes import WindowsClient
 SCRIPT = Path(__file__).parents[1] / "addon_extension.py"
 
 
-@only_in_soak
 def test_an_artist_agrees_renders_and_upgrades(windows, tmp_path):
     archive = for_wine(build(sys.executable, AddonPlatform.WINDOWS, tmp_path), tmp_path / "wine.zip")
     (user,) = windows.drive_c.glob("users/*/AppData/Local")

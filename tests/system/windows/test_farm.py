@@ -19,7 +19,6 @@ from mesh.model.status import JobState
 from tests.support import real_nodes
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import PATIENCE, is_done
-from tests.support.soak import only_in_soak
 from tests.support.web_requests import WebUser
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node
 from tools.harness.system_blender import blender_mesh
@@ -94,7 +93,6 @@ def digests(folder: Path) -> dict[str, str]:
     return {file.name: hashlib.sha256(file.read_bytes()).hexdigest() for file in folder.glob("f.*")}
 
 
-@only_in_soak
 def test_a_command_template_passes_every_byte_on(farm: MixedFarm) -> None:
     data = bytes(range(256)) * 600 + b"\r\n\n"
     (farm.windows.drive_c / "input.bin").write_bytes(data)

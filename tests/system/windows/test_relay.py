@@ -12,13 +12,11 @@ import pytest
 
 from mesh.model.status import MeshStatus, NodeState
 from tests.support.real_nodes import PATIENCE, is_done, wait_for
-from tests.support.soak import only_in_soak
 from tools.harness.processes import NodeProcess, start_node
 from tools.sites.network import Inbound, Site, Sites
 from tools.wine.machine import windows_machine
 
 pytestmark = [
-    only_in_soak,
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can create network namespaces"),
     pytest.mark.needs("nft", "wine", "micromamba"),
 ]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from tests.support.real_nodes import PATIENCE
-from tests.support.soak import IS_SOAK
 from tools.wine.install import ROOT
 from tools.wine.machine import WindowsMachine
 
@@ -15,8 +14,6 @@ FILES = (
     "tests/system_layer/test_windows_rules.py",
     "tests/config/test_volumes.py",
     "tests/control/test_api.py",
-)
-IN_SOAK = (
     "tests/system/windows/system_layer.py",
     "tests/blocks/test_records.py",
     "tests/blocks/test_whole_files.py",
@@ -32,7 +29,6 @@ OPTIONS = (
 
 
 def test_the_tests_of_stores_identity_paths_and_control_pass(windows: WindowsMachine) -> None:
-    files = FILES + IN_SOAK if IS_SOAK else FILES
-    done = windows.run("python", "-m", "pytest", *OPTIONS, *files, cwd=ROOT, timeout=6 * PATIENCE)
+    done = windows.run("python", "-m", "pytest", *OPTIONS, *FILES, cwd=ROOT, timeout=6 * PATIENCE)
     if done.returncode:
         pytest.fail(done.stdout + done.stderr, pytrace=False)
