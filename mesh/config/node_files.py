@@ -1,50 +1,58 @@
-"""Recognises this node's keys, records and caches, which are no part of a scene even if the data folder is in its project."""
+"""Recognises this node's keys, records and caches, which are no part of a scene even if they lie in its project."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
 from mesh.config.aside import ENDING
+from mesh.config.load import load_config
 from mesh.config.paths import Paths
+from mesh.errors import MeshError
 
-NODE_ENTRIES = frozenset(
-    (
-        *("identity", "identity.key", "control", "control.address", "control.token", "web", "format-1"),
-        *("mesh.toml", "join.json", "consent.json", "formats.json", "orders", "boot", "lock", "commands"),
-        *("pending", "deliveries", "sources", "checkouts", "blocks", "spool", "logs", "records.sqlite.mesh"),
-        *("engines", "kernels", "runtimes", "extension"),
-        *(f"{name}.sqlite{part}" for name in ("records", "journal") for part in ("", "-wal", "-shm")),
-    )
+
+def _databases(*names: str) -> list[str]:
+    return [f"{name}.sqlite{part}" for name in names for part in ("", "-wal", "-shm")]
+
+
+_WITH_PROJECTS = ("checkouts", "spool")
+NODE_ENTRIES = (
+    *("identity", "identity.key", "control", "control.address", "control.token", "web", "format-1"),
+    *("join.json", "consent.json", "formats.json", "orders", "boot", "lock", "commands", "logs"),
+    *("pending", "deliveries", "sources", "blocks", "engines", "kernels", "runtimes", "extension"),
+    *(*_databases("records", "journal"), "records.sqlite.mesh", *_WITH_PROJECTS),
 )
-"""What a node keeps in its data folder. People may keep projects there too, so the folder does not count as a whole."""
+"""What a node keeps in its data folder. People may keep files there too, so the folder does not count as a whole."""
+_STORE_ENTRIES = ("blocks", "files", "partial", *_databases("index", "index-files"))
 
 
 def node_file_test(*projects: str | Path) -> Callable[[str | Path], bool]:
-    """Return a test for whether a file is the node's. A link to one, from another folder, is not.
+    """Return a test for whether a file is the node's. It follows links to folders, but not a link to the file itself.
 
     Uploaded projects and checkouts are kept in the data folder. The part of it that holds one of `projects` is exempt.
     """
-    home = Path(os.path.realpath(Paths.locate().home))
+    paths = Paths.locate()
+    entries = {paths.config_file, *(paths.home / name for name in NODE_ENTRIES)}
+    with suppress(
+        MeshError, OSError
+    ):  # the command reports bad settings, and a sandboxed planner cannot read them
+        store = paths.blocks(load_config(paths.config_file).cache)
+        entries.update(store / name for name in _STORE_ENTRIES)
+    real = cache(os.path.realpath)
+    for folder in (paths.home / name for name in _WITH_PROJECTS):
+        if any(Path(real(one)).is_relative_to(real(folder)) for one in projects):
+            entries.discard(folder)
+    own = {place for one in entries for place in (real(one), os.path.join(real(one.parent), one.name))}
 
     @cache
-    def below_home(path: str | Path) -> tuple[str, ...] | None:
-        real = Path(os.path.realpath(path))
-        return real.relative_to(home).parts if real.is_relative_to(home) else None
-
-    exempt = {parts[0] for parts in map(below_home, projects) if parts}
+    def is_below(folder: str) -> bool:
+        return any(str(one).replace(ENDING, "") in own for one in Path(folder, "file").parents)
 
     def is_node_file(file: str | Path) -> bool:
-        if below_home(os.path.dirname(file)) is None:  # resolving every file of a large project would be slow
-            return False
-        parts = below_home(file)
-        return (
-            parts is not None
-            and parts != ()
-            and parts[0] not in exempt
-            and parts[0].removesuffix(ENDING) in NODE_ENTRIES
-        )
+        folder, name = os.path.split(file)
+        return is_below(real(folder)) or os.path.join(real(folder), name.replace(ENDING, "")) in own
 
     return is_node_file

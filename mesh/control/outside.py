@@ -7,7 +7,7 @@ By itself it takes what lies in its project (`Plan.project`), what is installed 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cache
 from pathlib import Path
 
@@ -92,10 +92,10 @@ def _told(file: SceneFile, real: Path) -> str:
     return str(real) if real == said else f"{file.tree_path} (a link to {real})"
 
 
-def _for_always(files: Iterable[Path], scene: Path) -> str:
+def _for_always(files: Collection[Path], scene: Path) -> str:
     """The end of the sentence, with the line that lets them go along unasked, unless that would let anything go."""
     folders = _folders(files, scene)
-    if any(map(holds_anything, folders)):
+    if any(map(holds_anything, folders)) or any(map(node_file_test(scene), files)):
         return "."
     line = "libraries = [" + ", ".join(f'"{folder}"' for folder in folders) + "]"
     return (

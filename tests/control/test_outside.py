@@ -9,8 +9,10 @@ from pathlib import Path
 import pytest
 
 from mesh.config.load import load_config
-from mesh.config.node_files import NODE_ENTRIES
+from mesh.config.node_files import NODE_ENTRIES, node_file_test
+from mesh.control.missing.bodies import Source
 from mesh.control.missing.extra import find_extra
+from mesh.control.missing.lookup import look_up
 from mesh.control.outside import FilesOutside, check_outside
 from mesh.engines.blender.plan import ABOVE
 from mesh.engines.command import Command, Options
@@ -165,3 +167,26 @@ def test_every_part_of_the_data_folder_counts_as_the_nodes_own():
     patterns = {file.partition("/")[0] for part in PARTS.values() for file in part.files}
 
     assert [one for one in patterns if not fnmatch.filter(NODE_ENTRIES, one)] == []
+
+
+def test_the_nodes_files_are_recognised_if_they_are_moved_linked_or_set_aside(film):
+    (film / "farm/mesh.toml").write_text(f'[cache]\nfolder = "{film}/cache"\n')
+    (film / "farm/logs").symlink_to(film / "textures")
+    own = [
+        "cache/files/ab",
+        "farm/logs/a",
+        "textures/a",
+        "farm/records.sqlite.damaged-wal",
+        "farm/identity.damaged/a",
+    ]
+
+    is_node_file = node_file_test(film, film / "farm/identity")
+
+    assert [name for name in (*own, "cache/smoke.vdb") if is_node_file(film / name)] == own
+    assert is_node_file(film / "farm/identity/root.key")
+
+
+def test_a_folder_that_a_renderer_misses_is_uploaded_without_the_nodes_files(film):
+    found = look_up(str(film / "farm"), Source(str(film), allow_outside=True), ())
+
+    assert list(found.files) == [str(film / "farm/mine/y.png")]

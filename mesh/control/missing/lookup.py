@@ -9,6 +9,7 @@ from itertools import filterfalse, islice
 from pathlib import Path
 
 from mesh.blocks.tree import FILES_MAX
+from mesh.config.node_files import node_file_test
 from mesh.control.missing.bodies import MissingState, Source
 from mesh.control.outside import files_outside
 from mesh.engines.file_map import normalized
@@ -55,7 +56,7 @@ def look_up(path: str, source: Source | None, libraries: Collection[str]) -> Loc
         local = str(on_disk(Path(named_here.anchor), below_root))
     except OSError:
         return LocalMatch({})
-    files = files_below(local, FILES_MAX + 1)
+    files = files_below(local, FILES_MAX + 1, node_file_test(*known)) if os.path.exists(local) else []
     if not files:
         return LocalMatch({})
     named = {path + file[len(local) :].replace(os.sep, "/"): file for file in files}
@@ -74,8 +75,8 @@ def _is_on_share(path: Path) -> bool:
     return path.drive.startswith(os.sep)
 
 
-def files_below(path: str, limit: int, skip: Callable[[str], bool] = lambda _file: False) -> list[str]:
-    """Return `path` if it is a regular file, or else up to `limit` files below it that are not hidden."""
+def files_below(path: str, limit: int, skip: Callable[[str], bool]) -> list[str]:
+    """Return `path` if it is a regular file, or else up to `limit` files below it that are not hidden, without those to `skip`."""
     return list(islice(filterfalse(skip, [path] if os.path.isfile(path) else _walk(path)), limit))
 
 
