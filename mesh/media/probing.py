@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
 import av
 from av.container import InputContainer
@@ -14,8 +13,6 @@ from mesh.media.errors import UnreadableMovie
 
 _FORMATS = "wav,w64,aiff,caf,flac,mp3,aac,ac3,eac3,ogg,mov,matroska,avi,mxf,mpeg,mpegts"
 """FFmpeg also reads playlists, which could name other files or addresses. Those formats are not listed."""
-_LENIENT_TAGS: dict[str, Any] = {"metadata_errors": "replace"} if av.__version__.startswith("18.") else {}
-"""Tags are often not UTF-8. From version 19 on, PyAV always accepts them, and refuses this argument."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +28,9 @@ class MovieInfo:
 def open_media(path: Path) -> InputContainer:
     """Open a sound or movie file for reading. Raises av.FFmpegError."""
     options = {"format_whitelist": _FORMATS, "protocol_whitelist": "file"}
-    return av.open(str(path.absolute()), "r", container_options=options, **_LENIENT_TAGS)
+    if av.__version__.startswith("18."):  # later versions always accept tags that are not UTF-8
+        return av.open(str(path.absolute()), container_options=options, metadata_errors="replace")
+    return av.open(str(path.absolute()), container_options=options)
 
 
 def probe(path: Path) -> MovieInfo:
