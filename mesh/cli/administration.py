@@ -10,6 +10,7 @@ from mesh.cli.common import connect, json_option, print_json, print_table
 from mesh.cli.completers import complete_nodes
 from mesh.cli.misuse import MeshCommand
 from mesh.cli.numbers import Finite, Whole
+from mesh.errors import BadOption
 from mesh.identity.roles import Role
 from mesh.model.words import plural
 from mesh.system import commands
@@ -78,6 +79,8 @@ def invites(withdraw: str | None, as_json: bool) -> None:
       mesh invites
       mesh invites --withdraw 7f3a-91c2
     """
+    if withdraw == "":  # usually an unset variable, and the API takes it for all invites
+        raise BadOption(field="--withdraw", reason="it is empty", hint="Give an invite's ID, or `all`.")
     with connect() as client:
         if withdraw is not None:
             count = client.withdraw("" if withdraw == "all" else withdraw)

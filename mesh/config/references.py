@@ -37,6 +37,6 @@ def resolve(
     by_id = [current for one, current in ids.items() if one.hex().startswith(prefix)] if prefix else []
     if by_id and is_id(text):
         by_name = []
-    elif reading if by_name else was_name:
+    elif (by_name and reading) or (was_name and not by_name):
         by_id = []
     return list(dict.fromkeys(by_name + by_id))

@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterator
 from urllib.parse import urlencode
 
-from mesh.config.references import id_prefix, is_id
+from mesh.config.references import is_id
 from mesh.control import errors
 from mesh.control.base_client import (
     CHUNK,
@@ -74,6 +74,7 @@ from mesh.identity.roles import Role
 from mesh.model.ids import Digest
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
+from mesh.node.errors import AmbiguousJob
 
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
@@ -132,9 +133,19 @@ class Client(
 
     def job(self, text: str, *, changing: bool = False) -> JobDetail:
         """Set `changing` if you are about to change the job. A name that is also the start of another id is then refused."""
-        if changing and id_prefix(text) and not is_id(text):  # a node of 0.2.0 refuses the parameter
+        if not changing:
+            return self._get(JobDetail, job_path(text))
+        try:
             return self._get(JobDetail, job_path(text), changing=1)
-        return self._get(JobDetail, job_path(text))
+        except errors.RefusedByNode as error:
+            if error.details["kind"] != "BadRequest":
+                raise
+        # A node of 0.2.0 does not know the parameter, and prefers the start of an id to a name.
+        found = self.job(text)
+        named = [job.short for job in self.jobs() if job.name == text]
+        if named and found.status.name != text and not is_id(text):
+            raise AmbiguousJob(text=text, candidates=", ".join([*named, found.status.short]))
+        return found
 
     def frames(self, text: str) -> Iterator[FrameStatus]:
         """How all frames of a job stand, ascending."""

@@ -70,6 +70,8 @@ def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = Fal
     prefix = id_prefix(text, _SHORT_ID)
     deleted_ids = [job for job in tombstones if prefix and job.hex().startswith(prefix)]
     deleted = deleted_ids or [job for job, tombstone in tombstones.items() if tombstone.name == text]
+    if not deleted and id_prefix(text):  # `010` also stood for `010-Night`
+        deleted = [job for job, tombstone in tombstones.items() if tombstone.name.startswith(f"{text}-")]
     named = [] if deleted_ids and is_id(text) else _named(node, pending, text)
     found = resolve(text, _job_ids(node, pending), named, reading=reading, was_name=bool(deleted))
     if not found and deleted:

@@ -102,11 +102,13 @@ def test_the_history_takes_the_name(farm):
         assert [one.job for one in farm.client.history(HistoryFilter(job=text)).jobs] == [job.job]
 
 
-def test_the_name_of_a_deleted_job_does_not_pass_to_the_other(farm):
-    hero, shot = farm.clash()
+@pytest.mark.parametrize("scene", ["", "-Night"])
+def test_the_name_of_a_deleted_job_does_not_pass_to_the_other(farm, scene):
+    hero = farm.submit("hero")
+    shot = farm.submit(hero.job[:6] + scene)
     farm.mesh(f"delete {shot.short}")
 
-    assert "deleted" in farm.refusal(f"delete {shot.name}")
+    assert "deleted" in farm.refusal(f"delete {hero.job[:6]}")
     assert farm.client.job(hero.job).status.state is JobState.PAUSED
 
 
@@ -150,6 +152,7 @@ def test_an_invite_is_withdrawn_only_by_a_word_that_fits_no_other(farm):
 
     assert "matches several invites" in farm.refusal(f"invites --withdraw {digit}")
     assert "No open invite" in farm.refusal("invites --withdraw -")
+    assert "it is empty" in farm.refusal("invites --withdraw ''")
     farm.mesh(f"invites --withdraw {before[0].short}")
 
     assert farm.client.invites() == before[1:]

@@ -18,6 +18,8 @@ import platformdirs
 ROOT = Path(__file__).parents[2]
 OLDEST_COMPATIBLE = "03456bd"
 """The oldest release that shares a farm with this one."""
+PREVIOUS = "079c3411"
+"""The latest release before this one."""
 
 
 def has_history(commit: str) -> bool:
@@ -52,8 +54,8 @@ def install_lowest() -> Path:
 
 def install_all() -> None:
     install_lowest()
-    if has_history(OLDEST_COMPATIBLE):
-        install_release(OLDEST_COMPATIBLE)
+    for commit in filter(has_history, (OLDEST_COMPATIBLE, PREVIOUS)):
+        install_release(commit)
 
 
 def _install(name: str, inputs: str, arguments: Callable[[Path], tuple[str, ...]]) -> Path:

@@ -75,7 +75,8 @@ def link_blender(home: Path, python: Path) -> None:
 @contextmanager
 def mounted(project: Path) -> Iterator[None]:
     """Keep a project at `FOLDER`, where the records expect it. Other processes that need that path wait."""
-    with FOLDER.with_suffix(".lock").open("a") as lock:
+    lock_file = FOLDER.with_suffix(".lock")
+    with lock_file.open("r" if lock_file.exists() else "a") as lock:  # it may belong to another user
         fcntl.flock(lock, fcntl.LOCK_EX)
         shutil.rmtree(FOLDER, ignore_errors=True)  # a killed run leaves it behind
         shutil.move(project, FOLDER)

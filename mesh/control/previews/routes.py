@@ -11,7 +11,6 @@ from mesh.control.outputs import Format
 from mesh.control.previews.bodies import FrameDetail, FrameLog, FrameSheet
 from mesh.control.previews.interface import FrameDownload
 from mesh.control.route import BYTES, Content, Query, Route, Web
-from mesh.model.ids import JobId
 from mesh.model.look import MOST_STOPS
 from mesh.model.previews import MAX_LAYER_NAME, PREVIEW_SIDE, THUMBNAIL_SIDE
 from mesh.wire.previews import ImageOptions
@@ -26,20 +25,16 @@ _FORMAT = Query(
 )
 
 
-def _job(call: Call) -> JobId:
-    return call.job()
-
-
 async def frame_sheet(call: Call) -> FrameSheet:
-    return await call.service.previews.sheet(_job(call), call.query["after"])
+    return await call.service.previews.sheet(call.job(), call.query["after"])
 
 
 async def frame_detail(call: Call) -> FrameDetail:
-    return await call.service.previews.detail(_job(call), int(call.path["frame"]))
+    return await call.service.previews.detail(call.job(), int(call.path["frame"]))
 
 
 async def frame_log(call: Call) -> FrameLog:
-    return await call.service.previews.log(_job(call), int(call.path["frame"]))
+    return await call.service.previews.log(call.job(), int(call.path["frame"]))
 
 
 async def frame_thumbnail(call: Call) -> Content:
@@ -56,7 +51,7 @@ async def frame_image(call: Call) -> Content:
 
 
 async def _image(call: Call, options: ImageOptions) -> Content:
-    image = await call.service.previews.image(_job(call), int(call.path["frame"]), options)
+    image = await call.service.previews.image(call.job(), int(call.path["frame"]), options)
     is_current = call.query["version"] == image.version
     caching = "private, max-age=31536000, immutable" if is_current else "no-store"
     return Content(image.chunks, "image/jpeg" if options.side else "image/png", {"Cache-Control": caching})
@@ -64,12 +59,12 @@ async def _image(call: Call, options: ImageOptions) -> Content:
 
 async def download_frame(call: Call) -> Content:
     frame = int(call.path["frame"])
-    return _attachment(await call.service.previews.download(_job(call), frame, call.query["format"]))
+    return _attachment(await call.service.previews.download(call.job(), frame, call.query["format"]))
 
 
 async def download_frames(call: Call) -> Content:
     return _attachment(
-        await call.service.previews.archive(_job(call), call.query["frames"], call.query["format"])
+        await call.service.previews.archive(call.job(), call.query["frames"], call.query["format"])
     )
 
 

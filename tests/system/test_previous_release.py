@@ -1,0 +1,50 @@
+"""A real node of the previous release works with this one's nodes and commands."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from mesh.control.terms import JobTerms
+from mesh.model.status import JobState
+from tests.integration.test_processes import check_every_pixel, submit_naps
+from tests.security.people import does, types
+from tests.support.real_nodes import is_done, wait_for
+from tools.harness.processes import LOOPBACK, start_node, wait_for_members
+from tools.releases.install import PREVIOUS, has_history, install_release
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    if not has_history(PREVIOUS):
+        pytest.skip(f"this checkout does not have commit {PREVIOUS}: run `git fetch --unshallow`")
+    folder = tmp_path_factory.mktemp("mixed")
+    with ExitStack() as stack:
+        old = start_node("old", folder / "old", "--create", *LOOPBACK, python=install_release(PREVIOUS))
+        stack.callback(old.end)
+        old.connect().close()
+        new = start_node("new", folder / "new", *LOOPBACK, code=does(old, "invite").strip())
+        stack.callback(new.end)
+        for node in (old, new):
+            wait_for_members(node, 2)
+        yield {"old": old, "new": new}
+
+
+@pytest.mark.parametrize(("submitter", "renderer"), [("old", "new"), ("new", "old")])
+def test_each_renders_for_the_other(nodes, tmp_path, submitter, renderer):
+    with nodes[submitter].connect() as client:
+        assert len({node.release for node in client.nodes()}) == 2
+        job = submit_naps(client, tmp_path, frames=3, milliseconds=10, terms=JobTerms(on=(renderer,)))
+        wait_for(client, is_done(job))
+        check_every_pixel(client, job, 3)
+
+
+def test_commands_work_with_a_node_that_has_not_been_restarted_since_the_upgrade(nodes, tmp_path):
+    old = nodes["old"]
+    with old.connect() as client:
+        hero = submit_naps(client, tmp_path, frames=1, milliseconds=10, terms=JobTerms(paused=True))
+        does(old, "submit", __file__, "--engine", "sleep", "--name", hero[:6], "--paused", "--detach")
+
+        assert "matches several jobs" in types(old, "cancel", hero[:6]).stderr
+        does(old, "cancel", hero[:7])
+
+        assert client.job(hero).status.state is JobState.CANCELLED
