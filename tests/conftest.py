@@ -16,7 +16,7 @@ from xdist.scheduler import LoadFileScheduling
 from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
-from tests.support.soak import examples
+from tests.support.soak import examples, scaled
 from tools.harness import dataclass_cache, fork_server
 from tools.sim.host import dealt_out
 
@@ -27,7 +27,8 @@ os.environ[STRICT] = "1"  # a mistake that a node would survive fails the test t
 
 os.environ[dataclass_cache.VARIABLE] = "1"
 os.environ["OMP_NUM_THREADS"] = "1"  # numpy's idle threads spin in every process that imports it
-fork_server.enable()
+if scaled(quick=True, soak=False):  # forked nodes share a hash seed, so the soak starts each one separately
+    fork_server.enable()
 
 # Compilers and simulations make millions of objects that stay, which Python would look through again and again.
 gc.set_threshold(100_000, 20, 20)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 from contextlib import suppress
@@ -20,17 +21,17 @@ _KNOWN_MINOR = 15
 _UV = (sys.executable, "-m", "uv", "--quiet")
 
 
-def newest_python() -> Path:
-    """Find or download it. If that fails, say so and return this Python."""
+def newest_python() -> Path | None:
+    """Find or download it. Returns None if that needs micromamba, and exits if micromamba fails."""
     later = takewhile(_has_wheels, range(_KNOWN_MINOR + 1, _KNOWN_MINOR + 5))
     with mock.patch.dict(os.environ, MESH_HOME=str(platformdirs.user_cache_path("mesh-tests") / "home")):
         for minor in reversed([_KNOWN_MINOR, *later]):
             with suppress(NoPython):
                 return python_for("", f"3.{minor}", print)
-    print(
-        f"Python 3.{_KNOWN_MINOR} is not tested, because it is not installed and neither uv nor micromamba could download it."
-    )
-    return Path(sys.executable)
+    if shutil.which("micromamba"):
+        sys.exit(f"micromamba could not download Python 3.{_KNOWN_MINOR} from conda-forge.")
+    print(f"Python 3.{_KNOWN_MINOR} is skipped. To test it, install it or micromamba.")
+    return None
 
 
 def _has_wheels(minor: int) -> bool:
@@ -42,7 +43,8 @@ def _has_wheels(minor: int) -> bool:
 def install_newest(folder: Path) -> Path:
     """Install this checkout with its test tools and without constraints.txt, and return the new Python."""
     python = folder / "bin" / "python"
-    subprocess.run((newest_python(), "-m", "venv", "--clear", folder), check=True)
+    base = newest_python() or sys.exit(1)
+    subprocess.run((base, "-m", "venv", "--clear", folder), check=True)
     wanted = ("--compile-bytecode", "--editable", f"{ROOT}[dev,denoise]")
     subprocess.run((*_UV, "pip", "install", "--python", python, *wanted), check=True)
     return python

@@ -139,8 +139,9 @@ def test_a_frame_that_is_given_up_ends_the_program_and_all_that_it_started(
 
     # given a program that has started another, which hangs
     thread = threading.Thread(target=render)
+    earlier = set(psutil.Process().children(recursive=True))
     thread.start()
-    while len(family := psutil.Process().children(recursive=True)) < 2:
+    while len(family := set(psutil.Process().children(recursive=True)) - earlier) < 2:
         time.sleep(0.01)
     # when nobody wants its frame any more
     watched.wanted = False

@@ -121,7 +121,8 @@ def test_a_node_that_renders_falsely_is_found_out_and_its_work_done_again(
             wait_for(liar, lambda status: any(event.kind == "self-convicted" for event in status.events))
         with nodes["grace"].connect() as collector:  # the votes may reach it later than ada
             wait_for(
-                collector, lambda _: all(one.node != "mallory" for one in collector.results(job, 0).entries)
+                collector,
+                lambda _: {one.node == "mallory" for one in collector.results(job, 0).entries} == {False},
             )
         collected = mesh_command(nodes["grace"].home, "collect", "spin", "-o", str(tmp_path / "frames"))
     assert collected.returncode == 0, collected.stderr

@@ -11,7 +11,8 @@ from tools.sim.scenarios import play
 
 @pytest.mark.parametrize("name", list(STORIES))
 def test_story(name: str) -> None:
-    play(name, 1, check_every=scaled(100, 10))
+    nodes = scaled(8, None) if name == "farm-shares" else None
+    play(name, 1, nodes, check_every=scaled(100, 10))
 
 
 def test_the_same_seed_gives_the_same_log() -> None:

@@ -47,12 +47,12 @@ def samples(*source, track=0):
     params=few(
         [
             (DcpSettings(), (1920, 1080), 24, 6),
-            (DcpSettings("4k", "scope"), (1920, 804), 30, 6),
+            (DcpSettings("4k", "scope"), (1920, 804), 30, 2),
             (DcpSettings(container="full"), (2048, 1080), 60, 6),
             (DcpSettings(), (2048, 858), 25, 2),
             (DcpSettings(), (3840, 2160), 24, 2),
         ],
-        2,
+        3,
     ),
 )
 def dcp(request, tmp_path_factory):

@@ -1,6 +1,6 @@
 """Uses an installation through its commands, on two nodes that listen only on loopback.
 
-The renderer is a command template that paints one shade of grey. The shade depends on the frame and on every file of the
+Most jobs use a command template that paints one shade of grey. The shade depends on the frame and on every file of the
 project, so a missing or stale file shows in each picture.
 """
 
@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import subprocess
 import time
 import urllib.request
@@ -18,7 +19,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urljoin
 
-from tools.smoke.installing import SmokeFailure, run
+from tools.smoke.installing import ROOT, SmokeFailure, run
 
 _WAIT_SECONDS = 180
 _TEXTURES = 40
@@ -131,6 +132,12 @@ def run_journey(python: Path, folder: Path) -> None:
 
         _step("loading the web page")
         _check_page(desk.ask("web"), ("first", "second"))
+
+        _step("rendering with the built-in renderer, which takes a minute to compile")
+        shutil.copy(ROOT / "mesh/engines/builtin/reference/scene.glb", project)
+        desk.mesh("submit scene.glb --resolution 32x32 --samples 4 --environment sky -o traced")
+        shade = int(run(python, "-I", "-c", _SHADES, project / "traced/scene.0001.png"))
+        _check(0 < shade < 255, "the built-in renderer's picture is blank")
 
         _step("killing the submitter halfway through a job, and collecting on the other node")
         farm.mesh("busy")

@@ -14,7 +14,6 @@ from playwright.sync_api import expect
 from mesh.control.bodies import JobAction
 from mesh.model.status import JobState
 from tests.support.gltf_builder import little_room
-from tests.support.soak import few
 from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, go, notices
 
 BLACK, MAGENTA = 3, 6
@@ -227,7 +226,7 @@ def test_finished_frames_are_not_called_waiting_while_they_load(farm, pages, sho
     assert every["y"] == wrong["y"]
 
 
-@pytest.mark.parametrize(("width", "theme"), few([(PHONE, "light"), (1280, "dark")]))
+@pytest.mark.parametrize(("width", "theme"), [(PHONE, "light"), (1280, "dark")])
 def test_every_tab_is_accessible(farm, pages, shot, width, theme):
     page = pages.open(farm.link(), f"/jobs/{shot}", width=width, theme=theme)
     for tab, content in (

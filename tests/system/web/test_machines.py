@@ -10,7 +10,6 @@ from playwright.sync_api import expect
 from mesh import __version__
 from mesh.model.status import JobState
 from tests.support.real_nodes import PATIENCE, wait_for
-from tests.support.soak import few
 from tests.support.web_pages import PHONE, check_accessibility, choose, go, notices
 from tools.harness.processes import LOOPBACK, start_node
 
@@ -61,7 +60,7 @@ def test_machines_are_filtered_drained_configured_and_resumed(farm, pages):
     assert not any(one.drained or one.overrides for one in farm.client.machines())
 
 
-@pytest.mark.parametrize(("width", "theme"), few([(1280, "dark"), (PHONE, "light")]))
+@pytest.mark.parametrize(("width", "theme"), [(1280, "dark"), (PHONE, "light")])
 def test_a_machine_shows_its_equipment_and_history(farm, pages, width, theme):
     job = farm.submit(f"past-{width}", on=("render1",))
     farm.wait_for_job(job, lambda status: status.state is JobState.DONE)
