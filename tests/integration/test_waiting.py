@@ -67,6 +67,10 @@ def test_a_second_submit_says_whose_job_has_the_machine_how_far_that_is_and_by_w
     tmp_path: Path,
 ) -> None:
     home = tmp_path / "home"
+    home.mkdir()
+    (home / "mesh.toml").write_text(
+        "threads = 1\n"
+    )  # the endless frame must leave a core to the other processes
     beach, shore = a_scene(tmp_path, "beach"), a_scene(tmp_path, "shore")
     with command(home, "submit", str(beach), *ENDLESS, "--priority", "4", "-o", str(tmp_path / "a")) as (
         _,
