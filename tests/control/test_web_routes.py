@@ -28,7 +28,13 @@ def check_submit(allowed=(), **changes):
     """Check a request of an artist on an admin's node."""
     route = next(route for route in ROUTES if route.operation == "submit")
     visitor = Visitor("link", "", WebRole.ARTIST, b"n" * 32, WebRole.ADMIN, allowed, OWN_JOB.__eq__)
-    call = Call(SimpleNamespace(find_job=bytes.fromhex), {}, {}, replace(REQUEST, **changes), visitor)
+    call = Call(
+        SimpleNamespace(find_job=lambda text, reading: bytes.fromhex(text)),
+        {},
+        {},
+        replace(REQUEST, **changes),
+        visitor,
+    )
     check_call(route, call, visitor)
 
 
