@@ -64,7 +64,10 @@ class Payloads:
         reason: str | None = None
         with trio.move_on_after(seconds) as patience:
             reason = await self._node.blob_waiters.fetch(root, others)
-        if patience.cancelled_caught or (off_hours and reason is not None):
+        if patience.cancelled_caught and others and not there and not await self._node.disk.whole(root):
+            # This fetch fails only after seconds, and a client that polls may miss that moment every time.
+            reason = "no node that has it is online"
+        elif patience.cancelled_caught or (off_hours and reason is not None):
             raise on_its_way
         if reason is not None and result is None:
             raise LogUnavailable(

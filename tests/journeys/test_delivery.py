@@ -5,6 +5,10 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
+from mesh.control.errors import RefusedByNode
+from mesh.model.status import NodeState
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers, wait_until
 from tests.support.command_lab import as_toml, settings_for, write_program
 from tests.support.real_nodes import wait_for
@@ -100,8 +104,15 @@ def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -
         cleo.dies()
         ben.is_let_in(server.types("mesh invite"))
 
-        # then the job is still done, and only the frame that is asked for is rendered again
-        assert status(server, "scene")["state"] == "done"
+        # then the job is still done, and a client that polls for a frame learns that nothing is on its way
+        with server.client() as client:
+            wait_for(client, lambda now: sum(node.state is NodeState.DEAD for node in now.nodes) == 2)
+            assert status(server, "scene")["state"] == "done"
+            second = next(one for one in client.results(before["job"], 0).entries if one.frame == 2)
+            with pytest.raises(RefusedByNode, match=r"Frame 2 is not available now: it is on .*anna, away"):
+                list(client.get_blob(second.pixels, before["job"], 0.1))
+
+        # and only the frame that is asked for is rendered again
         assert server.starts("mesh collect scene --frames 2 -o again").ended().code == 0
         assert server.files("again") == {"scene.0002.txt": b"this is 0002"}
         after = status(server, "scene")
