@@ -35,7 +35,9 @@ def test_a_job_on_a_full_disk_waits_and_goes_on_once_there_is_room(ada: Computer
         wait_for(client, lambda status: status.jobs[0].frames_done >= 1)
         # when the disk is full
         limit_disk(ada, 0)
-        wait_for(client, lambda status: bool(status.nodes[0].preparing and status.jobs[0].waiting))
+        wait_for(
+            client, lambda status: "no room" in status.nodes[0].preparing and bool(status.jobs[0].waiting)
+        )
     # then the node says so to whoever looks, and what its job waits for
     assert "no room on its disk" in ada.does("mesh nodes")
     assert "the job continues when one does" in ada.does("mesh show scene")

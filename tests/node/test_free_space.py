@@ -102,3 +102,17 @@ def test_a_folder_that_somebody_removed_is_made_again(bench: Bench) -> None:
     shutil.rmtree(bench.store.folder / "spool")
     assert bench.look(50 * GB) is None
     assert (bench.store.folder / "spool").is_dir()
+
+
+def test_a_write_that_fails_during_a_check_is_not_forgotten_when_the_check_ends(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    full = DiskFull(folder=bench.store.folder, needed="1 MiB")
+
+    def usage(_path: Path) -> Usage:
+        trio.from_thread.run_sync(bench.room.refused, full)
+        return Usage(100 * GB, 0, 50 * GB)
+
+    monkeypatch.setattr(shutil, "disk_usage", usage)
+    assert trio.run(lambda: bench.room.look(closely=False)) is full
+    assert bench.told == [full]

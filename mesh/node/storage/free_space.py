@@ -48,9 +48,13 @@ class FreeSpaceMonitor:
 
     async def look(self, *, closely: bool = True) -> DiskFault | None:
         """Check the disks and return the fault, if any. With `closely`, also try a test write."""
+        before = self.fault
         found = await trio.to_thread.run_sync(self._look, closely, abandon_on_cancel=True)
-        self._take(found)
-        return found
+        if (
+            found is not None or self.fault is before
+        ):  # a write that failed meanwhile is newer than this check
+            self._take(found)
+        return self.fault
 
     def _take(self, found: DiskFault | None) -> None:
         news = (found is None) != (self.fault is None)
