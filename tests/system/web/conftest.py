@@ -9,6 +9,7 @@ import pytest
 from playwright.sync_api import Browser
 
 from mesh.control.bodies import JobAction
+from mesh.control.errors import RefusedByNode
 from mesh.model.status import ENDED
 from tests.support.web_farm import WebFarm, web_farm
 from tests.support.web_pages import AXE, Pages
@@ -44,4 +45,8 @@ def free_farm(farm: WebFarm) -> Iterator[None]:
     yield
     for job in farm.client.jobs():
         if job.state not in ENDED:
-            farm.client.act(job.job, JobAction.CANCEL)
+            try:
+                farm.client.act(job.job, JobAction.CANCEL)
+            except RefusedByNode as refusal:
+                if refusal.details["kind"] != "JobHasEnded":  # it may have ended since it was listed
+                    raise
