@@ -67,17 +67,18 @@ def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = Fal
     if _FULL_ID.fullmatch(text) and views.manifest(job := JobId(bytes.fromhex(text))):
         return job  # the web page asks this way, many times a second
     jobs, waiting, tombstones = views.jobs(), pending.ids(), views.tombstones()
+    deleted_names = {job: one.name for job, one in tombstones.items()} | pending.deleted_names()
     prefix = id_prefix(text, _SHORT_ID)
-    deleted_ids = [job for job in tombstones if prefix and job.hex().startswith(prefix)]
-    deleted = deleted_ids or [job for job, tombstone in tombstones.items() if tombstone.name == text]
+    deleted_ids = [job for job in deleted_names if prefix and job.hex().startswith(prefix)]
+    deleted = deleted_ids or [job for job, name in deleted_names.items() if name == text]
     if not deleted and id_prefix(text):  # `010` also stood for `010-Night`
-        deleted = [job for job, tombstone in tombstones.items() if tombstone.name.startswith(f"{text}-")]
+        deleted = [job for job, name in deleted_names.items() if name.startswith(f"{text}-")]
     named = [] if deleted_ids and is_id(text) else _named(node, pending, text)
     found = resolve(text, _job_ids(node, pending), named, reading=reading, was_name=bool(deleted))
     if not found and deleted:
-        tombstone = tombstones[deleted[-1]]
-        author = node.directory.node_name(tombstone.deletion.author)
-        raise JobWasDeleted(tombstone.name, short(deleted[-1]), author)
+        last = deleted[-1]
+        author = tombstones[last].deletion.author if last in tombstones else node.me
+        raise JobWasDeleted(deleted_names[last], short(last), node.directory.node_name(author))
     if not found:
         names = (pending.name(job) or "" for job in waiting)
         raise UnknownJob(text, (*map(node.directory.job_name, jobs), *names))

@@ -10,6 +10,7 @@ import logging
 import os
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -29,7 +30,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.ids import DIGEST_SIZE, JobId, short
 from mesh.model.status import FrameStatus, JobState, JobStatus
-from mesh.node.errors import JobHasEnded
+from mesh.node.errors import HomeUnwritable, JobHasEnded
 from mesh.scenes.arrival import SETTLE_SECONDS, Arrival
 from mesh.scenes.pack import SceneFile, SceneNames
 
@@ -95,6 +96,9 @@ class PendingJobs:
         self._nursery: trio.Nursery | None = None
         self._keep_ms = round(keep_days * 86_400_000)
         self._records = {record.job: record for record in self._shelf.stored()}
+        self._deleted_shelf = PendingShelf(folder / "deleted", logger.warning)
+        self._deleted = {record.job: record for record in self._deleted_shelf.stored()}
+        """Kept so that a deleted job's name does not pass to a job whose id begins with it."""
 
     # --- looking --------------------------------------------------------------------------------------
 
@@ -105,6 +109,10 @@ class PendingJobs:
         """What one that never began is called; None for any other id."""
         record = self._records.get(job)
         return None if record is None or record.started is not None else record.request.name
+
+    def deleted_names(self) -> dict[JobId, str]:
+        """The names of the jobs that were deleted before they began."""
+        return {job: record.request.name for job, record in self._deleted.items()}
 
     def become(self, job: JobId) -> JobId:
         """The job that `job` stands for by now; itself where it has not begun, or is none of these."""
@@ -203,6 +211,10 @@ class PendingJobs:
     def delete(self, job: JobId) -> None:
         """Forget a job that waits for its files, or the provisional ID of one that has started."""
         for record in [one for one in self._records.values() if job in (one.job, one.started)]:
+            if record.started is None:
+                self._deleted[record.job] = replace(record, ended_ms=_now_ms())
+                with suppress(HomeUnwritable):  # a full disk must not prevent deleting
+                    self._deleted_shelf.keep(self._deleted[record.job])
             self._shelf.forget(record.job)
             del self._records[record.job]
             self._waiting.pop(record.job, None)
@@ -290,10 +302,11 @@ class PendingJobs:
             self._host.touch()
 
     def _forget_old(self) -> None:
-        for job, record in list(self._records.items()):
-            if 0 < record.ended_ms < _now_ms() - self._keep_ms:
-                self._shelf.forget(job)
-                del self._records[job]
+        for shelf, records in ((self._shelf, self._records), (self._deleted_shelf, self._deleted)):
+            for job, record in list(records.items()):
+                if 0 < record.ended_ms < _now_ms() - self._keep_ms:
+                    shelf.forget(job)
+                    del records[job]
 
     def _keep(self, record: PendingRecord) -> None:
         self._shelf.keep(record)

@@ -151,7 +151,10 @@ class MeshService(Protocol):
         ...
 
     def find_job(self, text: str, *, reading: bool = False) -> JobId:
-        """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
+        """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob.
+
+        If the request is only `reading`, a name wins over the start of another job's id.
+        """
         ...
 
     def job(self, job: JobId) -> JobDetail: ...

@@ -334,3 +334,19 @@ def test_a_job_whose_file_is_damaged_is_said_to_be_lost_and_the_others_are_not(
     living(tmp_path, node, look)
     (said,) = node.warned
     assert f"submit it again. What is left of it is {damaged}.damaged" in said
+
+
+def test_the_name_of_a_deleted_job_outlives_a_restart_and_expires(tmp_path: Path) -> None:
+    async def delete(pending: PendingJobs) -> None:
+        pending.delete(await pending.add(a_request(tmp_path)))
+
+    async def remembered(pending: PendingJobs) -> None:
+        assert (pending.ids(), list(pending.deleted_names().values())) == ((), ["shot"])
+
+    async def expired(pending: PendingJobs) -> None:
+        assert not pending.deleted_names()
+
+    living(tmp_path, Node(), delete)
+    living(tmp_path, Node(), remembered)
+    living(tmp_path, Node(), expired, keep_days=-1.0)
+    assert not list((tmp_path / "pending").rglob("*.json"))

@@ -112,6 +112,17 @@ def test_the_name_of_a_deleted_job_does_not_pass_to_the_other(farm, scene):
     assert farm.client.job(hero.job).status.state is JobState.PAUSED
 
 
+def test_the_name_of_a_job_deleted_while_it_waited_for_files_does_not_pass_to_the_other(farm):
+    hero = farm.submit("hero")
+    name = hero.job[:6]
+    line = f"submit later.glb --name {name} --wait-for-files --detach --json"
+    farm.mesh(f"delete {json.loads(farm.mesh(line))['job']}")
+
+    assert "was deleted on ada" in farm.refusal(f"delete {name}")
+    assert farm.client.job(hero.job).status.state is JobState.PAUSED
+    assert name not in [job.name for job in farm.client.jobs()]
+
+
 def test_a_printed_id_wins_over_a_name_even_after_its_job_is_deleted(farm):
     hero = farm.submit("hero")
     namesake = farm.submit(hero.short)
