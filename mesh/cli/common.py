@@ -59,6 +59,11 @@ def connect() -> Client:
         raise
 
 
+def job_to_change(client: Client, text: str) -> str:
+    """Return the id of a job that is about to be changed. A node of 0.2.0 would take a name for the start of another id."""
+    return client.job(text, changing=True).status.job
+
+
 @contextmanager
 def telling(sentence: str) -> Iterator[None]:
     """Print `sentence` if the block takes more than a moment, and then a reminder at intervals until it ends."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from mesh.cli.common import connect, json_option, print_json
+from mesh.cli.common import connect, job_to_change, json_option, print_json
 from mesh.cli.completers import complete_jobs, complete_nodes, complete_tags, list_of
 from mesh.cli.misuse import MeshCommand, slips
 from mesh.cli.terms import AFTER, CATEGORY_HELP, NODES, PRIORITY, PRIORITY_HELP, TAGS
@@ -122,7 +122,7 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
     named = JobTerms(on=(*(change.on or ()), *change.exclude, *change.include), after=change.after or ())
     with mistakes, connect() as client:
         with mistakes:
-            job = client.job(job, changing=True).status.job
+            job = job_to_change(client, job)
         client.check(CheckRequest(terms=named))
     mistakes.tell()
     with connect() as client:

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from mesh.cli.common import connect, json_option, print_json
+from mesh.cli.common import connect, job_to_change, json_option, print_json
 from mesh.cli.completers import complete_jobs
 from mesh.cli.delivering import where_frames_go
 from mesh.cli.misuse import MeshCommand
@@ -108,7 +108,7 @@ def finish(job: str, as_json: bool) -> None:
       mesh finish still-life
     """
     with connect() as client:
-        status = client.finish(job)
+        status = client.finish(job_to_change(client, job))
     if as_json:
         print_json(status)
     else:
@@ -134,7 +134,7 @@ def continue_still(job: str, time_limit: float | None, noise_limit: float | None
       mesh continue still-life --time-limit 20m
     """
     with connect() as client:
-        status = client.continue_still(job, time_limit or 0.0, noise_limit or 0.0)
+        status = client.continue_still(job_to_change(client, job), time_limit or 0.0, noise_limit or 0.0)
     if as_json:
         print_json(status)
     else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from mesh.cli.common import connect, json_option, print_json
+from mesh.cli.common import connect, job_to_change, json_option, print_json
 from mesh.cli.completers import complete_jobs, complete_nodes, list_of
 from mesh.cli.delivering import where_frames_go
 from mesh.cli.misuse import MeshCommand
@@ -12,6 +12,7 @@ from mesh.cli.printed import collect_command
 from mesh.cli.terms import NameList
 from mesh.control.submission import submitter
 from mesh.engines.protocol import Existing
+from mesh.errors import Mistakes
 from mesh.model.frames import frames_in_words, parse_ranges
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
@@ -40,7 +41,7 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
       mesh resubmit still-life --frames 120-240
     """
     with connect() as client:
-        result = client.resubmit(job, frames, submitter())
+        result = client.resubmit(job_to_change(client, job), frames, submitter())
         dependents = [client.job(one).status.name for one in result.dependents]
     new = result.status
     for note in result.notes:
@@ -82,7 +83,7 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
       mesh rerender 7f3a-91c2 --frames all --exclude render2
     """
     with connect() as client:
-        receipt = client.rerender(job, frames, exclude)
+        receipt = client.rerender(job_to_change(client, job), frames, exclude)
     status = receipt.status
     if as_json:
         print_json(status)
@@ -113,7 +114,12 @@ def delete(jobs: tuple[str, ...], as_json: bool) -> None:
       mesh delete 7f3a-91c2 0c1d-22ef
     """
     with connect() as client:
-        deleted = client.delete_jobs(*jobs)
+        mistakes, ids = Mistakes(), []
+        for job in jobs:
+            with mistakes:
+                ids.append(job_to_change(client, job))
+        mistakes.tell()
+        deleted = client.delete_jobs(*ids)
     if as_json:
         print_json(deleted)
         return

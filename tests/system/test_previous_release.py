@@ -44,7 +44,8 @@ def test_commands_work_with_a_node_that_has_not_been_restarted_since_the_upgrade
         hero = submit_naps(client, tmp_path, frames=1, milliseconds=10, terms=JobTerms(paused=True))
         does(old, "submit", __file__, "--engine", "sleep", "--name", hero[:6], "--paused", "--detach")
 
-        assert "matches several jobs" in types(old, "cancel", hero[:6]).stderr
+        for line in ("cancel", "delete", "resubmit", "rerender --frames 1", "finish", "continue"):
+            assert "matches several jobs" in types(old, *line.split(), hero[:6]).stderr, line
         does(old, "cancel", hero[:7])
 
         assert client.job(hero).status.state is JobState.CANCELLED
