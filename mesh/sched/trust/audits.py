@@ -129,13 +129,13 @@ class Audits:
             if author in job.barred.distrusted:
                 self._see_to(job, author, fact)
 
-    def _see_to(self, job: Job, author: NodeId, fact: ResultFact) -> None:
+    def _see_to(self, job: Job, author: NodeId, fact: ResultFact, *, urgent: bool = True) -> None:
         """Has one keeper look at a result that nobody has looked at, whatever the budget."""
         if (author, fact.pixels) in job.facts.verdicts.ballots:
             return
         mine = rendezvous(fact.pixels, self._auditors(job, author), 1) == [self._core.me]
         if mine and self._comparable(job, author, fact):
-            self._plan(self._throw(job, author, fact), urgent=True)
+            self._plan(self._throw(job, author, fact), urgent=urgent)
 
     def _comparable(self, job: Job, author: NodeId, fact: ResultFact) -> bool:
         """Whether it counts, and is of pixels: what a last step makes are files."""
@@ -159,7 +159,7 @@ class Audits:
     def _consider(self, job: Job, author: NodeId, fact: ResultFact) -> None:
         core = self._core
         if core.config.audit_share >= 1:  # every keeper's dice could skip the same result
-            self._see_to(job, author, fact)
+            self._see_to(job, author, fact, urgent=False)
         budget = core.config.audit_share * job.facts.effort.buckets
         keepers = [node for node in job.keepers if node == core.me or core.alive(node)]
         # Everybody keeps to a part of the budget, whatever others say that they have looked at: that may be a liar's word.
@@ -180,7 +180,8 @@ class Audits:
 
     def _plan(self, check: Check, *, urgent: bool) -> None:
         taken = (check.job, *check.key)
-        if taken in self._taken or (len(self._waiting) >= _MOST_WAITING and not urgent):
+        may_skip = not urgent and self._core.config.audit_share < 1
+        if taken in self._taken or (may_skip and len(self._waiting) >= _MOST_WAITING):
             return
         self._taken[taken] = None
         if urgent:
