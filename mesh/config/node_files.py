@@ -36,9 +36,8 @@ def node_file_test(*projects: str | Path) -> Callable[[str | Path], bool]:
     """
     paths = Paths.locate()
     entries = {paths.config_file, *(paths.home / name for name in NODE_ENTRIES)}
-    with suppress(
-        MeshError, OSError
-    ):  # the command reports bad settings, and a sandboxed planner cannot read them
+    # The command reports bad settings, and a sandboxed planner cannot read them.
+    with suppress(MeshError, OSError):
         store = paths.blocks(load_config(paths.config_file).cache)
         entries.update(store / name for name in _STORE_ENTRIES)
     real = cache(os.path.realpath)

@@ -12,9 +12,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO
 
+from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command
 from tests.support.gltf_builder import triangle
-from tests.support.real_nodes import is_done, wait_for
+from tests.support.real_nodes import wait_for
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 ENDLESS = ("--samples", "1000000", "--resolution", "256x256")
@@ -68,9 +69,8 @@ def test_a_second_submit_says_whose_job_has_the_machine_how_far_that_is_and_by_w
 ) -> None:
     home = tmp_path / "home"
     home.mkdir()
-    (home / "mesh.toml").write_text(
-        "threads = 1\n"
-    )  # the endless frame must leave a core to the other processes
+    # The endless frame must leave a core to the other processes.
+    (home / "mesh.toml").write_text("threads = 1\n")
     beach, shore = a_scene(tmp_path, "beach"), a_scene(tmp_path, "shore")
     with command(home, "submit", str(beach), *ENDLESS, "--priority", "4", "-o", str(tmp_path / "a")) as (
         _,
@@ -97,11 +97,13 @@ def test_join_says_that_it_listens_before_it_founds_a_mesh(tmp_path: Path) -> No
 def test_collect_says_on_whom_it_waits_and_has_the_frames_once_they_are_back(tmp_path: Path) -> None:
     scene = a_scene(tmp_path, "beach")
     with running_mesh(tmp_path, ("ada", "grace", "linus")) as nodes, nodes["linus"].connect() as client:
-        # given a job that only ada and grace have rendered, and hold
-        where = ("--frames", "1-8", "--on", "ada,grace", "--detach")
+        # given a job that only ada and grace hold, and that linus could render again
+        assert mesh_command(tmp_path / "linus", "busy").returncode == 0
+        where = ("--frames", "1-8", "--on", "grace,linus", "--detach")
         done = mesh_command(tmp_path / "ada", "submit", str(scene), *SHORT, *where)
         assert done.returncode == 0, done.stderr
-        wait_for(client, is_done(client.job("beach").status.job))
+        wait_for(client, lambda status: [job.state for job in status.jobs] == [JobState.DONE])
+        assert mesh_command(tmp_path / "linus", "free").returncode == 0
         # when both are gone, and somebody collects on linus
         for name in ("ada", "grace"):
             nodes[name].kill()

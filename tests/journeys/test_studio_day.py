@@ -17,6 +17,10 @@ def working(status):
     return {node.name for node in status.nodes if node.activities}
 
 
+def have_rendered(status):
+    return {share.name for share in status.jobs[0].shares if share.buckets}
+
+
 def test_frames_submitted_in_the_evening_are_in_the_folder_next_morning(tmp_path, monkeypatch):
     monkeypatch.setenv(TEST_ENGINES, "1")
     # The day lies in the past, because OpenSSL checks certificates against the real clock.
@@ -53,9 +57,7 @@ def test_frames_submitted_in_the_evening_are_in_the_folder_next_morning(tmp_path
 
             # In the evening both workstations begin. Then the owner of one comes back.
             set_clock(20)
-            wait_for(
-                client, lambda status: working(status) == {"ada", "grace"} and status.jobs[0].frames_done >= 2
-            )
+            wait_for(client, lambda status: have_rendered(status) == {"ada", "grace"})
             grace.does("mesh busy")
             wait_for(client, lambda status: "grace" not in working(status))
             job = wait_for(client, lambda status: status.jobs[0].state is JobState.DONE).jobs[0]
@@ -78,6 +80,11 @@ def test_frames_submitted_in_the_evening_are_in_the_folder_next_morning(tmp_path
                     lambda client=client: str(client.notifications()),
                 )
         assert ["delivered" in message["title"] for message in inbox.received] == [True]
+        with grace.client() as client:
+            wait_until(
+                lambda: any(job.delivery_seconds for job in client.history().jobs),
+                lambda: str(client.history()),
+            )
         (record,) = json.loads(grace.does("mesh history --json"))["jobs"]
         assert {machine["name"] for machine in record["machines"]} == {"ada", "grace"}
         assert record["delivery_seconds"] > 12 * 3600

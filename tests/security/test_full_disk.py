@@ -35,7 +35,7 @@ def test_a_job_waits_for_room_on_the_disk_and_goes_on_by_itself(tmp_path: Path) 
         ada = nodes["ada"]
         with ada.connect() as client:
             # given a node that renders
-            job = submit_naps(client, tmp_path, frames=FRAMES, milliseconds=20)
+            job = submit_naps(client, tmp_path, frames=FRAMES, milliseconds=150)
             wait_for(client, lambda status: (one := job_in(status, job)) is not None and one.frames_done > 3)
             # when its disk is full
             fill_disk(ada.process.pid)
