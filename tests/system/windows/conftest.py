@@ -1,4 +1,4 @@
-"""The simulated Windows computer that the tests in this folder share."""
+"""A simulated Windows computer for each file, because several of them use the default data folder."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tools.wine.install import NoWine, check_programs
 from tools.wine.machine import WindowsMachine, windows_machine
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def windows(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WindowsMachine]:
     try:
         check_programs()
