@@ -15,6 +15,7 @@ from mesh.engines.file_map import MAP_FILE
 from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
+from mesh.model.status import JobState
 from mesh.model.words import listed
 from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
 from mesh.node.runtime import Node
@@ -75,8 +76,10 @@ class Payloads:
             )
         if reason is not None and result is not None:
             self._node.feed(WantFrames(view.job, result.unit.frame))
-            retry = reasons(self._node).command(view, "retry")
-            hint = f"Bring a node that has it back online, or render it again with: {retry}"
+            retry = f", or render it again with: {reasons(self._node).command(view, 'retry')}"
+            hint = "Bring a node that has it back online" + (
+                "." if view.state is JobState.CANCELLED else retry
+            )
             raise BlobUnavailable(what, self._where(others) or reason, hint)
         begun = False
         try:

@@ -175,6 +175,15 @@ def test_a_frame_that_is_never_sent_is_rendered_by_what_collect_proposes(
     assert len(list(tmp_path.glob("*.txt"))) == 2
 
 
+def test_collect_proposes_no_retry_for_a_cancelled_job(studio: Studio, tmp_path: Path) -> None:
+    ada, liar, job = studio.ada, invited(studio.ada, "braggart"), studio.paused(NAPS, 2)
+    boast = ResultFact(Unit(1, 0, 1), Digest(b"c" * 32), 99, 0.01, (keys_of(studio.eve).node_id,))
+    says(liar, ada, written(liar, job, Entry(result=boast)))
+    studio.act(job, JobAction.CANCEL)
+
+    assert "Bring a node that has it back online. " in collects(ada, job, tmp_path)
+
+
 @pytest.mark.parametrize(
     ("parts", "name", "arrives"),
     [
