@@ -144,7 +144,7 @@ def grant(node: str, role: str) -> None:
     """
     with connect() as client:
         name = client.grant(node)
-    click.echo(f"{name} is now an {role}. To undo this, run `mesh revoke {name}`.")
+    click.echo(f"{name} is now an {role}. To undo this, run `mesh revoke {commands.quote(node)}`.")
 
 
 @click.command(cls=MeshCommand)

@@ -47,7 +47,7 @@ class RemovesItself(MeshError):
 class TakesRootKey(MeshError):
     """{name} has the only known copy of the root key, which is needed to make new admins. Copy it first: run `mesh
     root export FILE` there, and `mesh root import FILE` here. If you already have a backup, or that machine is
-    lost, run `mesh remove {name} --with-root-key`."""
+    lost, run `mesh remove {word} --with-root-key`."""
 
     kind = "TakesRootKey"
 
@@ -142,7 +142,7 @@ class Administration:
             raise RemovesItself(name=subject.name)
         settled = with_root_key or has_root_key(identity.folder)
         if not settled and self._node.directory.root_keys() == {subject.node}:
-            raise TakesRootKey(name=subject.name)
+            raise TakesRootKey(name=subject.name, word=text)
         came = roster.standing.admitted.get(subject.node)
         for invite in open_invites(roster.standing, time.time_ns() // 1_000_000):
             if came is not None and invite.subject == came.invite:

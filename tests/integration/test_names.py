@@ -1,6 +1,7 @@
 """A word that is one thing's name and the start of another's id never changes the wrong one."""
 
 import json
+import re
 from collections import Counter
 from contextlib import chdir
 from itertools import count
@@ -148,6 +149,9 @@ def test_machines_follow_the_same_rules(farm, clash, tmp_path):
             f"exclude {clash[0].short} %s",
         ):
             assert f"{found['short']} ({name}), {ada.short} (ada)" in farm.refusal(line % name)
+        for line in ("machine drain %s", "grant %s admin"):
+            (undo,) = re.findall("`mesh (.+)`", farm.mesh(line % found["short"]))
+            assert farm.mesh(undo).startswith(f"{name} is ")
     finally:
         other.end()
 

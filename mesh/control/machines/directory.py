@@ -6,12 +6,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from mesh.config.names import composed
+from mesh.config.references import id_prefix
 from mesh.control.finding import choose_node
 from mesh.control.machines.bodies import MachineRequest
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.gossip.events import Member
 from mesh.model.features import Feature
-from mesh.model.ids import NodeId
+from mesh.model.ids import NodeId, short
 from mesh.model.machines import Hold
 from mesh.model.sites import is_in
 from mesh.model.status import NodeState
@@ -142,6 +143,13 @@ def _find(machines: Sequence[KnownMachine], text: str, removed: Collection[str])
     named = [one for one in named if one.online] or named
     names = {one.node: one.name for one in machines}
     return choose_node(text, names, [one.node for one in named], removed, reading=False)
+
+
+def word_for(target: KnownMachine, machines: Sequence[KnownMachine]) -> str:
+    """Return what to call a machine in a proposed command: its name, or its id if the name begins another's id."""
+    prefix = id_prefix(target.name)
+    clashes = prefix and any(one is not target and one.node.hex().startswith(prefix) for one in machines)
+    return short(target.node) if clashes else target.name
 
 
 def wakers_for(target: KnownMachine, machines: Sequence[KnownMachine], me: NodeId) -> list[KnownMachine]:

@@ -18,7 +18,14 @@ from mesh.control.machines.bodies import (
     OrderResult,
     SetMachinesRequest,
 )
-from mesh.control.machines.directory import KnownMachine, known_machine, known_machines, select, wakers_for
+from mesh.control.machines.directory import (
+    KnownMachine,
+    known_machine,
+    known_machines,
+    select,
+    wakers_for,
+    word_for,
+)
 from mesh.control.machines.settings import setting_texts
 from mesh.errors import BadOption, MeshError, Mistakes
 from mesh.identity.roles import Right
@@ -86,7 +93,10 @@ class MachineService:
         # A node that is about to stop must answer while it can.
         if kind is not OrderKind.WAKE and not (kind in _ENDING and node.me in signed):
             await self._confirmed(awaited, min(max(request.wait, 0.0), MAX_ORDER_WAIT))
-        return tuple(results.get(one.node) or self._result(one, signed.get(one.node, ())) for one in targets)
+        return tuple(
+            results.get(one.node) or self._result(one, signed.get(one.node, ()), word_for(one, machines))
+            for one in targets
+        )
 
     def busy(self, request: BusyRequest) -> OrderResult:
         """Raises BadOption."""
@@ -161,7 +171,8 @@ class MachineService:
             while orders := [one for one in orders if self._book.receipt(one) is Receipt.PENDING]:
                 await revision.wait_change(revision.number)
 
-    def _result(self, target: KnownMachine, orders: Sequence[MachineOrder]) -> OrderResult:
+    def _result(self, target: KnownMachine, orders: Sequence[MachineOrder], word: str) -> OrderResult:
+        """`word` selects the machine in proposed commands."""
         if not orders:
             return _answer(
                 target, OrderOutcome.IMPOSSIBLE, "got no order, because this node could not sign one"
@@ -175,16 +186,16 @@ class MachineService:
                 target, OrderOutcome.REFUSED, "refused the order; `mesh status` on that machine shows why"
             )
         if Receipt.PENDING in receipts:
-            return _answer(target, OrderOutcome.PENDING, _pending_text(target, order))
-        return _answer(target, OrderOutcome.ACCEPTED, self._accepted_text(target, orders))
+            return _answer(target, OrderOutcome.PENDING, _pending_text(target, order, word))
+        return _answer(target, OrderOutcome.ACCEPTED, self._accepted_text(target, orders, word))
 
-    def _accepted_text(self, target: KnownMachine, orders: Sequence[MachineOrder]) -> str:
+    def _accepted_text(self, target: KnownMachine, orders: Sequence[MachineOrder], word: str) -> str:
         order = orders[0]
         renders = any(one.node == target.node for one in self._node.core.scheduler.views.activities())
         after = " after its current frame" if renders and not order.now else ""
         match order.kind:
             case OrderKind.DRAIN:
-                return f"is drained{after}. To undo that, run `mesh machine resume {target.name}`"
+                return f"is drained{after}. To undo that, run `mesh machine resume {word}`"
             case OrderKind.STOP | OrderKind.RESTART:
                 return f"{order.kind}s{after or ' now'}"
             case OrderKind.SET:
@@ -228,13 +239,13 @@ def _answer(machine: KnownMachine, outcome: OrderOutcome, text: str) -> OrderRes
     return OrderResult(machine.node.hex(), machine.name, outcome, f"{machine.name} {text}.")
 
 
-def _pending_text(target: KnownMachine, order: MachineOrder) -> str:
+def _pending_text(target: KnownMachine, order: MachineOrder, word: str) -> str:
     if target.online:
         return "was sent the order, and has not confirmed it yet"
     if target.profile is None:
         return "is off, and its release may be too old for orders. It obeys when it runs 0.2.0 or later"
     if order.any_boot:
-        return f"is off. If it starts within a day, it stops once; `mesh machine resume {target.name}` cancels that"
+        return f"is off. If it starts within a day, it stops once; `mesh machine resume {word}` cancels that"
     if order.kind in _ENDING:
         return f"does not answer. It {order.kind}s if it is only asleep or cut off"
     return "is off. It gets the order when it returns"

@@ -152,7 +152,7 @@ class EventFormatter:
                 self._event_log.say("node-convicted", text, node=node, job=job)
             case sched.SelfConvicted(job=job, unit=unit, witnesses=witnesses):
                 names = listed(map(self._node, witnesses))
-                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {self._job(job)}`"
+                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {short(job)}`"
                 self._event_log.say("self-convicted", text, job=job)
             case sched.NodePardoned(job=job, node=node, by=by):
                 why = (
@@ -166,7 +166,7 @@ class EventFormatter:
                 text = f"{self._node(sender)} reported that {self._node(node)} rendered {self._job(job)} incorrectly, without its witnesses' signatures; it is ignored"
                 self._event_log.say("conviction-refused", text, node=sender, job=job)
             case sched.EntryRefused(job=job, author=node, sender=sender):
-                text = f"{self._node(sender)} forged an entry of {self._node(node)} for {self._job(job)}; it is ignored. Its software was modified: remove it with `mesh remove {self._node(sender)}`"
+                text = f"{self._node(sender)} forged an entry of {self._node(node)} for {self._job(job)}; it is ignored. Its software was modified: remove it with `mesh remove {short(sender)}`"
                 self._event_log.say("entry-refused", text, node=sender, job=job)
             case sched.LogContradicted(job=job, author=node):
                 text = f"{self._node(node)} sent conflicting records of {self._job(job)} to different nodes; its further records of that job are ignored"

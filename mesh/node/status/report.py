@@ -195,7 +195,8 @@ def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
     manifest = node.core.scheduler.views.manifest(conviction.job)
     what = describe(unit, manifest)
     names = listed(map(node.directory.node_name, witnesses))
-    return f"{name} is banned: {names} found its {what} of {job} incorrect; `mesh include {job} {name}` lifts the ban"
+    command = f"mesh include {short(conviction.job)} {short(convicted)}"  # either name may be ambiguous
+    return f"{name} is banned: {names} found its {what} of {job} incorrect; `{command}` lifts the ban"
 
 
 def _activity(node: Node, view: ActivityView) -> ActivityStatus:
