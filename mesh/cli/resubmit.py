@@ -115,9 +115,9 @@ def delete(jobs: tuple[str, ...], as_json: bool) -> None:
     """
     with connect() as client:
         mistakes, ids = Mistakes(), []
-        for job in jobs:
+        for text in jobs:
             with mistakes:
-                ids.append(job_to_change(client, job))
+                ids.append(job_to_change(client, text))
         mistakes.tell()
         deleted = client.delete_jobs(*ids)
     if as_json:

@@ -76,10 +76,10 @@ class Payloads:
             )
         if reason is not None and result is not None:
             self._node.feed(WantFrames(view.job, result.unit.frame))
-            retry = f", or render it again with: {reasons(self._node).command(view, 'retry')}"
-            hint = "Bring a node that has it back online" + (
-                "." if view.state is JobState.CANCELLED else retry
-            )
+            retry = reasons(self._node).command(view, "retry")
+            hint = f"Bring a node that has it back online, or render it again with: {retry}"
+            if view.state is JobState.CANCELLED:  # it cannot be retried
+                hint = "Bring a node that has it back online."
             raise BlobUnavailable(what, self._where(others) or reason, hint)
         begun = False
         try:

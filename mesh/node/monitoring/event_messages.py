@@ -152,7 +152,7 @@ class EventFormatter:
                 self._event_log.say("node-convicted", text, node=node, job=job)
             case sched.SelfConvicted(job=job, unit=unit, witnesses=witnesses):
                 names = listed(map(self._node, witnesses))
-                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {short(job)}`"
+                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {short(job)} NODE`"
                 self._event_log.say("self-convicted", text, job=job)
             case sched.NodePardoned(job=job, node=node, by=by):
                 why = (

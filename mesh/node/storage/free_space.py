@@ -50,9 +50,8 @@ class FreeSpaceMonitor:
         """Check the disks and return the fault, if any. With `closely`, also try a test write."""
         before = self.fault
         found = await trio.to_thread.run_sync(self._look, closely, abandon_on_cancel=True)
-        if (
-            found is not None or self.fault is before
-        ):  # a write that failed meanwhile is newer than this check
+        # A write that failed meanwhile is newer than this check.
+        if found is not None or self.fault is before:
             self._take(found)
         return self.fault
 
