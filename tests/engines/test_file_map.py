@@ -93,6 +93,8 @@ def outcome(monitor: FileMonitor) -> str:
         ("/usr/share/no-such-driver/settings.json", "harmless"),
         ("/home/ada/.config/no-such-settings", "harmless"),
         ("/somewhere/libcuda.so.1", "harmless"),
+        ("/home/builder/build_linux/deps_x64/Release/libheif/lib/libheif", "harmless"),
+        ("/home/builder/film/tree.obj", "waits for /home/builder/film/tree.obj"),
     ],
 )
 def test_what_follows_from_looking_for_a_file(tmp_path: Path, path: str, expected: str) -> None:

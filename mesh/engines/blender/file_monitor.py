@@ -37,7 +37,7 @@ _PROBES = re.compile(
     r"""
       /(__pycache__|BL_proxy|blender_tx|glibc-hwcaps)(/|$)  # caches that only save time, and the dynamic loader
     | /\.blender_project$                                   # looked for in every folder above the .blend
-    | ^/home/blender/git/                                   # where the official builds were compiled
+    | ^/home/blender/git/ | /build_linux/deps(_\w+)?/       # where the official builds and their libraries were compiled
     | \.so(\.\d+)*$
     | /<[^/]*>$                                             # the source of Python code that has no file
     | \.blend/                                              # the source of a text inside the .blend
