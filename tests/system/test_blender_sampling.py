@@ -113,7 +113,11 @@ def test_slices_in_any_order_add_up_to_a_local_render_with_all_passes(still, fol
 
     (layers,) = (name for name in files if name != "*.exr")
     assert len(files[layers]) > 30
-    assert not errors(files[layers], channels(folder / "alone" / layers), 1e-5)
+    ours, theirs = files[layers], channels(folder / "alone" / layers)
+    for name in [name for name in theirs if name.startswith("Denoising Depth")]:
+        # Blender 5.2 marks the background with the largest float, and sums are clamped to 1e30.
+        ours[name], theirs[name] = np.minimum(ours[name], 1e20), np.minimum(theirs[name], 1e20)
+    assert not errors(ours, theirs, 1e-5)
     assert not errors(files["*.exr"], channels(folder / "alone" / "alone.0002.exr"), 1e-5)
 
 
