@@ -6,10 +6,11 @@ from pathlib import Path
 
 from mesh.control.bodies import SceneFile, SubmitRequest
 from mesh.control.client import Client
+from mesh.control.terms import JobChange
 from mesh.engines.contract import Build, Files, Scene
 from mesh.engines.finished import unpack
 from mesh.engines.protocol import Existing
-from mesh.engines.sleep import PLANES, Options, Sleep
+from mesh.engines.sleep import PLANES, SLOWNESS, Options, Sleep
 from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
@@ -77,11 +78,18 @@ def at_last_step(status: MeshStatus) -> list[str]:
 
 
 def test_progress_and_show_tell_who_is_at_the_last_step(tmp_path: Path) -> None:
-    with running_mesh(tmp_path, ("ada", "grace")) as nodes, nodes["ada"].connect() as client:
+    slow = {"ada": {SLOWNESS: "50"}}  # a frame that ada renders alone is not cut into pieces
+    with (
+        running_mesh(tmp_path, ("ada", "grace"), environments=slow) as nodes,
+        nodes["ada"].connect() as client,
+    ):
         # given a still whose pieces are rendered, and whose last step outlasts the test
-        job = submit_still(client, tmp_path, Options(3000, last_step=3_600_000))
-        status = wait_for(client, lambda status: bool(at_last_step(status)))
-        (name,) = at_last_step(status)
+        job = submit_still(client, tmp_path, Options(1000, last_step=3_600_000))
+        wait_for(client, lambda status: status.jobs[0].buckets_done > 0)
+        # (If a node is slow to confirm that it has the last step, any other eligible node starts it too.)
+        name = "grace"
+        client.change(job, JobChange(on=(name,)))
+        status = wait_for(client, lambda status: at_last_step(status) == [name])
         # then it is not called done, and everybody who looks is told why
         assert status.jobs[0].fraction < 1
         progress = text(render_progress(status.jobs[0], status, (), 0, "still.txt", 120), 120)
