@@ -46,6 +46,7 @@ def test_a_job_says_that_it_waits_for_the_hours_of_a_link(tmp_path: Path) -> Non
         # and who asks there for what lies elsewhere
         job = submit(nodes["ada"], b"a third scene", naps, site="paris")
         job_once(nodes["ada"], job, is_over)
+        job_once(nodes["bob"], job)
         with nodes["bob"].connect() as client:
             wait_for(client, lambda _: bool(client.results(job, 0).entries))
             with pytest.raises(MeshError, match="the link is outside its transfer hours"):

@@ -143,6 +143,8 @@ def test_a_revoked_admin_stays_a_member_and_a_withdrawn_invite_lets_nobody_in(tm
         ada, bob = nodes.values()
         make_admin(ada, bob, "bob")
         code = does(bob, "invite").strip()
+        with ada.connect() as client:  # a revocation keeps only the invites that its author knows
+            wait_for(client, lambda _: any(one.by == "bob" for one in client.invites()))
         # when it is an admin no more
         does(ada, "revoke", "bob")
         with bob.connect() as client:
