@@ -86,10 +86,12 @@ def test_what_died_with_two_of_three_nodes_is_rendered_again_by_the_third(tmp_pa
         (tmp_path / name / "mesh.toml").write_text("[jobs]\naway_minutes = 0.05\n")
     with running_mesh(tmp_path, names) as nodes, nodes["linus"].connect() as linus:
         # given a job of ada's that is done, much of which only ada and grace hold
+        linus.busy()
         with nodes["ada"].connect() as ada:
             job = submit_naps(ada, tmp_path, frames=30, milliseconds=100)
             wait_for(ada, is_done(job))
         wait_for(linus, is_done(job))
+        linus.free()
         # when both are killed
         nodes["ada"].kill()
         nodes["grace"].kill()
