@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import resource
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
 import pytest
 
-from tests.journeys.computers import Computer, computers
+from mesh.control.bodies import JobAction
+from mesh.control.terms import JobChange
+from tests.journeys.computers import Computer, computers, renderers_suspended
 from tests.support.real_nodes import is_done, wait_for
 
 
@@ -24,17 +27,22 @@ def limit_disk(computer: Computer, size: int) -> None:
     with computer.client() as client:
         node = psutil.Process(client.program().pid)
     for process in (node, *node.children(recursive=True)):
-        resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+        with suppress(ProcessLookupError):  # a probe for renderers may have just ended
+            resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
 
 
 def test_a_job_on_a_full_disk_waits_and_goes_on_once_there_is_room(ada: Computer) -> None:
     ada.joins()
     # given a job that renders, left to the node
-    ada.does("mesh submit scene.glb --frames 1-16 --resolution 96x64 --detach")
+    ada.does("mesh submit scene.glb --frames 1-16 --resolution 96x64 --paused --detach")
     with ada.client() as client:
+        client.change("scene", JobChange(frames="1"))  # or it could end before the disk is full
+        client.act("scene", JobAction.RESUME)
         wait_for(client, lambda status: status.jobs[0].frames_done >= 1)
         # when the disk is full
-        limit_disk(ada, 0)
+        with renderers_suspended(client):
+            client.change("scene", JobChange(frames=""))
+            limit_disk(ada, 0)
         wait_for(
             client, lambda status: "no room" in status.nodes[0].preparing and bool(status.jobs[0].waiting)
         )

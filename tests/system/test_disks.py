@@ -10,7 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from mesh.control.bodies import JobAction
+from mesh.control.terms import JobChange, JobTerms
 from tests.integration.test_processes import check_every_pixel, submit_naps
+from tests.journeys.computers import renderers_suspended
 from tests.support.real_nodes import is_done, job_in, wait_for
 from tools.harness.processes import running_mesh
 
@@ -31,13 +34,17 @@ def small_disk(tmp_path: Path) -> Iterator[Path]:
 
 def test_a_disk_that_something_else_fills_is_waited_for(small_disk: Path, tmp_path: Path) -> None:
     with running_mesh(small_disk, ("ada",)) as nodes, nodes["ada"].connect() as client:
-        job = submit_naps(client, tmp_path, frames=FRAMES, milliseconds=50)
+        job = submit_naps(client, tmp_path, frames=FRAMES, milliseconds=50, terms=JobTerms(paused=True))
+        client.change(job, JobChange(frames="1-4"))  # or it could end before the disk is full
+        client.act(job, JobAction.RESUME)
         wait_for(client, lambda status: (one := job_in(status, job)) is not None and one.frames_done > 3)
         # when somebody's film takes all that is left
         film = small_disk / "film.mov"
-        with film.open("wb", buffering=0) as file, suppress(OSError):
-            while file.write(bytes(1 << 20)):
-                pass
+        with renderers_suspended(client):
+            client.change(job, JobChange(frames=""))
+            with film.open("wb", buffering=0) as file, suppress(OSError):
+                while file.write(bytes(1 << 20)):
+                    pass
         wait_for(client, lambda status: "no room" in status.nodes[0].preparing)
         # then the job goes on once that is gone, and nothing of it was lost
         film.unlink()
