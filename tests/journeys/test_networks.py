@@ -65,13 +65,15 @@ def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_other
         grace.joins(f"mesh join {FAR}")
         with ada.client() as client:
             wait_for_mesh(client, "ada", "grace")
-            # and when both go off in the middle of a job of ada's
-            ada.does(f"mesh submit scene.glb --frames 1-60 --detach {CHEAP}")
+            # and when both go off before a job of ada's is done (they are busy, or it could end first)
+            grace.does("mesh busy")
+            ada.does(f"mesh busy && mesh submit scene.glb --frames 1-60 --detach {CHEAP}")
             wait_for(client, lambda status: status.jobs[0].durable)
         grace.dies()
         ada.dies()
         # it says that it finds nobody, and renders nothing that ada may be at
         node = grace.joins(f"mesh join {FAR}")
+        grace.does("mesh free")
         node.until("no other node answers. Jobs wait until one does")
         assert "no other node answers" in grace.does("mesh status --once")
         assert " idle" in grace.does("mesh nodes")

@@ -127,7 +127,8 @@ def test_a_dcp_survives_an_interruption_and_the_death_of_a_node(studio):
     greys = np.repeat(np.arange(40, 240, 50, dtype=np.uint8), 6)
     save_frames(desk.folder / "greys", [np.full((27, 50, 3), grey) for grey in greys])
     command = "mesh package greys --dcp film --fps 24"
-    desk.does("mesh busy")  # so that the other node starts alone
+    # The helper encodes alone, and dies before it may start the last frames.
+    desk.does("mesh busy && mesh machine drain helper")
     terminal = desk.starts(command)
     terminal.until("frames encoded")
     terminal.press(CTRL_C)
@@ -135,13 +136,14 @@ def test_a_dcp_survives_an_interruption_and_the_death_of_a_node(studio):
     assert (interrupted.code, "mesh cancel" in interrupted.text) == (130, True)
     with desk.client() as client:
         (job,) = (one for one in client.jobs() if one.engine == "jpeg2000")
+        desk.does(f"mesh edit {job.job} --frames 1-12 && mesh machine resume helper")
         wait_for(
             client, lambda _status: any(one.name == "helper" for one in client.job(job.job).status.shares)
         )
         helper.dies()
         assert client.job(job.job).status.frames_done < 24
     assert not list(desk.folder.glob("*film*"))
-    desk.does("mesh free")
+    desk.does(f"mesh edit {job.job} --frames all && mesh free")
 
     last = json.loads(desk.does(f"{command} --json 2>errors.txt").splitlines()[-1])
     assert (last["job"], sorted(last["nodes"])) == (job.job, ["desk", "helper"])

@@ -6,6 +6,7 @@ from datetime import timedelta
 from pathlib import Path
 
 from mesh.config.paths import Paths
+from mesh.control.bodies import JobAction
 from mesh.control.client import Client
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
@@ -27,9 +28,15 @@ def test_three_machines_render_for_any_of_them_and_the_frames_outlive_who_asked(
         frames = grace.files("frames")
         assert len(frames) == 2 * 6
         # when another leaves its job to the mesh, and is gone once that is safe
-        left = linus.types(f"mesh submit scene.glb --frames 1-6 --detach {CHEAP}")
+        # (It starts paused, because the scene of a job that has ended is no longer copied.)
+        left = linus.types(f"mesh submit scene.glb --frames 1-6 --paused --detach {CHEAP}")
         with linus.client() as client:
-            wait_for(client, lambda status: status.jobs[0].durable)
+            job = wait_for(client, lambda status: status.jobs[0].durable).jobs[0].job
+            client.act(job, JobAction.RESUME)
+        with ada.client() as client:
+            wait_for(
+                client, lambda status: any(one.job == job and one.state != "paused" for one in status.jobs)
+            )
         linus.dies()
         # then its frames are to be had from any other, and are the same
         ada.does(left.proposed("collect"))
