@@ -80,6 +80,7 @@ def test_frames_arrive_in_the_morning_after_the_desk_was_switched_off(tmp_path: 
         submit.until("[w]rite")
         submit.press("w" + ENTER)
         assert "node writes its frames to" in submit.ended().text
+        until(farm, "second")
         farm.does("mesh resume second")
         wait_until(lambda: len(desk.files("later")) == 6, lambda: desk.does("mesh jobs"))
 
@@ -96,7 +97,7 @@ def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -
         with cleo.client() as client:
             wait_for(client, lambda now: any(one.job and "server" in one.text for one in now.events))
         cleo.does("mesh resume scene && mesh collect scene -o out")
-        until(server, "scene", delivery="delivered")
+        until(server, "scene", state="done", delivery="delivered")
         before = status(server, "scene")
 
         # when both are switched off, and another render node joins

@@ -74,6 +74,7 @@ def test_frames_are_rendered_again_and_a_deleted_job_leaves_a_machine_that_was_o
     admin, desk = studio
     desk.does(f"{SUBMIT} --name shot --frames 1-4")
     until(admin, "shot", "done")
+    until(desk, "shot", "done")
     admin.does("mesh collect shot -o shot --format png")
     first = admin.files("shot")
 
