@@ -38,6 +38,8 @@ pytestmark = [
 ]
 RTT = 0.04
 FRAMES = 60
+SILENCE = 1.0
+"""Seconds to wait for an answer that must not come. One that must come can be late, because the cables are processes."""
 _ANSWER = """\
 import socket, sys
 server = socket.create_server(("", int(sys.argv[1])))
@@ -51,7 +53,7 @@ while True:
 _CALL = """\
 import socket, sys, time
 began = time.monotonic()
-with socket.create_connection((sys.argv[1], int(sys.argv[2])), 1) as connection:
+with socket.create_connection((sys.argv[1], int(sys.argv[2])), float(sys.argv[3])) as connection:
     print(time.monotonic() - began, connection.recv(99).decode())
 """
 
@@ -68,18 +70,20 @@ def sites() -> Iterator[Sites]:
         yield made
 
 
-def call(sites: Sites, caller: str, address: str, port: int) -> tuple[float, str] | None:
+def call(
+    sites: Sites, caller: str, address: str, port: int, seconds: float = PATIENCE
+) -> tuple[float, str] | None:
     """How long it took to get through, and where the call came from; None where nobody answered."""
     done = subprocess.run(
-        [*sites.within(caller), sys.executable, "-c", _CALL, address, str(port)],
+        [*sites.within(caller), sys.executable, "-c", _CALL, address, str(port), str(seconds)],
         capture_output=True,
         text=True,
         check=False,
     )
     if done.returncode:
         return None
-    seconds, seen = done.stdout.split()
-    return float(seconds), seen
+    took, seen = done.stdout.split()
+    return float(took), seen
 
 
 @pytest.mark.parametrize(
@@ -96,7 +100,7 @@ def call(sites: Sites, caller: str, address: str, port: int) -> tuple[float, str
 def test_a_site_is_entered_as_its_router_lets_in(
     sites: Sites, caller: str, called: str, seen: str | None
 ) -> None:
-    answer = call(sites, caller, sites.outside(called), sites.port(called))
+    answer = call(sites, caller, sites.outside(called), sites.port(called), PATIENCE if seen else SILENCE)
     assert (None if answer is None else answer[1]) == seen
     assert answer is None or answer[0] >= RTT
 
@@ -111,7 +115,7 @@ def test_machines_of_one_site_reach_each_other_at_addresses_that_others_have_too
 
 def test_a_line_can_be_dead_for_a_while(sites: Sites) -> None:
     sites.cut_off("paris")
-    assert call(sites, "home/1", sites.outside("paris/1"), sites.port("paris/1")) is None
+    assert call(sites, "home/1", sites.outside("paris/1"), sites.port("paris/1"), SILENCE) is None
     sites.heal("paris")
     assert call(sites, "home/1", sites.outside("paris/1"), sites.port("paris/1")) is not None
 
@@ -162,7 +166,7 @@ def test_laptops_join_with_a_code_and_an_address_whatever_their_networks_let_out
     ]
     # when they join, and nobody says where he stands
     with Sites(described, rtt=RTT) as made, joined(made, tmp_path, named=False) as nodes:
-        assert call(made, "firm/1", made.outside("studio/1"), 443) is None
+        assert call(made, "firm/1", made.outside("studio/1"), 443, SILENCE) is None
         # then each laptop is a site, which the others reach through the studio
         for laptop in made.machines[2:]:
             with nodes[laptop].connect() as client:
@@ -227,7 +231,7 @@ def test_one_machine_that_gets_out_is_enough_for_its_site(tmp_path: Path) -> Non
         Site("home", 1),
     ]
     with Sites(described, rtt=RTT) as made, joined(made, tmp_path) as nodes:
-        assert call(made, "berlin/2", made.outside("paris/1"), made.port("paris/1")) is None
+        assert call(made, "berlin/2", made.outside("paris/1"), made.port("paris/1"), SILENCE) is None
         assert not unseen(nodes, PATIENCE)
         # when somebody at home submits for the other one
         scene = tmp_path / "scene"
@@ -334,17 +338,17 @@ def test_nothing_is_left_of_sites_that_are_killed(tmp_path: Path) -> None:
 
 
 def test_a_line_is_cut_and_healed() -> None:
-    def gets_through(address: str) -> bool:
+    def gets_through(address: str, seconds: float) -> bool:
         """Nobody listens there, but a refusal is an answer."""
-        knock = f"import socket; s = socket.socket(); s.settimeout(1); print(s.connect_ex(({address!r}, 9)))"
+        knock = f"import socket; s = socket.socket(); s.settimeout({seconds}); print(s.connect_ex(({address!r}, 9)))"
         return int(does("run", "home/1", sys.executable, "-c", knock)) == errno.ECONNREFUSED
 
     try:
         (address,) = re.findall(r"reach it at ([\d.]*\d)", does("up", "paris:1:open", "home:1", "--no-nodes"))
         does("cut", "paris")
-        assert not gets_through(address)
+        assert not gets_through(address, SILENCE)
         does("heal", "paris")
-        assert gets_through(address)
+        assert gets_through(address, PATIENCE)
     finally:
         does("down")
 
