@@ -50,7 +50,9 @@ export function choiceField(name, label, options) {
  * @param {string} value
  */
 export function checkField(name, label, value = "yes") {
-  return h("label.action-check", {}, h("input", { type: "checkbox", name, value }), h("span.text", {}, label));
+  // The key keeps a tick with its value when a list of these fields changes.
+  const key = `${name} ${value}`;
+  return h("label.action-check", { key }, h("input", { type: "checkbox", name, value }), h("span.text", {}, label));
 }
 
 /**

@@ -200,12 +200,17 @@ function edit(jobs) {
 
 /** @param {Job[]} jobs */
 function chooseMachines(jobs) {
-  const barred = [...new Set(jobs.flatMap((job) => [...job.excluded, ...job.blocked, ...job.distrusted]))];
+  const ids = new Set(jobs.map((job) => job.job));
+  // The node may report the previous change only after the dialog has opened.
+  function barred() {
+    const current = farm.jobs.filter((job) => ids.has(job.job));
+    return [...new Set(current.flatMap((job) => [...job.excluded, ...job.blocked, ...job.distrusted]))];
+  }
   return ask({
     title: `Machines for ${named(jobs)}`,
     draw: () => [
       textField("exclude", "Exclude", "Names, separated by commas. Other machines take over their work at once."),
-      barred.map((name) => checkField("include", `Include ${name} again`, name)),
+      barred().map((name) => checkField("include", `Include ${name} again`, name)),
     ],
     confirm: "Save",
     submit: (form) =>

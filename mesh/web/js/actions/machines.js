@@ -1,5 +1,6 @@
 /** What users can do to machines. */
 
+import { farm } from "../farm.js";
 import { ApiError, post } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
@@ -211,7 +212,12 @@ const SETTINGS = [
 /** @param {Machine[]} machines */
 function configure(machines) {
   const fields = settingFields(SETTINGS, machines);
-  const overridden = new Set(machines.flatMap(({ overrides }) => overrides.map(([name]) => name)));
+  const ids = new Set(machines.map((machine) => machine.node));
+  // The node may report the previous change only after the dialog has opened.
+  function overridden() {
+    const current = farm.machines.filter((machine) => ids.has(machine.node));
+    return [...new Set(current.flatMap(({ overrides }) => overrides.map(([name]) => name)))];
+  }
   return ask({
     title: `Settings of ${named(machines)}`,
     draw: () => [
@@ -221,7 +227,7 @@ function configure(machines) {
         ["yes", "Yes"],
         ["no", "No"],
       ]),
-      [...overridden].map((name) => checkField("reset", `Reset ${name.replaceAll("_", " ")}`, name)),
+      overridden().map((name) => checkField("reset", `Reset ${name.replaceAll("_", " ")}`, name)),
     ],
     confirm: "Save",
     async submit(form) {
