@@ -28,6 +28,11 @@ PHONE = 390
 
 _REPORT_VIOLATIONS = """addEventListener("securitypolicyviolation", (event) =>
     console.error(`CSP violation: ${event.violatedDirective} blocked ${event.blockedURI}`))"""
+_RECORD_NOTICES = """new MutationObserver(() => {
+    const { dataset } = document.documentElement;
+    for (const { textContent } of document.querySelectorAll("[role=log][aria-label=Notices] p"))
+        if (!dataset.notices?.includes(textContent)) dataset.notices = `${dataset.notices ?? ""}${textContent}\\n`;
+}).observe(document, { subtree: true, childList: true, characterData: true })"""
 
 expect.set_options(timeout=PATIENCE * 1000)
 
@@ -62,6 +67,7 @@ class Pages:
         self._contexts.append(context)
         context.set_default_timeout(PATIENCE * 1000)
         context.add_init_script(_REPORT_VIOLATIONS)
+        context.add_init_script(_RECORD_NOTICES)
         page = context.new_page()
 
         def check_host(request: Request) -> None:
@@ -124,14 +130,21 @@ class FeedTap:
 def delayed(page: Page, path: str) -> Iterator[None]:
     """Hold back the next request whose URL matches the regular expression `path` until the block ends."""
     held: list[Route] = []
+    has_ended = False
 
     def hold(route: Route) -> None:
-        held.append(route)
+        # Playwright reports a request before it calls this, so the block may have ended already.
+        if has_ended:
+            route.continue_()
+        else:
+            held.append(route)
 
     page.route(re.compile(path), hold, times=1)
     with page.expect_request(re.compile(path)):
         yield
-    held[0].continue_()
+    has_ended = True
+    for route in held:
+        route.continue_()
 
 
 def log_in(page: Page, link: str, path: str = "/") -> Page:
@@ -165,6 +178,11 @@ def choose(page: Page, action: str) -> Locator:
 
 def notices(page: Page) -> Locator:
     return page.get_by_role("log", name="Notices")
+
+
+def expect_notice(page: Page, text: str) -> None:
+    """Wait until the page has shown a notice that contains `text`. A notice of success disappears after a few seconds."""
+    expect(page.locator("html")).to_have_attribute("data-notices", re.compile(re.escape(text)))
 
 
 def check_accessibility(page: Page) -> None:

@@ -10,7 +10,7 @@ from mesh.control.web.bodies import WebLinkRequest
 from mesh.identity.invites import parse_code
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import wait_for
-from tests.support.web_pages import PHONE, check_accessibility, delayed, go, log_in, notices
+from tests.support.web_pages import PHONE, check_accessibility, delayed, expect_notice, go, log_in, notices
 from tests.support.web_requests import zipped
 
 _DROP = """([name, bytes]) => {
@@ -98,7 +98,7 @@ def test_an_admin_invites_a_machine_and_withdraws_the_invite(farm, pages):
     page.get_by_label("Machines", exact=True).fill("7")
     page.get_by_role("button", name="Create code").click()
     page.get_by_role("button", name="Copy the code").click()
-    expect(notices(page)).to_contain_text("Copied the code.")
+    expect_notice(page, "Copied the code.")
     parse_code(page.evaluate("() => navigator.clipboard.readText()"))
     expect(page.locator("main")).to_contain_text(f"mesh join --code --at {farm.client.node('desk').address}")
     (invite,) = (one for one in farm.client.invites() if (one.role, one.uses_left) == ("worker", 7))

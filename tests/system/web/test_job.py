@@ -14,7 +14,7 @@ from playwright.sync_api import expect
 from mesh.control.bodies import JobAction
 from mesh.model.status import JobState
 from tests.support.gltf_builder import little_room
-from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, go, notices
+from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, expect_notice, go
 
 BLACK, MAGENTA = 3, 6
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -94,7 +94,7 @@ def test_the_overview_leads_to_frames_that_look_wrong_and_one_click_renders_them
     expect(page.locator(".tiles li")).to_contain_text(["Black", "Magenta"])
     before = tile(page, BLACK).locator("img").get_attribute("src")
     page.get_by_role("button", name="Render 2 flagged frames again").click()
-    expect(notices(page)).to_contain_text(f"Rendering frames {BLACK},{MAGENTA} of shot again")
+    expect_notice(page, f"Rendering frames {BLACK},{MAGENTA} of shot again")
     assert [one.frames for one in farm.client.results(shot, 0).rerenders] == [f"{BLACK},{MAGENTA}"]
     finished(farm, shot)
     expect(tile(page, BLACK).locator("img")).not_to_have_attribute("src", before)
@@ -176,8 +176,9 @@ def test_the_log_of_a_running_frame_grows(farm, pages, tmp_path):
     script = 'n=0; while sleep 0.2; do n=$((n + 1)); echo "line $n"; done'
     job = submit_script(farm, tmp_path, "talkative", script, "1", "--on", "render2")
     log = pages.open(farm.link(), f"/jobs/{job}/frames/1").get_by_role("group", name="Log of render2")
-    expect(log).to_contain_text("line")
-    last = int(re.findall(r"line (\d+)", log.inner_text())[-1])
+    # A message replaces the log whenever render2 answers late.
+    text = log.filter(has_text=re.compile(r"line \d")).inner_text()
+    last = int(re.findall(r"line (\d+)", text)[-1])
     expect(log).to_contain_text(f"line {last + 1}")
     farm.client.act(job, JobAction.CANCEL)
 

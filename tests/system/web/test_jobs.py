@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 
 from mesh.model.delivery import DeliveryState, Destination
 from mesh.model.status import JobState
-from tests.support.web_pages import PHONE, FeedTap, check_accessibility, choose, go, log_in, notices
+from tests.support.web_pages import PHONE, FeedTap, check_accessibility, choose, expect_notice, go, log_in
 
 
 def names(page):
@@ -58,7 +58,7 @@ def test_a_selection_is_resumed_paused_edited_cancelled_and_deleted(farm, pages)
             farm.wait_for_job(job, wanted)
 
     choose(page, "Resume")
-    expect(notices(page)).to_contain_text("Resumed 3 jobs.")
+    expect_notice(page, "Resumed 3 jobs.")
     expect(page.locator("tbody .badge")).to_have_text(["Waiting", "Waiting", "Waiting", "Paused"])
     choose(page, "Pause")
     all_become(lambda job: job.state is JobState.PAUSED)
@@ -134,7 +134,7 @@ def test_retry_and_missing_files_are_offered_when_a_job_needs_them(farm, pages):
     select(page, "troubled")
 
     choose(page, "Retry")
-    expect(notices(page)).to_contain_text("Retrying troubled.")
+    expect_notice(page, "Retrying troubled.")
     retried = "render2 retried the failed frames of troubled"
     farm.wait_for_job(job, lambda _status: any(retried in entry.what for entry in farm.client.log()))
 

@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from mesh import __version__
 from mesh.model.status import JobState
 from tests.support.real_nodes import PATIENCE, wait_for
-from tests.support.web_pages import PHONE, check_accessibility, choose, go, notices
+from tests.support.web_pages import PHONE, check_accessibility, choose, expect_notice, go, notices
 from tools.harness.processes import LOOPBACK, start_node
 
 
@@ -57,6 +57,8 @@ def test_machines_are_filtered_drained_configured_and_resumed(farm, pages):
     expect(page.locator("tbody .name .muted")).to_have_count(0)
     choose(page, "Resume")
     expect(page.locator("tbody .badge")).to_have_text(["Idle"] * 2)
+    # Gossip can report the state before the confirmation of the order arrives.
+    expect(page.locator("tbody .work")).to_have_text([""] * 2)
     assert not any(one.drained or one.overrides for one in farm.client.machines())
 
 
@@ -130,7 +132,7 @@ def test_a_machine_is_promoted_restarted_stopped_woken_and_removed(farm, pages, 
 
     seen = farm.client.status().events[-1].number
     choose(page, "Restart…").get_by_role("button", name="Restart").click()
-    expect(notices(page)).to_contain_text("spare restarts now.")
+    expect_notice(page, "spare restarts now.")
     node = node_of(farm, "spare")
     wait_for(
         farm.client,
