@@ -31,9 +31,13 @@ def session(farm, tmp_path):
 
 
 def finished(page):
-    """Wait for the finished picture of the newest view, and return it, reduced."""
+    """Wait for the finished picture of the newest view."""
     page.evaluate("() => new Promise(requestAnimationFrame)")
     expect(page.locator(".samples")).to_have_text(f"{SAMPLES} of {SAMPLES} samples · 1 machine: desk")
+
+
+def pixels(page):
+    """The picture, reduced."""
     return np.array(page.locator("canvas").evaluate(_PIXELS)).reshape(16, 16, 4)[..., :3]
 
 
@@ -41,8 +45,12 @@ class Camera:
     """The camera that the node has, once the page has sent all its moves."""
 
     def __init__(self, farm, page, session):
-        self.picture = finished(page)
-        matrix = np.reshape(farm.client.live_status(session).view.matrix, (3, 4))
+        finished(page)
+        view = farm.client.live_status(session).view
+        # After a slow download, the finished picture can arrive at a smaller size first.
+        expect(page.locator("canvas")).to_have_js_property("width", view.width)
+        self.picture = pixels(page)
+        matrix = np.reshape(view.matrix, (3, 4))
         self.right, self.up, self.back, self.eye = matrix.T
 
 
@@ -100,6 +108,7 @@ def test_a_phone_pinches_to_zoom_and_a_viewer_only_watches(farm, pages, session)
     assert (start.eye - closer.eye) @ start.back > 0.01
 
     watcher = pages.open(farm.link("viewer"), f"/live/{session}")
-    assert (finished(watcher) == closer.picture).all()
+    finished(watcher)
+    assert (pixels(watcher) == closer.picture).all()
     expect(watcher.get_by_role("img", name="Live view of room")).to_be_visible()
     expect(watcher.locator("main button")).to_have_count(0)
