@@ -7,6 +7,7 @@ import re
 import shlex
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -15,7 +16,7 @@ from typing import IO
 from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command
 from tests.support.gltf_builder import triangle
-from tests.support.real_nodes import wait_for
+from tests.support.real_nodes import PATIENCE, wait_for
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 ENDLESS = ("--samples", "1000000", "--resolution", "256x256")
@@ -24,7 +25,10 @@ SHORT = ("--samples", "4", "--resolution", "64x64")
 
 @contextmanager
 def command(home: Path, *arguments: str) -> Iterator[tuple[subprocess.Popen[str], IO[str]]]:
-    """A command whose output is read while it runs; it is interrupted at the end, if it has not ended."""
+    """A command whose output is read while it runs; it is interrupted at the end, if it has not ended.
+
+    It is killed after `PATIENCE`, so that a test that waits for a missing line fails and shows the output.
+    """
     process = subprocess.Popen(
         [sys.executable, "-m", "mesh.cli", *arguments],
         env={**os.environ, "MESH_HOME": str(home), "PYTHONUNBUFFERED": "1"},
@@ -34,10 +38,13 @@ def command(home: Path, *arguments: str) -> Iterator[tuple[subprocess.Popen[str]
         text=True,
     )
     assert process.stdout is not None
+    deadline = threading.Timer(PATIENCE, process.kill)
+    deadline.start()
     with process, process.stdout:
         try:
             yield process, process.stdout
         finally:
+            deadline.cancel()
             process.terminate()
 
 
