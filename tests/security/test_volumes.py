@@ -100,7 +100,12 @@ def test_a_job_reads_its_own_files_from_the_volume_and_no_others(studio) -> None
 def test_a_node_without_the_volume_fetches_as_usual(studio, tmp_path) -> None:
     scene = studio.scene("remote")
 
-    studio.submit(scene, "--on", "home", "-o", tmp_path / "frame.#.txt")
+    job = studio.submit(scene, "--on", "home", "--paused", "--detach")
+    with studio.nodes["desk"].connect() as client:
+        # Otherwise grace may read its copy from the volume while the next test counts its bytes.
+        wait_for(client, lambda status: job_in(status, job).durable)
+        client.act(job, JobAction.RESUME)
+    studio.run("collect", job, "-o", tmp_path / "frame.#.txt")
 
     assert (tmp_path / "frame.1.txt").read_text() == checksum(scene)
     assert studio.status("home").volume_bytes == 0
