@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -257,13 +257,15 @@ def test_nothing_is_written_in_another_s_name(studio: Studio) -> None:
 
 
 def test_a_claim_made_up_for_another_holds_until_its_lease_is_over(studio: Studio) -> None:
-    """The lie says that it is some seconds old, which are spared the test."""
+    """The lie is repeated as an old claim, so that the test need not wait for the whole lease."""
     ada, liar, job = studio.ada, invited(studio.ada, "idler"), studio.paused(NAPS)
-    age, at_it = SchedConfig().lease_seconds - 3, (Activity(Unit(1, 0, 1), 0.5, 1.0),)
-    claim = ClaimSet(keys_of(studio.eve).node_id, Boot(2**62), 2**62, age, (0, 1), 0, 1.0, at_it)
+    at_it = (Activity(Unit(1, 0, 1), 0.5, 1.0),)
+    claim = ClaimSet(keys_of(studio.eve).node_id, Boot(2**62), 2**62 - 1, 0.0, (0, 1), 0, 1.0, at_it)
+    old = replace(claim, stamp=claim.stamp + 1, age=SchedConfig().lease_seconds - 1)
     with ada.connect() as client:
         says(liar, ada, LedgerDelta(id_of(job), (), (claim,)))
         assert [one.node for one in client.attempts(job).running] == ["eve"]
+        says(liar, ada, LedgerDelta(id_of(job), (), (old,)))
         wait_for(client, lambda _: not client.attempts(job).running)
     studio.act(job, JobAction.RESUME)
     assert job_once(ada, job, is_over).state is JobState.DONE
