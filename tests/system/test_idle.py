@@ -92,6 +92,19 @@ def test_gnome_is_asked_and_other_wayland_desktops_are_in_use_until_idle_or_lock
     assert (monitor.idle_seconds(), monitor.sources) == (None, ("terminals",))
 
 
+@pytest.mark.needs("Xvfb")
+def test_connecting_to_x11_prints_nothing_and_hides_nothing_that_other_threads_print(
+    monkeypatch, tmp_path, capsys
+):
+    (tmp_path / "authority").touch()
+    monkeypatch.setenv("XAUTHORITY", str(tmp_path / "authority"))
+    monkeypatch.setattr("Xlib.display.Display", lambda name: sys.stdout.write("meanwhile") and Display(name))
+    with x_server() as display, closing(user_input.open_monitor()) as monitor:
+        monkeypatch.setenv("DISPLAY", display)
+        assert monitor.idle_seconds() is not None
+    assert capsys.readouterr().out == "meanwhile"
+
+
 _MEASURE = """
 import subprocess, sys, psutil
 from mesh.node.orders import usage

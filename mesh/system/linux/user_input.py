@@ -7,12 +7,11 @@ belongs to another user, are known only through logind, which learns whether the
 from __future__ import annotations
 
 import glob
-import io
 import math
 import os
 import time
 from collections.abc import Callable
-from contextlib import redirect_stdout, suppress
+from contextlib import suppress
 from typing import Any, Protocol
 
 TERMINALS = ("/dev/pts/[0-9]*", "/dev/tty[0-9]*")
@@ -33,10 +32,12 @@ class _X11:
 
     def __init__(self) -> None:
         name = os.environ["DISPLAY"]
+        from Xlib import xauth
         from Xlib.display import Display
 
-        with redirect_stdout(io.StringIO()):  # it prints a warning if there is no authority file
-            self._display = Display(name)
+        # It prints a warning if the authority file is empty. Redirecting `sys.stdout` would silence all other threads too.
+        xauth.print = lambda *_: None
+        self._display = Display(name)
 
     def idle_seconds(self) -> float | None:
         return float(self._display.screen().root.screensaver_query_info().idle / 1000)
