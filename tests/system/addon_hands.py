@@ -8,6 +8,7 @@ import json
 import os
 import subprocess
 import sys
+import threading
 import time
 import traceback
 from collections.abc import Callable, Iterator
@@ -84,13 +85,25 @@ def keep(name: str) -> None:
     bpy.data.images["Render Result"].save_render(str(FOLDER / name), scene=scene)
 
 
-def may_write() -> bool:
-    """Blender refuses all writes to its data while any thread is in a callback that may only read."""
-    try:
-        bpy.data.scenes[0].name_full = ""  # a read-only property, so nothing changes
-    except AttributeError as error:
-        return "in this context" not in str(error)
-    raise AssertionError("name_full is read-only")
+def forbid_writes() -> None:
+    """Leaves Blender 3.4 as a render does that begins during a redraw: see the add-on's `writes.py`."""
+    entered, leave = threading.Event(), threading.Event()
+    manager = bpy.context.window_manager
+    bpy.types.WindowManager.slow = bpy.props.BoolProperty(get=lambda _: entered.set() or leave.wait())
+    other = threading.Thread(target=lambda: manager.slow)
+
+    class ReadOnly(bpy.types.Operator):
+        bl_idname = bl_label = "test.read_only"
+
+        @classmethod
+        def poll(cls, _context: Any) -> bool:
+            other.start()
+            return entered.wait()
+
+    bpy.utils.register_class(ReadOnly)
+    bpy.ops.test.read_only.poll()
+    leave.set()
+    other.join()
 
 
 def play(steps: Steps, facts: dict[str, object]) -> None:
@@ -103,20 +116,23 @@ def play(steps: Steps, facts: dict[str, object]) -> None:
         yield from button(bpy.ops.wm.quit_blender)
         yield from until(lambda: False)
 
-    todo, last_step = to_the_end(), [time.monotonic()]
+    todo = to_the_end()
 
-    def tick() -> float:
+    def step(_manager: Any) -> bool:
         faulthandler.dump_traceback_later(PATIENCE, exit=True)  # shows where Blender hangs, if it does
         try:
-            if not may_write() and time.monotonic() < last_step[0] + PATIENCE:
-                return 0.05
-            last_step[0] = time.monotonic()
             next(todo)
         except Exception:  # noqa: BLE001 - whatever it is, Blender would go on
             traceback.print_exc()
             os._exit(1)
+        return True
+
+    def tick() -> float:
+        """The step is taken in a getter, which may always change the file, as an artist may. A timer sometimes may not."""
+        assert bpy.context.window_manager.next_step
         return 0.05
 
+    bpy.types.WindowManager.next_step = bpy.props.BoolProperty(get=step)
     bpy.context.preferences.view.show_splash = bpy.context.preferences.view.use_save_prompt = False
     for area in bpy.context.window_manager.windows[0].screen.areas:
         if area.type == "VIEW_3D":  # which takes seconds to draw without a graphics card

@@ -9,7 +9,7 @@ import blf
 import bpy
 
 sys.path.append(os.path.dirname(__file__))
-from addon_hands import FOLDER, Steps, button, install, is_idle, key, play, until
+from addon_hands import FOLDER, Steps, button, forbid_writes, install, is_idle, key, play, until
 
 scene = bpy.context.scene
 facts: dict[str, Any] = {}
@@ -66,9 +66,10 @@ def one_editor(mesh: Any) -> Steps:
     scene.objects["Cube"].active_material = None
     bpy.data.images.remove(bpy.data.images["wood"])
     facts["editors"] = []
+    forbid_writes()
     yield from button(bpy.ops.render_mesh.animation)
-    yield from until(lambda: mesh.sent[0].is_over)
-    mesh.look()
+    yield from until(lambda: mesh.sent[0].is_over and mesh._followed is None)
+    facts["followed"] = [mesh.word, *(view.image.name for view in window.render_views())]
     for frame in (1, 2, 1):  # the mesh has the first, and Blender renders the second
         scene.frame_set(frame)
         yield from key("F12")

@@ -35,10 +35,12 @@ def _parts():
         settings,
         web_page,
         window,
+        writes,
     )
     from .live import controls
 
     return (
+        writes,
         edits,
         settings,
         window,

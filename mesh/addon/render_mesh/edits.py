@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 import bpy
 
+from . import writes
 from .arrived import stamp_of
 
 
@@ -76,6 +77,7 @@ def save_copy(path):
         bpy.app.timers.register(_mark_unsaved, first_interval=0.1)
 
 
+@writes.allowed
 def _mark_unsaved():
     """Older Blenders clear the mark a moment after saving a copy, and would then quit without asking."""
     if not bpy.data.is_dirty:

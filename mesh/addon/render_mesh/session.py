@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 import bpy
 
-from . import caption, edits, window
+from . import caption, edits, window, writes
 from .animation import Animation
 from .errands import Asking, Finding, Having, Sending, Upgrading
 from .farm import Farm
@@ -260,6 +260,7 @@ def _history(scene):
 session = None
 
 
+@writes.allowed
 def _tick():
     with session.telling():
         if session.look():

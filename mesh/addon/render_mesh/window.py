@@ -12,7 +12,7 @@ import time
 
 import bpy
 
-from . import edits
+from . import edits, writes
 
 LOOK = 0.05
 """Seconds between two looks at how far the mesh is."""
@@ -259,6 +259,7 @@ def _leave_out(*_):
 
 
 @bpy.app.handlers.persistent
+@writes.allowed
 def _bring_back(*_):
     while _left_out:
         path, places = _left_out.pop()

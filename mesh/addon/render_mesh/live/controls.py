@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 import bpy
 
-from .. import session
+from .. import session, writes
 from ..words import unforeseen
 from .viewer import QUIET_SECONDS, Viewer
 
@@ -121,6 +121,7 @@ def _reporting(viewer):
         viewer.fail(unforeseen(error))
 
 
+@writes.allowed
 def _tick():
     shown, farm = _shown(), session.session.farm
     for address in [one for one, viewer in viewers.items() if one not in shown or viewer.farm is not farm]:
