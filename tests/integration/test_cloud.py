@@ -26,6 +26,7 @@ mkdir "$MESH_MACHINE" && cd "$MESH_MACHINE"
 printf %s "$MESH_SETTINGS" > mesh.toml
 within=$(cat "../$MESH_MACHINE.within")
 (
+    set +e
     echo "$MESH_INVITE" | MESH_HOME=$PWD $within {python} -m mesh.cli join --headless --threads 1 --no-discovery --code --at {address}
     echo $? > exit-code
 ) > node.out 2>&1 &
@@ -82,7 +83,7 @@ def test_machines_start_for_a_job_and_stop_although_the_node_that_started_them_d
             assert sorted((provider / "started").read_text().split()) == list(MACHINES)
             assert sorted((provider / "stopped").read_text().splitlines()) == [
                 f"{name} 0" for name in MACHINES
-            ]
+            ], [file.read_text() for file in provider.glob("*/node.out")]
             check_every_pixel(client, job, FRAMES)
 
         runs = json.loads(mesh_command(grace.home, "history", "--json").stdout)["cloud"]
