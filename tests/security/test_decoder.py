@@ -35,6 +35,20 @@ def test_the_decoder_reads_only_the_files_that_it_is_given(tmp_path):
     trio.run(main)
 
 
+def test_a_request_that_comes_while_the_node_stops_is_refused(tmp_path):
+    """A task that was copying its inputs in a thread goes on after it has been cancelled."""
+    decoder = FrameDecoder(tmp_path / "spool", unconfined=lambda: True)
+
+    async def main():
+        async with trio.open_nursery() as nursery:
+            await nursery.start(decoder.run)
+            nursery.cancel_scope.cancel()
+        with pytest.raises(PreviewFailed, match="is stopping"):
+            await decoder.ask(MergeImages(()), tmp_path, (IMAGE_FILE,))
+
+    trio.run(main)
+
+
 def test_a_request_for_a_playback_file_cannot_name_the_scene():
     with pytest.raises(PreviewFailed, match="not a playback file"):
         trio.run(Playbacks(None, None).serve, PlaybackFileRequest(1, JobId(bytes(32)), "shot.blend"))

@@ -33,6 +33,7 @@ class FrameDecoder:
         self._numbers = count()
         self._starter: Starter | None = None
         self._used_at = 0.0
+        self._has_stopped = False
         self._nursery: trio.Nursery
 
     @property
@@ -50,6 +51,7 @@ class FrameDecoder:
                     if not self.turn.borrowed_tokens and trio.current_time() - self._used_at > IDLE_SECONDS:
                         self._end_starter()
             finally:
+                self._has_stopped = True
                 self._end_starter()
 
     @asynccontextmanager
@@ -69,6 +71,8 @@ class FrameDecoder:
         """Give a new process the files in `scratch`, and move its `outputs` there. Raises PreviewFailed."""
         if not self.is_usable:
             raise PreviewFailed(reason="this machine has no sandbox in which images can be decoded")
+        if self._has_stopped:  # nothing would end a new fork server, which cannot be cancelled
+            raise PreviewFailed(reason="the node is stopping")
         process = Renderer(self._new_folder(), self._running_starter(), resources.machine_memory() // 2)
         answers: list[Message] = []
 
