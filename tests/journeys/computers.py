@@ -16,11 +16,9 @@ import termios
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-
-import psutil
 
 from mesh.config.paths import Paths
 from mesh.control.client import Client
@@ -79,21 +77,6 @@ def wait_until(true: Callable[[], object], otherwise: Callable[[], str]) -> None
     while not true():
         assert time.monotonic() < deadline, otherwise()
         time.sleep(0.02)
-
-
-@contextmanager
-def renderers_suspended(client: Client) -> Iterator[None]:
-    """Suspend the processes that this node has started, so that it finishes no frame in the meantime."""
-    children = psutil.Process(client.program().pid).children(recursive=True)
-    try:
-        for child in children:
-            with suppress(psutil.NoSuchProcess):
-                child.suspend()
-        yield
-    finally:
-        for child in children:
-            with suppress(psutil.NoSuchProcess):
-                child.resume()
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,8 +12,9 @@ import pytest
 
 from mesh.control.bodies import JobAction
 from mesh.control.terms import JobChange
-from tests.journeys.computers import Computer, computers, renderers_suspended
+from tests.journeys.computers import Computer, computers
 from tests.support.real_nodes import is_done, wait_for
+from tests.support.renderers import renderers_suspended
 
 
 @pytest.fixture

@@ -1,9 +1,11 @@
-"""Finds the renderer processes of a real node."""
+"""Finds and suspends the renderer processes of a real node."""
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 
 import psutil
 
+from mesh.control.client import Client
 from tests.journeys.computers import wait_until
 
 
@@ -19,6 +21,21 @@ def renderers_of(node: int) -> list[psutil.Process]:
 
     wait_until(look, lambda: "no renderer starts")
     return found
+
+
+@contextmanager
+def renderers_suspended(client: Client) -> Iterator[None]:
+    """Suspend the processes that this node has started, so that it finishes no frame in the meantime."""
+    children = psutil.Process(client.program().pid).children(recursive=True)
+    try:
+        for child in children:
+            with suppress(psutil.NoSuchProcess):
+                child.suspend()
+        yield
+    finally:
+        for child in children:
+            with suppress(psutil.NoSuchProcess):
+                child.resume()
 
 
 def wait_for_end(processes: list[psutil.Process]) -> None:

@@ -13,8 +13,8 @@ import pytest
 from mesh.control.bodies import JobAction
 from mesh.control.terms import JobChange, JobTerms
 from tests.integration.test_processes import check_every_pixel, submit_naps
-from tests.journeys.computers import renderers_suspended
 from tests.support.real_nodes import is_done, job_in, wait_for
+from tests.support.renderers import renderers_suspended
 from tools.harness.processes import running_mesh
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small disk")
