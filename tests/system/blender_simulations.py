@@ -153,6 +153,7 @@ def render(file, folder):
 
 
 if __name__ == "__main__":
+    sys.setswitchinterval(1)  # see mesh/engines/blender/inside/start.py
     command, *arguments = sys.argv[sys.argv.index("--") + 1 :]
     {"make": make, "render": render}[command](*arguments)
     sys.stdout.flush()

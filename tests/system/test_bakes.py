@@ -12,6 +12,7 @@ import pytest
 
 from mesh.control.bodies import JobAction
 from mesh.control.terms import JobChange
+from mesh.engines.blender.program import Program
 from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, job_in, wait_for
@@ -122,6 +123,42 @@ def test_the_addon_asks_if_the_scene_has_changed_and_keeps_the_changes(studio, t
     assert caches
     assert caches.items() <= contents(file.with_name("blendcache_shot")).items()
     assert studio.wrong_frames_of(file) == []
+
+
+RESET_DOMAINS = """
+import sys, bpy
+sys.setswitchinterval(1e-6)
+
+@bpy.app.handlers.persistent
+def reset(*_):
+    for _ in range(4):
+        bpy.context.scene.frame_set(1)
+        for name in ("Smoke Domain", "Liquid Domain"):
+            bpy.data.objects[name].modifiers["Fluid"].domain_settings.cache_type = "REPLAY"
+    print("Both domains are reset", flush=True)
+
+bpy.app.handlers.load_post.append(reset)
+"""
+
+
+def test_blender_survives_resetting_two_fluid_domains_at_once(studio, tmp_path):
+    if "solids" in studio.folder.name:
+        pytest.skip("this scene has no fluid")
+    # Given a Blender that switches threads at every chance, and resets both domains whenever it opens the scene,
+    (tmp_path / "reset.py").write_text(RESET_DOMAINS)
+    wrapper = tmp_path / "blender"
+    wrapper.write_text(f'#!/bin/sh\nPATH={studio.blender.parent} exec blender -P {tmp_path}/reset.py "$@"\n')
+    wrapper.chmod(0o755)
+    file = shutil.copytree(studio.scene.parent, tmp_path / "shot") / "shot.blend"
+    log = []
+
+    # when a node has it open the scene again and again,
+    with Program(str(wrapper), "settle", tmp_path, threads=2, hear_log=log.append) as blender:
+        for _ in range(10):
+            blender.ask("open_file", path=str(file), scripts=False)
+
+    # then it stays alive.
+    assert sum("Both domains are reset" in line for line in log) == 10
 
 
 def test_a_bake_is_cancelled_with_the_job_that_reads_it(studio):
