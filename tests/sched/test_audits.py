@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import islice
 
 import pytest
 
@@ -27,7 +28,7 @@ from mesh.wire.effects import (
 )
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName, Participation
-from mesh.wire.ledger import AuditFact, Entry
+from mesh.wire.ledger import AuditFact, Entry, ResultFact
 from mesh.wire.stealing import StealGrant, StealRequest, Want
 from mesh.wire.trust import Conviction, Convictions, Finding
 from tests.support.audit_bench import OTHER, PIECE, PIXELS, Auditor, C, renders, result, vote
@@ -119,6 +120,23 @@ def test_who_is_accused_by_one_is_looked_at_by_others_in_the_same_place(auditor:
     assert told(effects, AuditDiffers) == [AuditDiffers(auditor.job, A, C, PIECE)]  # type: ignore[arg-type]
     (render,) = renders(effects)
     assert render.unit == PIECE
+
+
+def test_a_dispute_replaces_a_routine_check_that_is_still_waiting(auditor: Auditor) -> None:
+    # given routine checks of three results, of which the first is running
+    auditor.machine._core.config = replace(auditor.machine._core.config, audit_share=1.0)
+    digests = (Digest(bytes([number]) * 32) for number in range(256))
+    first, second, third = islice((one for one in digests if rendezvous(one, [ME, B, C], 1) == [ME]), 3)
+    units = {first: Unit(1, 0, 1), second: Unit(1, 1, 2), third: Unit(1, 2, 4)}
+    facts = [Entry(result=ResultFact(unit, pixels, 100, 1.0)) for pixels, unit in units.items()]
+    effects = [effect for fact in facts for effect in auditor.says(A, fact)]
+    # when another node finds a difference in the third
+    auditor.says(C, Entry(audit=vote(False, pixels=third)))
+    # then the disputed bucket is next, and no result is checked twice
+    (running,) = renders(effects)
+    effects = auditor.tell(RenderDone(auditor.job, running.unit, running.attempt, OTHER, 10, 0.1))
+    assert [render.unit for render in renders(effects)] == [PIECE]
+    assert looked_at(auditor, effects) == [third, second]
 
 
 def test_a_convicted_node_loses_its_work_and_gets_no_more_until_it_is_let_in(auditor: Auditor) -> None:

@@ -81,8 +81,8 @@ class Audits:
         """Rendered again; the result's own pixels are on their way here."""
         self._seen: dict[JobId, int] = {}
         """How many results of each job were considered."""
-        self._taken: dict[tuple[JobId, NodeId, Digest], None] = {}
-        """Checks made or planned here."""
+        self._taken: dict[tuple[JobId, NodeId, Digest], Check | None] = {}
+        """The results whose checks were made or planned here, each with its check if that is a routine one."""
         self._planned: dict[JobId, int] = {}
         """How many of these were chosen by dice."""
         self._distrusted: dict[JobId, frozenset[NodeId]] = {}
@@ -180,10 +180,14 @@ class Audits:
 
     def _plan(self, check: Check, *, urgent: bool) -> None:
         taken = (check.job, *check.key)
+        routine = self._taken.get(taken)
+        if urgent and routine is not None and routine in self._waiting:
+            self._waiting.remove(routine)
+            del self._taken[taken]
         may_skip = not urgent and self._core.config.audit_share < 1
         if taken in self._taken or (may_skip and len(self._waiting) >= _MOST_WAITING):
             return
-        self._taken[taken] = None
+        self._taken[taken] = None if urgent else check
         if urgent:
             self._waiting.appendleft(check)
         else:
@@ -264,7 +268,7 @@ class Audits:
             if check.job == job.id:
                 self._stop(job, attempt)
         self._waiting = deque(check for check in self._waiting if check.job != job.id)
-        self._taken = {taken: None for taken in self._taken if taken[0] != job.id}
+        self._taken = {taken: check for taken, check in self._taken.items() if taken[0] != job.id}
         self._seen.pop(job.id, None)
         self._planned.pop(job.id, None)
         self._distrusted.pop(job.id, None)

@@ -11,7 +11,7 @@ caller can then wait until it has read everything that the function printed.
 A function may respond before it returns (`answer`) and handle the next requests itself (`follow`). This
 keeps state alive that exists only inside one Blender call.
 
-The process exits immediately when the request pipe closes, whatever it is doing.
+The process exits when the request pipe closes, whatever it is doing. A scene's busy script can delay that by a few seconds.
 """
 
 from __future__ import annotations
