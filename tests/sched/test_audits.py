@@ -46,6 +46,12 @@ def auditor() -> Auditor:
     return Auditor().give_away()
 
 
+def assigned_here(*other_auditors):
+    """Return the digests of results that this node must check, rather than one of the others."""
+    digests = (Digest(bytes([number]) * 32) for number in range(256))
+    return (pixels for pixels in digests if rendezvous(pixels, [ME, *other_auditors], 1) == [ME])
+
+
 def test_a_piece_of_another_s_result_is_rendered_again_compared_and_told(auditor: Auditor) -> None:
     (render,) = renders(auditor.says(A, result(1, PIXELS)))
     assert (render.unit.frame, render.unit.size) == (1, 1)
@@ -125,8 +131,7 @@ def test_who_is_accused_by_one_is_looked_at_by_others_in_the_same_place(auditor:
 def test_a_dispute_replaces_a_routine_check_that_is_still_waiting(auditor: Auditor) -> None:
     # given routine checks of three results, of which the first is running
     auditor.machine._core.config = replace(auditor.machine._core.config, audit_share=1.0)
-    digests = (Digest(bytes([number]) * 32) for number in range(256))
-    first, second, third = islice((one for one in digests if rendezvous(one, [ME, B, C], 1) == [ME]), 3)
+    first, second, third = islice(assigned_here(B, C), 3)
     units = {first: Unit(1, 0, 1), second: Unit(1, 1, 2), third: Unit(1, 2, 4)}
     facts = [Entry(result=ResultFact(unit, pixels, 100, 1.0)) for pixels, unit in units.items()]
     effects = [effect for fact in facts for effect in auditor.says(A, fact)]
@@ -212,16 +217,14 @@ def test_what_is_published_of_a_finished_frame_is_looked_at_though_the_budget_is
     assert not renders(auditor.says(B, result(2, OTHER)))
     assert state(auditor) is JobState.DONE
     # when A publishes other pixels of the frame that B has finished, which it falls to this node to look at
-    digests = (Digest(bytes([number]) * 32) for number in range(256))
-    late = next(pixels for pixels in digests if rendezvous(pixels, [ME, B, C], 1) == [ME])
+    late = next(assigned_here(B, C))
     # then it does
     assert late in looked_at(auditor, auditor.says(A, result(2, late)))
 
 
 def test_what_a_removed_node_rendered_is_looked_at_and_it_is_accused_of_nothing(auditor: Auditor) -> None:
     looked_at(auditor, auditor.says(A, result(1, PIXELS)))
-    digests = (Digest(bytes([number]) * 32) for number in range(256))
-    unseen = next(pixels for pixels in digests if rendezvous(pixels, [ME, A, C], 1) == [ME])
+    unseen = next(assigned_here(A, C))
     assert not renders(auditor.says(B, result(2, unseen)))
 
     assert looked_at(auditor, list(auditor.tell(Removed(frozenset({B}))))) == [unseen]
