@@ -10,10 +10,11 @@ import ast
 import re
 import subprocess
 import sys
+import tomllib
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
-from graphlib import TopologicalSorter
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -46,7 +47,7 @@ def read_rooms(section: str) -> Rooms:
 
 
 ROOMS = read_rooms((ROOT / "ARCHITECTURE.md").read_text().split("## Layers", 1)[1].split("\n## ", 1)[0])
-MAPPED = ("sched", "node", "net")
+MAPPED = ("sched", "node", "net", "api", "jobs", "services", "server", "cli", "engines")
 """Packages whose `__init__.py` lists their folders as layers."""
 ROOF = (-1, 0)
 """The layer of modules that a map does not name, above all others."""
@@ -64,13 +65,28 @@ def module_name(path: Path) -> str:
     return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
 
 
+PATHS = {module_name(path): path for path in MODULES}
+BUNDLED = ("mesh.addon.render_mesh.attach",)
+"""Modules that are copied into the add-on when it is packed."""
+NO_DEPENDENCY = {
+    "mesh.bundling.addon_files": "mesh.engines",  # it copies a file from there
+    "mesh.model.layers": "mesh.render.layers",  # names that b57ee70 had, which are loaded only for its programs
+    "mesh.services.watchers": "mesh.cli.watching",
+    "mesh.cli.watching.attempt": "mesh.cli.watching.submission",
+}
+"""Strings with a module's name that do not count as an import."""
+
+
 @cache
 def imports(path: Path) -> tuple[tuple[int, str], ...]:
     return tuple(_imports(path))
 
 
 def _imports(path: Path) -> Iterator[tuple[int, str]]:
-    """(line, dotted name) of every import in a file, those inside functions and TYPE_CHECKING too."""
+    """(line, dotted name) of every import in a file, those inside functions and TYPE_CHECKING too.
+
+    A string that is a module's name counts as well, because it is imported later or started with `python -m`.
+    """
     package = module_name(path) if path.name == "__init__.py" else module_name(path).rpartition(".")[0]
     for node in ast.walk(ast.parse(path.read_text(), str(path))):
         if isinstance(node, ast.Import):
@@ -79,6 +95,13 @@ def _imports(path: Path) -> Iterator[tuple[int, str]]:
             climbed = package.split(".")[: len(package.split(".")) - node.level + 1] if node.level else []
             base = ".".join([*climbed, *([node.module] if node.module else [])])
             yield from ((node.lineno, f"{base}.{alias.name}") for alias in node.names)
+        elif isinstance(node, ast.Constant) and node.value in PATHS:
+            # Commands and the add-on may start the `mesh` command, as its user would.
+            is_user = package.startswith("mesh.addon") or (
+                node.value == "mesh.cli" and is_inside(package, "mesh.cli")
+            )
+            if not is_user and node.value not in ("mesh", NO_DEPENDENCY.get(module_name(path))):
+                yield node.lineno, node.value
 
 
 def is_inside(name: str, package: str) -> bool:
@@ -106,7 +129,8 @@ def test_imports_point_only_downward(path: Path) -> None:
 
 def test_nobody_knows_an_engine_but_itself() -> None:
     """Entry points name them: what is right for ours is right for those that others install."""
-    folders = [path.parent for path in (ROOT / "mesh" / "engines").glob("*/__init__.py")]
+    groups = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"].values()
+    folders = [PATHS[entry.partition(":")[0]].parent for group in groups for entry in group.values()]
     assert len(folders) > 1
     for folder in folders:
         for path in MODULES:
@@ -147,6 +171,47 @@ def test_imports_within_a_package_point_only_downward(package: str) -> None:
             if there[:2] == here[:2] and len(there) > 2:
                 allowed = may_import(here[2], there[2], layers_of(package))
                 assert allowed, f"{path}:{line}: {here[2]} may not import {there[2]}"
+
+
+def graphs_of_packages(edges):
+    """For each package, which of its children imports which. A child is a module, a folder or `__init__`."""
+    graphs = defaultdict(lambda: defaultdict(set))
+    for importer, imported in edges:
+        here, there = [*importer.split("."), "__init__"], [*imported.split("."), "__init__"]
+        if here != there:
+            depth = next(
+                depth for depth, (one, other) in enumerate(zip(here, there, strict=False)) if one != other
+            )
+            graphs[".".join(here[:depth])][here[depth]].add(there[depth])
+    return graphs
+
+
+def cycles_in(edges):
+    found = {}
+    for package, graph in graphs_of_packages(edges).items():
+        try:
+            TopologicalSorter(graph).prepare()
+        except CycleError as error:
+            found[package] = set(error.args[1])
+    return found
+
+
+def test_no_package_has_an_import_cycle() -> None:
+    edges = [
+        (module, name if name in PATHS else name.rpartition(".")[0])
+        for module, path in PATHS.items()
+        if module != "mesh"  # it imports the client only on demand, as the next test shows
+        for _, name in imports(path)
+        if is_inside(name, "mesh") and name not in BUNDLED
+    ]
+    assert cycles_in(edges) == {}
+
+
+def test_a_cycle_is_found_between_folders_and_through_a_string() -> None:
+    edges = [("mesh.a.x.one", "mesh.a.y.two"), ("mesh.a.y.three", "mesh.a.x.four")]
+    assert cycles_in(edges) == {"mesh.a": {"x", "y"}}
+    assert cycles_in([("mesh.a", "mesh.a.x"), ("mesh.a.x", "mesh.a")]) == {"mesh.a": {"__init__", "x"}}
+    assert "mesh.cli.local.join" in {name for _, name in imports(PATHS["mesh.cli.app"])}
 
 
 def test_the_root_package_imports_no_room() -> None:

@@ -9,8 +9,8 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 
-from mesh.control.convert import Json
-from mesh.control.openapi import document
+from mesh.api.convert import Json
+from mesh.server.openapi import document
 
 OUTPUT = Path(__file__).parent.parent / "build" / "api.d.ts"
 

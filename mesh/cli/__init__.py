@@ -1,4 +1,17 @@
-"""The command line. Imports nothing until it is called, so that `mesh --help` answers at once."""
+"""The command line. Imports nothing until it is called, so that `mesh --help` answers at once.
+
+**Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
+
+    watching                          watched folders
+    app, handover                     the table of commands; the upgrade of a Blender extension's node
+    rendering                         the commands submit, bake, encode, package and live
+    job_files                         job files
+    submitting | demo                 the steps of submit | the demo
+    jobs | farm | local               commands about jobs | about the farm | about this machine
+    following                         follows jobs, and reports their progress
+    options                           options that several commands share
+    shared                            the connection to the node, output, and usage errors
+"""
 
 from __future__ import annotations
 

@@ -12,10 +12,10 @@ import sys
 import time
 from contextlib import suppress
 
+from mesh.api.errors import NodeGone, NoNode
 from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.errors import NodeGone, NoNode
 from mesh.errors import MeshError
 from mesh.node.storage.folder_lock import occupant
 from mesh.system import processes

@@ -1,4 +1,4 @@
-"""Decides when cloud machines start and stop. There is no I/O here; `mesh/control/cloud` performs the effects.
+"""Decides when cloud machines start and stop. There is no I/O here; `mesh/services/cloud` performs the effects.
 
 autoscaler   the state machine of the node that runs the owner's commands
 demand       how many machines the waiting work would fill

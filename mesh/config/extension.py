@@ -7,10 +7,6 @@ import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from mesh.config.paths import Paths
 
 FULL_INSTALLATION = "Use a machine on which mesh was installed with pipx."
 """The remedy for everything that the extension leaves out."""
@@ -21,14 +17,14 @@ def runtime_name() -> str:
     return os.path.basename(sys.prefix) if os.path.exists(os.path.join(sys.prefix, "runtime.json")) else ""
 
 
-def builds_folder(paths: Paths) -> Path:
+def builds_folder(home: Path) -> Path:
     """Return the folder of the extensions that were built here, and of their wheels."""
-    return paths.home / "extension"
+    return home / "extension"
 
 
-def registered_blenders(paths: Paths) -> Iterator[str]:
+def registered_blenders(home: Path) -> Iterator[str]:
     """Yield the programs of the Blenders in which the extension has run, if they still exist."""
-    for file in sorted((paths.home / "engines" / "blenders").glob("*.path")):
+    for file in sorted((home / "engines" / "blenders").glob("*.path")):
         with suppress(OSError, ValueError):
             if os.path.isfile(program := os.fsdecode(file.read_bytes())):
                 yield program

@@ -1,241 +1,123 @@
-"""A small synchronous client of the control API of this machine's node."""
+"""The client for scripts. It adds methods that submit a scene, wait for it and collect its frames, as the commands do.
+
+They import what they need when they are called, so that a client that only asks questions starts quickly.
+"""
 
 from __future__ import annotations
 
-import http.client
-import json
-from collections.abc import Iterator
-from urllib.parse import urlencode
+import logging
+import time
+from collections.abc import Mapping
+from pathlib import Path
 
-from mesh.config.references import is_id
-from mesh.control import errors
-from mesh.control.base_client import (
-    CHUNK,
-    TIMEOUT,
-    BaseClient,
-    NodeConnection,
-    T,
-    failure_reason,
-    job_path,
-    node_path,
-)
-from mesh.control.bodies import (
-    LONG_WAIT,
-    MAX_WAIT,
-    AttemptList,
-    CheckRequest,
-    FileMarks,
-    FramePage,
-    InviteCode,
-    InviteEntry,
-    InviteList,
-    InviteRequest,
-    JobAction,
-    JobDetail,
-    JobList,
-    JobPlan,
-    KnownBlobs,
-    LogEntry,
-    MeshLog,
-    Named,
-    NodeList,
-    Nothing,
-    PendingRequest,
-    ProgramInfo,
-    Removal,
-    Removed,
-    ResultPage,
-    RotatedKey,
-    StoredBlob,
-    SubmitReceipt,
-    SubmitRequest,
-    Withdrawal,
-    Withdrawn,
-)
-from mesh.control.choosing import EVERY_JOB, JobChoice
-from mesh.control.consent.client import ConsentClient
-from mesh.control.convert import Json
-from mesh.control.delivery.client import DeliveryClient
-from mesh.control.extension.client import ExtensionClient
-from mesh.control.jobs.client import JobsClient
-from mesh.control.live.client import LiveClient
-from mesh.control.machines.client import MachineClient
-from mesh.control.missing.client import MissingFilesClient
-from mesh.control.monitoring.client import MonitoringClient
-from mesh.control.movies.client import MovieClient
-from mesh.control.previews.client import PreviewClient
-from mesh.control.scripting import ScriptingClient
-from mesh.control.stills.client import StillsClient
-from mesh.control.terms import JobChange
-from mesh.control.uploads.client import UploadClient
-from mesh.control.web.client import WebClient
-from mesh.errors import BadOption
-from mesh.identity.roles import Role
-from mesh.model.ids import Digest
-from mesh.model.site_status import SitesCheck, SitesStatus
-from mesh.model.status import FrameStatus, JobStatus, MeshStatus, NodeStatus
-from mesh.node.errors import AmbiguousJob
+from mesh.api.client import ApiClient
+from mesh.api.client.base import CHUNK, NodeConnection, T
+from mesh.api.terms import JobTerms
+from mesh.errors import ExitCode, MeshError
+from mesh.model.frames import parse_frames
+from mesh.model.status import ENDED, JobState, JobStatus
 
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
+logger = logging.getLogger(__name__)
 
-class Client(
-    MissingFilesClient,
-    ConsentClient,
-    MonitoringClient,
-    StillsClient,
-    ExtensionClient,
-    PreviewClient,
-    LiveClient,
-    MovieClient,
-    DeliveryClient,
-    MachineClient,
-    JobsClient,
-    UploadClient,
-    WebClient,
-    ScriptingClient,
-    BaseClient,
-):
+_POLL_SECONDS = 0.25
+
+
+class JobIncomplete(MeshError):
+    """{name} is {state}, with {done} of its {total} frames rendered. Those were written. `mesh show {job}` has the details."""
+
+    kind = "JobIncomplete"
+    exit_code = ExitCode.FRAMES_FAILED
+
+
+class Client(ApiClient):
     """Has a method for each route of the control API. Raises the node's own MeshErrors."""
 
-    def program(self) -> ProgramInfo:
-        return self._get(ProgramInfo, "/v1/program")
+    def submit_scene(
+        self,
+        scene: str | Path,
+        *,
+        frames: str | None = None,
+        resolution: tuple[int, int] | None = None,
+        name: str = "",
+        engine: str = "",
+        options: Mapping[str, object] | None = None,
+        terms: JobTerms | Mapping[str, object] | None = None,
+        allow_missing: bool = False,
+        allow_outside: bool = False,
+    ) -> str:
+        """Check and upload a scene as `mesh submit --detach` does, and return the job's ID. Notes are logged as warnings.
 
-    def status(self) -> MeshStatus:
-        return self._get(MeshStatus, "/v1/status")
+        `options` are the engine's, such as `{"samples": 16}`, and `terms` may be plain too, such as `{"priority": 2}`.
+        Raises the errors of that command.
+        """
+        from mesh.api.plain_options import check_resolution, options_from, terms_from
+        from mesh.config.load import load_config
+        from mesh.engines import registry
+        from mesh.engines.contract import Wish
+        from mesh.jobs import submission
+        from mesh.jobs.progressive import with_default_total
 
-    def wait_status(self, revision: int, seconds: float) -> MeshStatus:
-        """The status as soon as its revision differs from `revision`, or after `seconds`."""
-        return self._get(MeshStatus, "/v1/status", after=revision, wait=min(seconds, MAX_WAIT))
+        check_resolution(resolution)
+        if not isinstance(terms, JobTerms):
+            terms = terms_from(terms or {})
+        config = load_config(self._paths.config_file)
+        renderer = registry.engine(engine) if engine else submission.engine_of(Path(scene))
+        given = options or {}
+        wish = Wish(
+            Path(scene),
+            with_default_total(
+                options_from(renderer, given), terms.progressive, has_samples="samples" in given
+            ),
+            None if frames is None else parse_frames(str(frames)),
+            resolution,
+            Path.cwd(),
+            allow_missing,
+            config.engines.get(renderer.name, {}),
+            volumes=config.paths,
+        )
+        job = submission.JobWish(renderer, wish, name, terms, allow_outside, config.libraries)
+        prepared = submission.prepare(job)
+        for note in prepared.warnings:
+            logger.warning("%s: %s", prepared.name, note)
+        return submission.submit(self, prepared, warn=logger.warning).job.hex()
 
-    def nodes(self) -> tuple[NodeStatus, ...]:
-        return self._get(NodeList, "/v1/nodes").nodes
+    def wait(self, job: str, timeout: float | None = None) -> JobStatus:
+        """Return the job once it is done, has failed or is cancelled. Raises TimeoutError after `timeout` seconds."""
+        began = time.monotonic()
+        while (status := self.job(job).status).state not in ENDED:
+            if timeout is not None and time.monotonic() - began >= timeout:
+                raise TimeoutError(f"{status.name} is still {status.state} after {timeout:g} s")
+            time.sleep(_POLL_SECONDS)
+        return status
 
-    def sites(self) -> SitesStatus:
-        return self._get(SitesStatus, "/v1/sites")
+    def collect(self, job: str, output: str | Path, *, overwrite: bool = False) -> list[Path]:
+        """Write the job's frames as they finish, as `mesh collect -o OUTPUT` does, and return the files in frame order.
 
-    def check_sites(self) -> SitesCheck:
-        return self._post(SitesCheck, "/v1/sites/check")
+        Raises OutputExists unless `overwrite` is set, and JobIncomplete if the job fails or is cancelled.
+        """
+        from mesh.engines.output.writer_client import WriterClient
+        from mesh.engines.protocol import Existing
+        from mesh.jobs.results.collection import Collector, FrameWritten
+        from mesh.jobs.results.outputs import frames_to_write, parse_output, work_folder
 
-    def node(self, text: str) -> NodeStatus:
-        return self._get(NodeStatus, node_path(text))
-
-    def jobs(self, choice: JobChoice = EVERY_JOB) -> tuple[JobStatus, ...]:
-        """Those that are meant, newest first."""
-        query: dict[str, str | float] = {}
-        if choice.states:
-            query["state"] = ",".join(choice.states)
-        if choice.user:
-            query["user"] = choice.user
-        if choice.last:
-            query["last"] = choice.last
-        return self._get(JobList, "/v1/jobs", **query).jobs
-
-    def job(self, text: str, *, changing: bool = False) -> JobDetail:
-        """Set `changing` if you are about to change the job. A name that is also the start of another id is then refused."""
-        if not changing:
-            return self._get(JobDetail, job_path(text))
-        try:
-            return self._get(JobDetail, job_path(text), changing=1)
-        except errors.RefusedByNode as error:
-            if error.details["kind"] != "BadRequest":
-                raise
-        # A node of 0.2.0 does not know the parameter, and prefers the start of an id to a name.
-        found = self.job(text)
-        named = [job.short for job in self.jobs() if job.name == text]
-        if named and found.status.name != text and not is_id(text):
-            raise AmbiguousJob(text=text, candidates=", ".join([*named, found.status.short]))
-        return found
-
-    def frames(self, text: str) -> Iterator[FrameStatus]:
-        """How all frames of a job stand, ascending."""
-        seen = 0
-        while (page := self._get(FramePage, f"{job_path(text)}/frames", after=seen)).seen > seen:
-            yield from page.frames
-            seen = page.seen
-
-    def plan(self, text: str) -> JobPlan:
-        """What a job renders; waits until its scene is on the node."""
-        target = f"{job_path(text)}/plan"
-        return self._read(JobPlan, self._request("GET", target, timeout=LONG_WAIT))
-
-    def results(self, job: str, after: int) -> ResultPage:
-        return self._get(ResultPage, f"{job_path(job)}/results", after=after)
-
-    def attempts(self, job: str, frame: int | None = None) -> AttemptList:
-        """All tries at one frame, failed ones first, or every failed try of the job; and those under way."""
-        if frame is not None and frame < 0:  # in the query, -1 means the whole job
-            return self._get(AttemptList, f"{job_path(job)}/frames/{frame}/attempts")
-        query = {} if frame is None else {"frame": frame}
-        return self._get(AttemptList, f"{job_path(job)}/attempts", **query)
-
-    def check(self, request: CheckRequest) -> None:
-        """Raises all that would keep such a job from being submitted, beside its files."""
-        self._post(Nothing, "/v1/checks", request)
-
-    def submit(self, request: SubmitRequest) -> SubmitReceipt:
-        return self._post(SubmitReceipt, "/v1/jobs", request)
-
-    def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
-        return self._post(SubmitReceipt, "/v1/pending-jobs", request)
-
-    def act(self, job: str, action: JobAction | str) -> JobStatus:
-        if action not in tuple(JobAction):
-            raise BadOption(
-                field="action", reason=f"it is {action!r}", hint=f"Use one of: {', '.join(JobAction)}."
+        while (page := self.results(job, 0)).picture is None and page.status.state not in ENDED:
+            time.sleep(_POLL_SECONDS)  # it waits for its files
+        status, existing = page.status, Existing.OVERWRITE if overwrite else Existing.REFUSE
+        files = page.picture.files if page.picture else ()
+        pattern = parse_output(str(output), status.name, (), status.frames_total, files)
+        frames = frames_to_write(pattern, parse_frames(status.frames), existing)
+        with work_folder(pattern) as work, WriterClient() as writer:
+            updates = Collector(self, writer, status.job, frames, pattern, work, existing=existing).run()
+            written = {one.frame: one.files for one in updates if isinstance(one, FrameWritten)}
+        status = self.job(status.job).status
+        if status.state is not JobState.DONE:
+            raise JobIncomplete(
+                name=status.name,
+                state=status.state,
+                done=status.frames_done,
+                total=status.frames_total,
+                job=status.short,
             )
-        return self._post(JobStatus, f"{job_path(job)}/{action}")
-
-    def change(self, job: str, change: JobChange) -> JobStatus:
-        return self._post(JobStatus, f"{job_path(job)}/change", change)
-
-    def invite(self, uses: int, hours: float, role: Role = Role.ARTIST) -> str:
-        return self._post(InviteCode, "/v1/invites", InviteRequest(role, uses, hours)).code
-
-    def invites(self) -> tuple[InviteEntry, ...]:
-        return self._get(InviteList, "/v1/invites").invites
-
-    def withdraw(self, invite: str) -> int:
-        """How many invites are taken back: the one that `invite` begins, or all where it is empty."""
-        return self._post(Withdrawn, "/v1/invites/withdraw", Withdrawal(invite)).invites
-
-    def remove(self, node: str, *, with_root_key: bool = False) -> Removed:
-        return self._post(Removed, f"{node_path(node)}/remove", Removal(with_root_key))
-
-    def grant(self, node: str) -> str:
-        return self._post(Named, f"{node_path(node)}/grant").name
-
-    def revoke(self, node: str) -> str:
-        return self._post(Named, f"{node_path(node)}/revoke").name
-
-    def log(self) -> tuple[LogEntry, ...]:
-        return self._get(MeshLog, "/v1/log").entries
-
-    def rotate_key(self) -> RotatedKey:
-        return self._post(RotatedKey, "/v1/rotate-key")
-
-    def leave(self) -> None:
-        """Returns once the node has told the others, or is gone."""
-        try:
-            self._request("POST", "/v1/leave", b"").read()
-        except errors.NodeGone:
-            return
-
-    def known_blobs(self, marks: tuple[str, ...]) -> tuple[StoredBlob | None, ...]:
-        """What is stored already of files with these marks."""
-        return self._post(KnownBlobs, "/v1/blobs/known", FileMarks(marks)).blobs
-
-    def get_blob(self, blob: Digest, job: str, seconds: float = LONG_WAIT) -> Iterator[bytes]:
-        """The bytes of a payload, which may take so many `seconds` to come to this machine's node. Raises DownloadBroken
-        where they end too early."""
-        target = f"/v1/blobs/{blob.hex()}?{urlencode({'job': job, 'wait': seconds})}"
-        response = self._request("GET", target, timeout=TIMEOUT + seconds)
-        try:
-            while chunk := response.read(CHUNK):
-                yield chunk
-        except (OSError, http.client.HTTPException) as error:
-            self._connection.close()
-            raise errors.DownloadBroken(blob=blob.hex()[:8], reason=failure_reason(error)) from error
-
-    def openapi(self) -> Json:
-        return json.loads(self._request("GET", "/v1/openapi.json").read())
+        return [Path(path) for frame in sorted(written) for path, _ in written[frame]]

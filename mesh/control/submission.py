@@ -1,334 +1,61 @@
-"""Turns a scene file into a job: lets its engine inspect it, uploads its files to the node and submits it.
-
-This runs in the command's process, which reads the scene with the user's permissions. It loads no images or geometry.
-"""
+"""The released names for submitting a job in steps. `mesh/jobs/submission.py` implements and documents them."""
 
 from __future__ import annotations
 
-import socket
-from collections import Counter
 from collections.abc import Callable, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
-from pathlib import Path
 from typing import Any
 
-from mesh.blocks.tree import check_limits
-from mesh.control.bakes.support import why_not_behind_bake
-from mesh.control.bodies import CheckRequest, PendingRequest, SubmitReceipt, SubmitRequest
-from mesh.control.choosing import this_user
+from mesh.api.bodies.core import SubmitReceipt
 from mesh.control.client import Client
-from mesh.control.legacy.settings import to_settings
-from mesh.control.legacy.wishes import (
-    COMPUTED_SKY,  # noqa: F401 - public in b57ee70
-    Wish,  # noqa: F401 - public in b57ee70
-    accepts_wish,
-    extra_files,  # noqa: F401 - public in b57ee70
+from mesh.control.legacy.wishes import COMPUTED_SKY, Wish, accepts_wish, extra_files
+from mesh.engines.contract import Engine
+from mesh.jobs import submission
+from mesh.jobs.files.sending import Progress
+from mesh.jobs.submission import (
+    BadJobName,
+    JobWish,
+    NoSceneFile,
+    Prepared,
+    SceneIsFolder,
+    choose_build,
+    engine_of,
+    names_of,
+    picture_for,
+    submitter,
 )
-from mesh.control.missing.bodies import Source
-from mesh.control.missing.extra import find_extra, with_extra
-from mesh.control.outside import check_outside
-from mesh.control.restrictions import confine_plan
-from mesh.control.stills import planning as stills
-from mesh.control.terms import JobTerms
-from mesh.control.uploads.sending import Progress, StoredScene, store_scene
-from mesh.engines import contract
-from mesh.engines.contract import Engine, NoBuild, Plan, Playback
-from mesh.engines.file_map import MAP_FILE, as_file, temporary_file
-from mesh.engines.options import pack
-from mesh.engines.playback_files import PLAYBACK_FILE, encode_playback, shared_look
-from mesh.engines.registry import engine_for
-from mesh.errors import ExitCode, MeshError, Mistakes
-from mesh.model.legacy import RenderSettings
-from mesh.model.look import Look
-from mesh.model.status import MeshStatus, NodeState
-from mesh.model.traits import Picture
-from mesh.scenes.errors import NoEnvironmentFile  # noqa: F401 - public in b57ee70
-from mesh.scenes.pack import SceneFile as LocalFile
-from mesh.scenes.pack import SceneNames, gather
-from mesh.system import paths as system_paths
+from mesh.model.status import MeshStatus
+from mesh.scenes.errors import NoEnvironmentFile
 
+__all__ = [
+    "COMPUTED_SKY",
+    "BadJobName",
+    "JobWish",
+    "NoEnvironmentFile",
+    "NoSceneFile",
+    "Prepared",
+    "SceneIsFolder",
+    "Wish",
+    "choose_build",
+    "engine_of",
+    "extra_files",
+    "find_build",
+    "job_name",
+    "names_of",
+    "picture_for",
+    "prepare",
+    "submit",
+    "submit_when_complete",
+    "submitter",
+]
 
-class BadJobName(MeshError):
-    """The job name {name!r} cannot be used: {reason}. Choose another with --name."""
-
-    kind = "BadJobName"
-    exit_code = ExitCode.USAGE
-
-
-class NoSceneFile(MeshError):
-    """There is no scene file {file}. Check the path and the file extension. If the file does not exist yet, submit it with --wait-for-files and --frames."""
-
-    kind = "NoSceneFile"
-    exit_code = ExitCode.USAGE
-
-
-class SceneIsFolder(MeshError):
-    """{file} is a folder. Give the path of the scene file that you want to render."""
-
-    kind = "SceneIsFolder"
-    exit_code = ExitCode.USAGE
-
-
-@dataclass(frozen=True, slots=True)
-class JobWish:
-    """A user's request for a job."""
-
-    engine: Engine[Any]
-    wish: contract.Wish[Any]
-    name: str = ""
-    terms: JobTerms = field(default_factory=JobTerms)
-    allow_outside: bool = False
-    """Upload every file that the scene refers to, even from outside its project."""
-    libraries: tuple[str, ...] = ()
-    """Folders whose files any scene may upload without `allow_outside`."""
-    extra: tuple[str, ...] = ()
-    """Further files, folders and patterns to upload, as `--with` takes them."""
-    confined_to: Path | None = None
-    """If set, every file must be in this folder or in `libraries`, whatever `allow_outside` says."""
-    look: Look = field(default_factory=Look, kw_only=True)
-    """How previews show results that are pixels, unless the job has a destination with a look of its own."""
-
-
-@dataclass(frozen=True, slots=True)
-class Prepared:
-    """A job that has been validated but not yet uploaded. `warnings` are for the user."""
-
-    name: str
-    engine: Engine[Any]
-    plan: Plan[Any]
-    files: tuple[LocalFile, ...]
-    warnings: tuple[str, ...]
-    terms: JobTerms = field(default_factory=JobTerms)
-    source: Source | None = None
-
-    @property
-    def frames(self) -> tuple[int, ...]:
-        return self.plan.frames
-
-    @property
-    def settings(self) -> RenderSettings:
-        """The options and image size of a job for the built-in renderer, as release b57ee70 had them."""
-        return to_settings(self.plan.options, self.plan.picture)
-
-    def request(self, files: StoredScene, build: str, submitted_by: str) -> SubmitRequest:
-        """The request to send once the node has the files."""
-        plan = self.plan
-        return SubmitRequest(
-            name=self.name,
-            submitter=submitted_by,
-            files=() if isinstance(files, bytes) else files,
-            scene=files if isinstance(files, bytes) else None,
-            entry=self.files[0].tree_path,
-            frames=plan.frames,
-            picture=plan.picture
-            if self.terms.progressive
-            else picture_for(self.engine, plan.options, plan.picture, build),
-            engine=self.engine.name,
-            build=build,
-            options=pack(plan.options),
-            traits=self.engine.traits(plan.options),
-            needs=plan.needs,
-            terms=self.terms,
-            source=self.source,
-        )
-
-    def warnings_of(self, build: str, mesh: MeshStatus | None = None) -> tuple[str, ...]:
-        """The warnings that depend on the chosen build. If `mesh` is given, they also explain the choice."""
-        plan, warnings = self.plan, []
-        if other := self.engine.unexpected(plan.options, build):
-            warnings.append(other + (self._passed_over(build, mesh) if mesh else ""))
-        why = self.engine.kept_whole_by(plan.options, build)
-        is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1 and not self.terms.progressive
-        if why and is_cut_still:
-            warnings.append(f"one node renders all of this frame, because of {why}")
-        return tuple(warnings)
-
-    def _passed_over(self, build: str, mesh: MeshStatus) -> str:
-        """Names the preferred build that lacks what the job needs, as the end of a sentence."""
-        name, needs = self.engine.name, self.plan.needs
-        first = self.engine.choose(self.plan.options, (*_builds(name, (), mesh), build))
-        if first in (build, *_builds(name, needs, mesh)):
-            return ""
-        lacking = [need for need in needs if first not in _builds(name, (need,), mesh)]
-        return f": no node has {first} with {' and '.join(lacking or needs)}"
-
-
-def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str) -> Picture:
-    """The planned picture, left uncut if the build cannot render it in pieces. The build is chosen after planning."""
-    if planned.has_last_step and engine.kept_whole_by(options, build):
-        return Picture(planned.width, planned.height, files=planned.files)
-    return planned
-
-
-def engine_of(scene: Path) -> Engine[Any]:
-    """The engine for this type of scene file. Raises SceneIsFolder, NoSceneFile, NoEngineFor."""
-    if scene.is_dir():
-        raise SceneIsFolder(file=scene)
-    if not scene.suffix and not scene.exists():
-        raise NoSceneFile(file=scene)
-    return engine_for(scene)
-
-
-@accepts_wish
-def prepare(job: JobWish) -> Prepared:
-    """Lets the engine inspect the scene, and finds its files. Uploads nothing.
-
-    Raises every validation error together: NoSceneFile, SceneIsFolder, BadJobName, MissingFiles and the engine's own.
-    """
-    mistakes = Mistakes()
-    wish, scene, name = job.wish, job.wish.scene, ""
-    if job.terms.progressive is not None:
-        with mistakes:
-            stills.check_engine(job.engine)
-            wish = replace(wish, progressive=True)
-    for slip in job.engine.check(wish):
-        mistakes.add(slip)
-    with mistakes:
-        contract.check_frames(job.engine, wish.frames or ())
-    with mistakes:
-        _check_scene_file(scene)
-    with mistakes:
-        name = job_name(job) if job.name or scene.is_file() else ""
-    if not scene.is_file():
-        mistakes.tell()
-    plan: Plan[Any] | None = None
-    files: tuple[LocalFile, ...] = ()
-    with mistakes:
-        wish = replace(wish, extra=(*wish.extra, *find_extra(job.extra, wish)))
-    with mistakes:
-        plan = with_extra(job.engine.plan(wish), wish.extra)
-        if job.confined_to is not None:
-            plan = confine_plan(job.engine, wish, plan, job.confined_to, job.libraries)
-            job = replace(job, allow_outside=False)
-        for problem in plan.problems:
-            mistakes.add(problem)
-        if wish.progressive:
-            with mistakes:
-                stills.check_single_frame(plan.frames)
-            plan = replace(plan, options=job.engine.without_bake(plan.options))
-        found = gather(scene, names_of(plan))
-        files = found.files
-        check_limits(len(files), found.size)
-        if not job.allow_outside and job.confined_to is None:
-            extras = set(found.extras)
-            by_scene = [file for file in files if file.tree_path not in extras or file is files[0]]
-            check_outside(by_scene, plan.project, job.libraries)
-        plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
-    mistakes.tell()
-    assert plan is not None, "there would be a mistake"
-    name = job.name or plan.name or name
-    notes, terms = plan.notes, job.terms
-    if plan.memory > terms.memory_bytes:
-        terms = replace(terms, memory_bytes=plan.memory)
-        gigabytes = f"{plan.memory / 1e9:.1f} GB"
-        notes = (
-            *notes,
-            f"it needs at least {gigabytes} of memory, so only nodes with that much will render it",
-        )
-    files = (*files, *_generated_files(job, plan, files))
-    if plan.file_map is None:
-        return Prepared(name, job.engine, plan, files, notes, terms)
-    written = as_file(plan.file_map)
-    files = (*files, LocalFile(MAP_FILE, written, written.stat().st_size))
-    source = Source(system_paths.native(plan.file_map.project), job.allow_outside)
-    return Prepared(name, job.engine, plan, files, notes, terms, source)
-
-
-def _generated_files(job: JobWish, plan: Plan[Any], own: Sequence[LocalFile]) -> list[LocalFile]:
-    """Return the files that mesh adds to the scene's `own`, which keep their names."""
-    generated = dict(plan.generated)
-    look = job.terms.destination.look if job.terms.destination else job.look
-    if not plan.picture.files and (shared := shared_look(look)) != Look():
-        generated.setdefault(PLAYBACK_FILE, encode_playback(Playback(look=shared)))
-    taken = {file.tree_path for file in own}
-    return [
-        LocalFile(name, temporary_file(data), len(data))
-        for name, data in generated.items()
-        if name not in taken
-    ]
-
-
-def _check_scene_file(scene: Path) -> None:
-    """Raises NoSceneFile, SceneIsFolder."""
-    if scene.is_dir():
-        raise SceneIsFolder(file=scene)
-    if not scene.is_file():
-        raise NoSceneFile(file=scene)
-
-
-def names_of(plan: Plan[Any]) -> SceneNames:
-    """The files that a plan needs."""
-    return SceneNames(
-        {file.name: file.local for file in plan.files},
-        {file.name: file.least for file in plan.files},
-        tuple(file.name for file in plan.files if file.by_hand),
-        frozenset(file.name for file in plan.files if file.optional),
-    )
-
-
-@accepts_wish
-def job_name(job: JobWish) -> str:
-    """The job's name, which defaults to that of the scene file. Raises BadJobName."""
-    name = job.name or job.wish.scene.stem
-    if not 0 < len(name) <= 100 or not name.isprintable() or "/" in name:
-        raise BadJobName(name=name, reason="it must be at most 100 printable characters without slashes")
-    return name
-
-
-def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: MeshStatus) -> str:
-    """Chooses the engine's build for a job, among those on nodes that offer what it `needs`. Raises NoBuild.
-
-    If no online node has a suitable build, the job is queued for one that an offline machine has.
-    """
-    online = _builds(engine.name, needs, mesh)
-    with suppress(NoBuild):
-        return engine.choose(options, online)
-    try:
-        return engine.choose(options, (*online, *_offline_builds(engine.name, needs, mesh)))
-    except NoBuild:
-        if not needs:
-            raise
-        engine.choose(options, (*_builds(engine.name, (), mesh), *_offline_builds(engine.name, (), mesh)))
-        which = f" with {' and '.join(needs)}"
-        raise NoBuild(engine=engine.name, which=which, hint=engine.without(options, needs)) from None
-
-
-def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
-    """This node's builds first, then the others by the number of nodes that have them."""
-    here: list[str] = []
-    elsewhere: Counter[str] = Counter()
-    for node in mesh.nodes:
-        found = [build for name, build, has in node.builds if name == engine and has.issuperset(needs)]
-        if node.is_me:
-            here = found
-        elif node.state in (NodeState.ALIVE, NodeState.SUSPECT):
-            elsewhere.update(found)
-    return tuple(dict.fromkeys((*here, *(build for build, _ in elsewhere.most_common()))))
-
-
-def _offline_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
-    """The builds of machines that are off. There are none while an online node may still find the renderer."""
-    if any(node.exploring for node in mesh.nodes):
-        return ()
-    found = (one for one in mesh.offline_renderers if one.engine == engine and set(needs) <= set(one.offers))
-    return tuple(dict.fromkeys(one.build for one in found))
+prepare = accepts_wish(submission.prepare)
+job_name = accepts_wish(submission.job_name)
 
 
 def find_build(
     engine: Engine[Any], options: Any, needs: Sequence[str], client: Client
 ) -> tuple[str, MeshStatus]:
-    """Like `choose_build`, but waits for nodes that are still detecting their renderers. Also returns the status it
-    used.
-    """
-    mesh = client.status()
-    while True:
-        try:
-            return choose_build(engine, options, needs, mesh), mesh
-        except NoBuild:
-            if not any(node.exploring for node in mesh.nodes):
-                raise
-        mesh = client.wait_status(mesh.revision, 1.0)
+    return submission.find_build(engine, options, needs, client)
 
 
 def submit(
@@ -339,57 +66,9 @@ def submit(
     warn: Callable[[str], None] = lambda _warning: None,
     progress: Progress = lambda _transfer: None,
 ) -> SubmitReceipt:
-    """Uploads the files that the node does not have yet, then submits the job.
-
-    `sent` is called with the size of each file, `submits` just before the job may come to exist, and `warn` with each
-    warning about the chosen build. `progress` is called about twice a second while files are stored.
-    Raises NoBuild, UnreadableSceneFile, FileChanged and the node's errors, such as DiskFull.
-    """
-    client.check(CheckRequest(prepared.terms))
-    build, mesh = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
-    for warning in prepared.warnings_of(build, mesh):
-        warn(warning)
-    engine, plan = prepared.engine, prepared.plan
-    played = engine.without_bake(plan.options)
-    if played != plan.options and (
-        why := why_not_behind_bake(mesh, engine.name, build, plan.needs, prepared.terms)
-    ):
-        warn(why)
-        prepared = replace(prepared, plan=replace(plan, options=played))
-    request = prepared.request(store_scene(client, prepared.files, sent, progress), build, submitter())
-    submits()
-    return client.submit(request)
+    return submission.submit(client, prepared, sent, submits, warn, progress)
 
 
 @accepts_wish
 def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
-    """Asks the node to submit the job once all files of its scene exist, even if the caller has exited by then.
-
-    Raises BadJobName and the node's errors.
-    """
-    wish = job.wish
-    contract.check_frames(job.engine, wish.frames or ())
-    if job.terms.progressive is not None:
-        stills.check_engine(job.engine)
-        stills.check_single_frame(wish.frames or ())
-    return client.submit_pending(
-        PendingRequest(
-            name=job_name(job),
-            submitter=submitter(),
-            scene=str(wish.scene.absolute()),
-            folder=str(wish.folder.absolute()),
-            frames=wish.frames or (1,),
-            size=wish.size,
-            engine=job.engine.name,
-            options=pack(wish.options),
-            terms=job.terms,
-            allow_missing=wish.allow_missing,
-            allow_outside=job.allow_outside,
-            extra=job.extra,
-        )
-    )
-
-
-def submitter() -> str:
-    """The submitter's name as other nodes show it: user@host."""
-    return f"{this_user()}@{socket.gethostname()}"
+    return submission.submit_when_complete(client, job)

@@ -16,13 +16,12 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
+from mesh.engines.playback import Playback as Playback  # noqa: PLC0414 - part of the contract
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import BadFrameSet, MeshError
-from mesh.media.settings import ViewTransform
 from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
 from mesh.model.look import Look
@@ -33,7 +32,7 @@ from mesh.model.units import Unit
 if TYPE_CHECKING:  # brings numpy
     from mesh.config.volumes import Volume
     from mesh.engines.bakes import BakeJob, Baking
-    from mesh.engines.device_check import DeviceResult
+    from mesh.engines.device_result import DeviceResult
     from mesh.engines.file_map import FileMap
     from mesh.engines.protocol import Story
     from mesh.render.pixels import Payload
@@ -160,18 +159,6 @@ class Plan(Generic[Options]):
     """Small files that the engine has made, by name. They are uploaded beside the scene, where `playback` can read them."""
     baking: Baking | None = field(default=None, compare=False, kw_only=True)
     """How to bake the scene's simulations, if the wish is `to_bake`."""
-
-
-@dataclass(frozen=True, slots=True)
-class Playback:
-    """How a job's frames are shown in a movie or a preview."""
-
-    rate: Fraction | None = None
-    """Frames per second, or None if the user has to specify them."""
-    view: ViewTransform = field(default_factory=ViewTransform)
-    """For files that hold linear light."""
-    look: Look = field(default_factory=Look)
-    """For results that are pixels: the look that the submitter chose."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -360,7 +347,7 @@ class Engine(ABC, Generic[Options]):
     """
     renders_in_child: ClassVar[bool] = False
     """True if only child programs, and never the renderer process itself, run a scene's code. Programs started by
-    `mesh.engines.programs.run` can then read their own `/proc/self`, which Blender and GPU drivers need.
+    `mesh.engines.support.programs.run` can then read their own `/proc/self`, which Blender and GPU drivers need.
     """
     takes_snapshots: ClassVar[bool] = False
     """Its `plan` inspects `Wish.snapshot` in place of the scene file."""
@@ -487,7 +474,7 @@ class Engine(ABC, Generic[Options]):
 
     def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:  # noqa: ARG002 - for those whose options say
         """The job's frame rate and view transform. `read` returns a small file of its scene, or None if there is none."""
-        from mesh.engines.playback_files import stored_playback  # which imports this module
+        from mesh.engines.playback_files import stored_playback  # it loads the wire codec
 
         return stored_playback(read) or Playback()
 

@@ -9,32 +9,16 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from mesh import __version__
-from mesh.engines.gpu_environment import driver_variables
+from mesh.engines.device_result import DeviceResult
 from mesh.engines.registry import engines
-from mesh.engines.sandbox_setting import KEY, unsandboxed
+from mesh.engines.sandbox.gpu_environment import driver_variables
+from mesh.engines.sandbox.setting import KEY, unsandboxed
 from mesh.system import sandbox
 
 Settings = Mapping[str, Mapping[str, object]]
 """A table for each engine that mesh.toml configures."""
 
 _SECRET = re.compile("KEY|TOKEN|SECRET|PASS|LICEN")
-
-
-@dataclass(frozen=True, slots=True)
-class DeviceResult:
-    """The outcome of rendering a test frame on one device."""
-
-    engine: str
-    build: str
-    device: str
-    """Its name in settings and jobs, such as `cpu` or `optix:0`."""
-    name: str
-    """The name that its driver reports."""
-    ok: bool
-    seconds: float = 0.0
-    error: str = ""
-    log: tuple[str, ...] = ()
-    """The end of the renderer's log, if the test failed."""
 
 
 @dataclass(frozen=True, slots=True)

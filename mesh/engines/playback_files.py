@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import Annotated
 
-from mesh.engines.contract import Playback
+from mesh.engines.playback import Playback
 from mesh.media.settings import ViewTransform
 from mesh.model.bounds import Range
 from mesh.model.look import Look

@@ -162,7 +162,7 @@ class Warned(Message):
     sentence: Text
 
 
-# --- the starter's part: `python -m mesh.engines.starter`, of which renderers are forks ---------------------
+# --- the starter's part: `python -m mesh.engines.worker.starter`, of which renderers are forks ---------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -179,7 +179,7 @@ class Ended(Message):
     """Less than 0 for a signal."""
 
 
-# --- the replayer's part: `python -m mesh.engines.replay`, a child of whoever asks what a sample met ---------
+# --- the replayer's part: `python -m mesh.engines.worker.replay`, a child of whoever asks what a sample met ---------
 
 
 @dataclass(frozen=True, slots=True)
@@ -246,7 +246,7 @@ class TooLargeHere(Message):
     """For this machine: others may render it."""
 
 
-# --- the frame writer's part: `python -m mesh.engines.writer`, a child of whoever collects --------------
+# --- the frame writer's part: `python -m mesh.engines.output.writer`, a child of whoever collects --------------
 
 
 class Existing(StrEnum):

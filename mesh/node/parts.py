@@ -14,7 +14,7 @@ from cryptography import x509
 
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
-from mesh.engines.launch import node_environment
+from mesh.engines.sandbox.launch import node_environment
 from mesh.gossip import events as gossip
 from mesh.identity.certificates import is_signed
 from mesh.identity.identity import Identity

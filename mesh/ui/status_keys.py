@@ -8,10 +8,10 @@ from functools import partial
 
 from rich.text import Text
 
-from mesh.control.bodies import JobAction
+from mesh.api.bodies.core import JobAction
+from mesh.api.bodies.machines import MachineRequest, OrderResult
+from mesh.api.terms import JobChange
 from mesh.control.client import Client
-from mesh.control.machines.bodies import MachineRequest, OrderResult
-from mesh.control.terms import JobChange
 from mesh.model.status import ENDED, JobState, JobStatus, NodeState, NodeStatus
 from mesh.ui.pieces import ACCENT, QUIET
 

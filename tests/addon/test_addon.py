@@ -39,11 +39,11 @@ from mesh.addon.render_mesh.words import (
     options_in,
     with_commands,
 )
-from mesh.cli.addon import own_program
+from mesh.api.bodies.core import JobDetail
+from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail
+from mesh.api.convert import to_json
+from mesh.cli.local.addon import own_program
 from mesh.config.paths import Paths
-from mesh.control.bodies import JobDetail
-from mesh.control.convert import to_json
-from mesh.control.delivery.bodies import DeliveredFrame, DeliveryDetail
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
 from mesh.model.units import Grid, Unit

@@ -17,7 +17,7 @@ from mesh.addon.render_mesh.program import BundledInstallation, Output
 from mesh.addon.render_mesh.runtime import CannotInstall, Runtimes
 from mesh.addon.render_mesh.words import for_blender, with_commands
 from mesh.cli import handover
-from mesh.cli.admission import CodeNeeded
+from mesh.cli.local.admission import CodeNeeded
 from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
 
@@ -77,7 +77,7 @@ def test_the_node_learns_of_each_blender_that_still_exists(tmp_path):
     for program in (blender, blender, tmp_path / "removed"):
         Runtimes(str(tmp_path), str(program), extension(tmp_path, "0.2.0")).prepare({})
 
-    assert list(registered_blenders(Paths(tmp_path, tmp_path))) == [str(blender)]
+    assert list(registered_blenders(tmp_path)) == [str(blender)]
 
 
 def test_a_blender_with_another_python_gets_an_explanation(tmp_path):

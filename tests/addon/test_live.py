@@ -16,7 +16,7 @@ from mesh.addon.render_mesh.live.status import status_line
 from mesh.addon.render_mesh.live.view import live_view
 from mesh.addon.render_mesh.node import Refused
 from mesh.addon.render_mesh.stills import limits_to_continue, stage_words
-from mesh.control.convert import from_json, to_json
+from mesh.api.convert import from_json, to_json
 from mesh.model.live_status import MAX_VIEW_PIXELS, LiveState, LiveStatus
 from mesh.model.live_view import LiveView, Projection
 from tests.support.real_nodes import PATIENCE

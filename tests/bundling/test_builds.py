@@ -7,11 +7,11 @@ from importlib import metadata
 import pytest
 import trio
 
+from mesh.api.bodies.extension import ExtensionState
 from mesh.bundling.platforms import AddonPlatform
-from mesh.control.extension.bodies import ExtensionState
-from mesh.control.extension.service import ExtensionBuilds, ExtensionNotBuilt
 from mesh.engines.builtin import Builtin, BuiltinUnavailable, build
 from mesh.engines.contract import Wish
+from mesh.services.extension import ExtensionBuilds, ExtensionNotBuilt
 
 LINUX = AddonPlatform.LINUX
 

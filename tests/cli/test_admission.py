@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 import trio
 
-from mesh.cli import admission as admitting
-from mesh.cli.admission import Wanted, admit
-from mesh.cli.join import typed_code
+from mesh.cli.local import admission as admitting
+from mesh.cli.local.admission import Wanted, admit
+from mesh.cli.local.join import typed_code
 from mesh.config.paths import Paths
 from mesh.config.settings import DiscoveryConfig, NodeConfig
 from mesh.identity.certificates import utc_now

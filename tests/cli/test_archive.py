@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.archives.reading import open_archive
-from mesh.control.bodies import AttemptEntry
+from mesh.api.bodies.core import AttemptEntry
 from mesh.engines.options import pack
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode
+from mesh.jobs.inputs.archives.reading import open_archive
 from tests.support.command_line import files
 from tests.support.joining_writer import JoiningWriter
 
@@ -23,7 +23,7 @@ pytest_plugins = ("tests.support.cli_fixtures",)
 
 @pytest.fixture
 def job(mesh, node, monkeypatch):
-    monkeypatch.setattr("mesh.control.archives.writing.WriterClient", JoiningWriter)
+    monkeypatch.setattr("mesh.jobs.inputs.archives.writing.WriterClient", JoiningWriter)
     mesh("submit", "triangle.gltf", "--frames", "1-2", "--samples", "3", "--detach")
     node.tried.append(AttemptEntry(2, 0, 1, 1, "render2", 0.0, "it crashed", node.keep(b"last line"), False))
 

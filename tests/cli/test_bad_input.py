@@ -120,7 +120,7 @@ def test_an_output_disk_that_is_full_is_one_sentence_and_leaves_no_part_of_a_fra
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     full = JoiningWriter(error=OSError(28, "No space left on device"))
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: full)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: full)
     outcome = mesh("submit", "triangle.gltf")
     assert outcome.code == ExitCode.REFUSED
     assert one_sentence(outcome).startswith("The disk that holds renders is full.")

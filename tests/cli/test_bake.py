@@ -34,7 +34,7 @@ def test_a_scene_that_was_just_saved_counts_as_changed_only_if_it_is(mesh, monke
         "as_submitted": lambda *_: nullcontext(Path("submitted.blend")),
         "write_baked_scene": lambda *arguments: sources.append(arguments[-1]),
     }.items():
-        monkeypatch.setattr(f"mesh.cli.bake.{name}", stand_in)
+        monkeypatch.setattr(f"mesh.cli.rendering.bake.{name}", stand_in)
 
     outcome = mesh("bake", "shot.blend")
 

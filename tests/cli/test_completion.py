@@ -117,7 +117,7 @@ def test_a_node_that_does_not_answer_does_not_block_the_shell(
 ) -> None:
     released = threading.Event()
     monkeypatch.setattr(Client, "jobs", lambda _: released.wait(30) or JOBS)
-    monkeypatch.setattr("mesh.cli.completers._TIMEOUT", 0.01)
+    monkeypatch.setattr("mesh.cli.shared.completers._TIMEOUT", 0.01)
     assert complete("show ") == []
     released.set()
 

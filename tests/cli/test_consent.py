@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.cli.consent import ask_once, before_submitting
+from mesh.cli.local.consent import ask_once, before_submitting
 from mesh.config.consent import consent, save_consent
 from mesh.config.load import load_config
 from mesh.config.paths import Paths

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from mesh.control.delivery.bodies import DeliveryDetail
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState, Destination
 from mesh.ui.status_view import render_status

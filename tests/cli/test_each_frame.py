@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from mesh.cli.follow import FolderGone, Following, NoRoomForFrames, follow
-from mesh.cli.jobs import frame_rows
-from mesh.cli.reports import LineReport
+from mesh.api.bodies.core import SubmitRequest
+from mesh.cli.following.follow import FolderGone, Following, NoRoomForFrames, follow
+from mesh.cli.following.reports import LineReport
+from mesh.cli.jobs.actions import frame_rows
 from mesh.config.paths import Paths
-from mesh.control.bodies import SubmitRequest
 from mesh.control.client import Client
-from mesh.control.outputs import parse_output
 from mesh.engines.builtin.settings import RenderSettings
+from mesh.jobs.results.outputs import parse_output
 from mesh.model.ids import JobId
 from mesh.model.look import Look, View
 from mesh.model.status import FrameStatus
@@ -70,7 +70,7 @@ def test_a_frame_that_is_not_done_is_never_shown_as_whole() -> None:
 def test_frames_that_find_no_place_are_told_with_the_command_that_writes_the_rest_there(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: OSError, said: str, own: bool, first: str
 ) -> None:
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: JoiningWriter(error=error))
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: JoiningWriter(error=error))
     paths, output = Paths(tmp_path / "home", tmp_path / "home"), str(tmp_path / "out")
     job = JobId(bytes(range(32)))
     settings = RenderSettings(width=16, height=16)

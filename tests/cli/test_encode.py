@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from mesh.cli.encode import _with_view
-from mesh.control.movies.sources import FrameSource
-from mesh.control.movies.wish import MovieWish
+from mesh.cli.rendering.encode import _with_view
 from mesh.errors import ExitCode
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.model.look import View
 from mesh.model.traits import Picture
 

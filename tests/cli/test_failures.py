@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.cli.logs import _alike
-from mesh.cli.reports import Closing, LineReport
-from mesh.control.bodies import AttemptEntry
-from mesh.control.collection import Looked
+from mesh.api.bodies.core import AttemptEntry
+from mesh.cli.following.reports import Closing, LineReport
+from mesh.cli.jobs.logs import _alike
+from mesh.jobs.results.collection import Looked
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState

@@ -23,7 +23,7 @@ def test_how_files_are_written_is_told_to_the_writer(
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     writer = JoiningWriter()
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
 
     mesh("submit", "triangle.gltf", "--exr-bits", "32", "--view", "filmic", "--exposure", "1")
     mesh("collect", "triangle", "--overwrite", "--ocio", "ocio://default", "--view", "Un-tone-mapped")
@@ -91,7 +91,7 @@ def test_a_frame_that_has_no_room_on_the_disk_is_refused_before_it_is_rendered(
     fits: bool,
 ) -> None:
     monkeypatch.setattr(
-        "mesh.control.outputs.shutil.disk_usage", lambda folder: SimpleNamespace(free=free * 10**9)
+        "mesh.jobs.results.outputs.shutil.disk_usage", lambda folder: SimpleNamespace(free=free * 10**9)
     )
     outcome = mesh("submit", "triangle.gltf", "--resolution", resolution, "--format", "png")
     assert len(node.requests) == fits

@@ -8,8 +8,8 @@ import click
 import pytest
 
 from mesh.cli.app import _SECTIONS, COMMANDS, program
-from mesh.cli.misuse import MeshCommand
-from mesh.cli.submit import submit
+from mesh.cli.rendering.submit import submit
+from mesh.cli.shared.misuse import MeshCommand
 
 
 def help_of(command: click.Command) -> list[str]:

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from mesh.cli.follow import Following, follow
-from mesh.cli.reports import LineReport
+from mesh.api.errors import NodeGone
+from mesh.cli.following.follow import Following, follow
+from mesh.cli.following.reports import LineReport
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.errors import NodeGone
-from mesh.control.outputs import parse_output
-from mesh.engines.writer_client import WriterDied
+from mesh.engines.output.writer_client import WriterDied
 from mesh.errors import ExitCode
+from mesh.jobs.results.outputs import parse_output
 from tests.support.command_line import Mesh, files, one_sentence
 from tests.support.fake_service import FakeService
 from tests.support.joining_writer import JoiningWriter
@@ -31,7 +31,7 @@ def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_
 ) -> None:
     interrupted = JoiningWriter()
     interrupted.error = KeyboardInterrupt()  # type: ignore[assignment]
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: interrupted)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: interrupted)
 
     outcome = mesh("submit", "triangle.gltf", "-o", "out")
 
@@ -40,7 +40,7 @@ def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_
     assert files() == []
     command = outcome.out.rpartition("with: mesh ")[2].split()
     assert command[0] == "collect"
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", JoiningWriter)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", JoiningWriter)
     assert mesh(*command).code == ExitCode.DONE
     assert files() == ["out/triangle.0001.exr", "out/triangle.0001.png"]
 
@@ -62,7 +62,7 @@ def test_what_is_proposed_after_overwrite_leaves_no_frame_of_an_earlier_render(
     old = Path("old.png")
     old.write_text("earlier")
     writer = JoiningWriter(error=None if isinstance(end, str) else end)
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
 
     outcome = mesh(
         "submit", "triangle.gltf", "-o", "old.png", "--overwrite", *([] if writer.error else [str(end)])
@@ -87,8 +87,8 @@ def test_a_mesh_that_ends_with_its_command_leaves_nothing_to_collect(
     interrupted = JoiningWriter()
     interrupted.error = KeyboardInterrupt()  # type: ignore[assignment]
     pattern = parse_output("out", "triangle", (), 1)
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: interrupted)
-    monkeypatch.setattr("mesh.cli.follow._can_ask", lambda: True)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: interrupted)
+    monkeypatch.setattr("mesh.cli.following.follow._can_ask", lambda: True)
 
     with Client.connect(home) as client:
         report = LineReport(str(pattern), 1)
@@ -136,7 +136,7 @@ def test_when_the_node_dies_the_command_says_how_to_fetch_the_frames(
     def gone(*_: object) -> None:
         raise NodeGone(reason="Connection refused", logs="/data/logs")
 
-    monkeypatch.setattr("mesh.cli.follow.Collector.run", gone)
+    monkeypatch.setattr("mesh.cli.following.follow.Collector.run", gone)
 
     outcome = mesh("submit", "triangle.gltf", "-o", "out")
 
@@ -151,8 +151,8 @@ def test_an_answer_that_is_none_is_asked_for_again(
     writer = JoiningWriter()
     writer.error = KeyboardInterrupt()  # type: ignore[assignment]
     answers = iter(["x", "", "cancel"])
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
-    monkeypatch.setattr("mesh.cli.follow._can_ask", lambda: True)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
+    monkeypatch.setattr("mesh.cli.following.follow._can_ask", lambda: True)
     monkeypatch.setattr("click.prompt", lambda *_, **__: next(answers))
 
     mesh("submit", "triangle.gltf")
@@ -207,8 +207,8 @@ def test_ctrl_c_on_a_terminal_asks_what_to_do(
         writer.error = None
         return answer
 
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: writer)
-    monkeypatch.setattr("mesh.cli.follow._can_ask", lambda: True)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
+    monkeypatch.setattr("mesh.cli.following.follow._can_ask", lambda: True)
     monkeypatch.setattr("click.prompt", reply)
 
     outcome = mesh("submit", "triangle.gltf", "--frames", "1-2")

@@ -8,14 +8,14 @@ import sys
 import click
 import pytest
 
-from mesh.cli.common import print_table
-from mesh.cli.listing import States
+from mesh.api.choosing import JobChoice, choose
+from mesh.cli.jobs.listing import States
+from mesh.cli.shared.common import print_table
 from mesh.config.paths import Paths
-from mesh.control.choosing import JobChoice, choose
 from mesh.control.client import NodeConnection
-from mesh.control.openapi import document
 from mesh.errors import ExitCode
 from mesh.model.status import JobState, JobStatus
+from mesh.server.openapi import document
 from tests.support.command_line import Mesh, one_sentence
 from tests.support.fake_service import FakeService, ask
 from tests.support.statuses import job_status, mesh_status

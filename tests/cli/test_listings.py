@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.control.bodies import AttemptEntry, JobAction
+from mesh.api.bodies.core import AttemptEntry, JobAction
 from mesh.errors import ExitCode
 from mesh.model.ids import JobId
 from mesh.model.status import NodeState

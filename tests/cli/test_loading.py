@@ -23,7 +23,7 @@ class CtrlC:
         return None
 
 
-@pytest.mark.parametrize("module", ["mesh.cli.app", "mesh.cli.submit"])
+@pytest.mark.parametrize("module", ["mesh.cli.app", "mesh.cli.rendering.submit"])
 def test_ctrl_c_while_the_program_is_loaded_is_no_traceback_but_a_sentence(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], module: str
 ) -> None:

@@ -8,9 +8,9 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.cli import log_follow
-from mesh.cli.log_follow import news
-from mesh.control.bodies import AttemptEntry, AttemptList, RunningEntry
+from mesh.api.bodies.core import AttemptEntry, AttemptList, RunningEntry
+from mesh.cli.following import log_follow
+from mesh.cli.following.log_follow import news
 from mesh.model.status import JobState
 from tests.support.command_line import Mesh
 from tests.support.fake_service import FakeService

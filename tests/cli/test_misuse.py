@@ -6,7 +6,7 @@ import click
 import pytest
 
 from mesh.cli.app import COMMANDS, program
-from mesh.cli.numbers import Finite, in_words
+from mesh.cli.shared.numbers import Finite, in_words
 from mesh.errors import ExitCode
 from tests.support.command_line import Mesh, one_sentence
 

@@ -8,15 +8,15 @@ from pathlib import Path
 import click
 import pytest
 
-from mesh.cli import follow
-from mesh.cli.progressive import TimeSpan
+from mesh.cli.following import follow
+from mesh.cli.jobs.progressive import TimeSpan
 from mesh.control.client import Client
-from mesh.control.stills.service import ordinary_job_remedy
 from mesh.engines.builtin import Builtin
 from mesh.errors import ExitCode
 from mesh.model.ids import JobId
 from mesh.model.progressive import Progressive, ProgressiveStatus, SampleShare, StillStage, StopReason
 from mesh.model.status import JobState
+from mesh.services.stills.service import ordinary_job_remedy
 from mesh.ui.progress_view import render_progress
 from mesh.ui.status_view import render_status
 from tests.support.statuses import job_status, mesh_status

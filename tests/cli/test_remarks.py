@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.cli.remarks import remark_sentence
-from mesh.control.collection import FrameWritten
-from mesh.control.outputs import Format
+from mesh.cli.following.remarks import remark_sentence
+from mesh.jobs.results.collection import FrameWritten
+from mesh.jobs.results.outputs import Format
 from mesh.model.look import Look, Metering, Remark, View
 from tests.support.command_line import Mesh
 from tests.support.fake_service import FakeService
@@ -48,7 +48,9 @@ def test_a_picture_without_tones_comes_with_the_command_that_gives_it_some() -> 
 def test_it_is_told_once_for_all_frames(
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", lambda **_: JoiningWriter(remark=Remark.UNLIT))
+    monkeypatch.setattr(
+        "mesh.cli.following.follow.WriterClient", lambda **_: JoiningWriter(remark=Remark.UNLIT)
+    )
     outcome = mesh("submit", "triangle.gltf", "--frames", "1-3")
     assert outcome.out.count("is black: no light reaches") == 1
     assert outcome.out.count("written (") == 3

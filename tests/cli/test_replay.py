@@ -32,7 +32,7 @@ def test_a_sample_is_replayed_from_the_files_of_the_job(
         )
         return Story(3, 10, 20, 5, 64, 0.0, (1.0, 2.0, 3.0), (vertex, result))
 
-    monkeypatch.setattr("mesh.control.replaying._ask", ask)
+    monkeypatch.setattr("mesh.jobs.results.replaying._ask", ask)
 
     outcome = mesh("replay", "triangle", "3", "10", "20", "5")
     as_json = mesh("replay", "triangle", "3", "10", "20", "--json")
@@ -70,6 +70,8 @@ def test_a_scene_that_would_fill_the_disk_is_not_fetched(
 ) -> None:
     mesh("submit", "triangle.gltf", "--detach")
     node.build = engine_build()
-    monkeypatch.setattr("mesh.control.replaying.shutil.disk_usage", lambda _folder: SimpleNamespace(free=35))
+    monkeypatch.setattr(
+        "mesh.jobs.results.replaying.shutil.disk_usage", lambda _folder: SimpleNamespace(free=35)
+    )
     outcome = mesh("replay", "triangle", "1", "0", "0")
     assert "its scene takes 0.0 GB, and " in one_sentence(outcome)

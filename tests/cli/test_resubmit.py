@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from mesh.api.bodies.jobs import ResubmitRequest
+from mesh.api.terms import JobTerms
 from mesh.control.client import Client
-from mesh.control.jobs.bodies import ResubmitRequest
-from mesh.control.jobs.successor import current_terms, successor_request
-from mesh.control.terms import JobTerms
 from mesh.model.ids import JobId
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.sched.events import ActOnJob
+from mesh.services.jobs.successor import current_terms, successor_request
 from mesh.wire.jobs import EditName
 from tests.support.sched_bench import A, Bench
 from tools.sim.farm import manifest

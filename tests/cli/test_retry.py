@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.cli.jobs import _again
+from mesh.cli.jobs.actions import _again
 from mesh.model.status import JobState
 from tests.support.statuses import job_status
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from mesh.cli.submitting.targets import scene_targets
-from mesh.control.outputs import BadOutput, Format, parse_output
-from mesh.engines.job_names import default_job_name
+from mesh.engines.support.job_names import default_job_name
 from mesh.errors import ExitCode
+from mesh.jobs.results.outputs import BadOutput, Format, parse_output
 from tests.support.command_line import TRIANGLE
 
 pytest_plugins = ("tests.support.cli_fixtures",)
@@ -79,7 +79,7 @@ def test_an_interrupted_command_says_how_to_fetch_every_job(mesh, node, two, mon
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr("mesh.cli.follow._run", interrupt)
+        patch.setattr("mesh.cli.following.follow._run", interrupt)
         outcome = mesh("submit", "triangle.gltf", "two.gltf")
     assert outcome.code == ExitCode.INTERRUPTED
     assert "keeps running" in outcome.out + outcome.err

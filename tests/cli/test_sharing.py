@@ -11,10 +11,10 @@ from pathlib import Path
 import psutil
 import pytest
 
-from mesh.cli import solo
-from mesh.cli.common import NodeAsks, NodeStarts, NoNodeThere, connect
-from mesh.cli.join import CommandRendersHere, _refuse_second
-from mesh.cli.solo import NodeStillStarts, any_node
+from mesh.cli.local.join import CommandRendersHere, _refuse_second
+from mesh.cli.shared import solo
+from mesh.cli.shared.common import NodeAsks, NodeStarts, NoNodeThere, connect
+from mesh.cli.shared.solo import NodeStillStarts, any_node
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.node.storage.folder_lock import HolderKind, occupied
@@ -25,7 +25,7 @@ WAIT = 60.0
 
 ANOTHER_COMMAND = (
     "import sys\n"
-    "from mesh.cli.solo import any_node\n"
+    "from mesh.cli.shared.solo import any_node\n"
     "from mesh.config.paths import Paths\n"
     "with any_node(Paths.locate()) as (client, own):\n"
     "    print(client.program().pid, own, flush=True)\n"

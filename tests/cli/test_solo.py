@@ -13,8 +13,8 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from mesh.cli.follow import Following, _others
-from mesh.cli.solo import OwnNodeDied, any_node
+from mesh.cli.following.follow import Following, _others
+from mesh.cli.shared.solo import OwnNodeDied, any_node
 from mesh.config.paths import Paths
 from mesh.engines.protocol import WriteFrame, Written
 from mesh.errors import ExitCode
@@ -70,7 +70,7 @@ def test_a_node_that_dies_under_its_command_is_told_with_its_status(paths: Paths
 def test_a_node_ends_when_its_command_is_killed(paths: Paths) -> None:
     command = (
         "import sys\n"
-        "from mesh.cli.solo import any_node\n"
+        "from mesh.cli.shared.solo import any_node\n"
         "from mesh.config.paths import Paths\n"
         "with any_node(Paths.locate()) as (client, _):\n"
         "    print(client.program().pid, flush=True)\n"
@@ -123,7 +123,7 @@ def test_a_node_for_commands_stays_while_frames_are_collected(
                 alone.append(other.is_the_last())
             return super().write(request)
 
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", Looks)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", Looks)
     mesh("submit", "triangle.gltf", "--detach")
     assert mesh("collect", "triangle").code == ExitCode.DONE
     assert alone == [False]

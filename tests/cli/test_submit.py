@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
+from mesh.api.bodies.core import PendingRequest, SubmitRequest
+from mesh.api.terms import JobChange, JobTerms
 from mesh.config.paths import Paths
-from mesh.control.bodies import PendingRequest, SubmitRequest
-from mesh.control.submission import JobWish
-from mesh.control.terms import JobChange, JobTerms
 from mesh.engines.builtin.settings import Options
 from mesh.engines.options import unpack
 from mesh.errors import ExitCode
+from mesh.jobs.submission import JobWish
 from mesh.model.ids import short
 from mesh.model.policy import FrameOrder
 from mesh.render.layers import Layer

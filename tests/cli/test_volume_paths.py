@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.bakes.submitting import CannotBake
 from mesh.errors import ExitCode
+from mesh.jobs.kinds.bake.submitting import CannotBake
 from tests.support.command_line import files
 from tests.support.joining_writer import JoiningWriter
 
@@ -22,7 +22,7 @@ def volume(home):
 
 
 def test_a_job_file_and_an_archive_are_found_on_the_volume(mesh, node, monkeypatch):
-    monkeypatch.setattr("mesh.control.archives.writing.WriterClient", JoiningWriter)
+    monkeypatch.setattr("mesh.jobs.inputs.archives.writing.WriterClient", JoiningWriter)
     monkeypatch.setattr("mesh.control.client.Client.has_volumes", lambda _: False)  # the fake reads no files
     Path("job.toml").write_text("file = 'P:\\triangle.gltf'\ndetach = true")
     for command in (
@@ -44,7 +44,7 @@ def test_a_bake_translates_the_paths_in_its_scene(mesh, monkeypatch):
         wishes.append(job.wish)
         raise CannotBake(engine="blender")
 
-    monkeypatch.setattr("mesh.cli.bake.prepare_bake", prepare)
+    monkeypatch.setattr("mesh.cli.rendering.bake.prepare_bake", prepare)
     mesh("bake", r"P:\shot.blend")
     (wish,) = wishes
     assert wish.scene == Path.cwd() / "shot.blend"

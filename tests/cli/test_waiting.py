@@ -8,11 +8,11 @@ from functools import partial
 
 import pytest
 
-from mesh.cli import common
-from mesh.cli.common import telling
-from mesh.cli.reports import LineReport
-from mesh.control.collection import Collector, Looked
+from mesh.cli.following.reports import LineReport
+from mesh.cli.shared import common
+from mesh.cli.shared.common import telling
 from mesh.errors import ExitCode
+from mesh.jobs.results.collection import Collector, Looked
 from mesh.model.status import JobState
 from mesh.ui.progress_view import render_progress
 from tests.support.command_line import Mesh
@@ -29,7 +29,7 @@ def test_collect_says_what_it_cannot_have_and_ends_with_the_command_that_fetches
     # given a job that is done, whose pixels nobody has at the moment
     mesh("submit", "triangle.gltf", "--frames", "1-2", "--detach")
     node.gone = True
-    monkeypatch.setattr("mesh.cli.follow.Collector", partial(Collector, patience=0.5))
+    monkeypatch.setattr("mesh.cli.following.follow.Collector", partial(Collector, patience=0.5))
     # when it is collected
     outcome = mesh("collect", "triangle", "-o", "out")
     # then that is said, and not that all is done

@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from mesh.config.cloud import CloudConfig
-from mesh.control.cloud.survey import _demand, _may_use_cloud
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
 from mesh.sched.view_types import ShareView, WaitView
+from mesh.services.cloud.survey import _demand, _may_use_cloud
 from tests.support.sched_bench import A, Bench
 from tools.sim.farm import manifest
 

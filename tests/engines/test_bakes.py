@@ -8,14 +8,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from mesh.control.bakes.support import why_not_behind_bake
-from mesh.control.terms import JobTerms
+from mesh.api.terms import JobTerms
 from mesh.engines.bakes import BAKE_PICTURE
 from mesh.engines.blender import Blender
 from mesh.engines.blender.baking import archive
 from mesh.engines.blender.baking.planning import NothingToBake, plan_baking, plan_rendering
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Plan
+from mesh.jobs.behind_bake import why_not_behind_bake
 from mesh.model.extensible import features_of
 from mesh.model.ids import JobId
 from mesh.model.inputs import Inputs

@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from mesh.control.submission import Prepared, names_of
 from mesh.engines.blender import Blender, builds, discovery, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
@@ -28,6 +27,7 @@ from mesh.engines.blender.session import (
 )
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build, Files, GivenUp, Plan, Scene, Wish
+from mesh.jobs.submission import Prepared, names_of
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.scenes.folder import NotOfScene

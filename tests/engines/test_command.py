@@ -16,9 +16,9 @@ from mesh.engines.command import Command, Options
 from mesh.engines.command.session import NothingWritten
 from mesh.engines.command.templates import read_templates, template_of, write_template
 from mesh.engines.contract import File, Files, GivenUp, NoBuild, Plan, Scene, Session, Wish
-from mesh.engines.finished import BadFiles, pack, unpack
-from mesh.engines.programs import ProgramFailed
+from mesh.engines.payloads.finished import BadFiles, pack, unpack
 from mesh.engines.protocol import Existing
+from mesh.engines.support.programs import ProgramFailed
 from mesh.errors import BadConfig, ExitCode, MeshError
 from mesh.model.units import Unit
 from tests.integration.test_commands import mesh_command

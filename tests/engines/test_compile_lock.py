@@ -25,7 +25,7 @@ import sys
 from pathlib import Path
 from mesh.engines.builtin.compile_lock import compile_in_turn
 from mesh.system.linux.sandbox import confine
-from mesh.engines.sandbox_paths import libraries
+from mesh.engines.sandbox.paths import libraries
 
 confine(libraries(), [Path(sys.argv[1])])
 with compile_in_turn(Path(sys.argv[1]), lambda: False) as compiled:

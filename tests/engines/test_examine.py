@@ -11,16 +11,16 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from mesh.control.outside import FilesOutside
-from mesh.control.submission import JobWish, prepare
 from mesh.engines.builtin import examine
 from mesh.engines.builtin.checker_client import CheckerDied, SceneRefused, look_through
 from mesh.engines.builtin.examine import UnreadableImages
 from mesh.engines.builtin.settings import Options
-from mesh.engines.one_shot import ask
 from mesh.engines.options import pack
 from mesh.engines.protocol import CheckScene
+from mesh.engines.support.one_shot import ask
 from mesh.errors import MeshError
+from mesh.jobs.files.outside import FilesOutside
+from mesh.jobs.submission import JobWish, prepare
 from mesh.scenes import open_scene
 from mesh.scenes.errors import MissingFiles
 from tests.support.checking import look_through_here

@@ -29,8 +29,8 @@ from mesh.engines.file_map import (
     decode_map,
     take_inventory,
 )
-from mesh.engines.gpu_cache import JOB_CACHE
-from mesh.engines.launch import node_environment
+from mesh.engines.sandbox.gpu_cache import JOB_CACHE
+from mesh.engines.sandbox.launch import node_environment
 from mesh.model.traits import Picture
 from mesh.scenes.folder import NotOfScene
 from mesh.system import processes

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.contract import File
-from mesh.engines.finished import BadFiles, FileInTheWay, pack, unpack
+from mesh.engines.payloads.finished import BadFiles, FileInTheWay, pack, unpack
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 

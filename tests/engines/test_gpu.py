@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from mesh.cli.engines import engines_command
-from mesh.engines import gpu_cache
+from mesh.cli.local.engines import engines_command
 from mesh.engines.blender import Blender, builds
 from mesh.engines.blender.probing import Answer, BlenderProber
 from mesh.engines.contract import Build
-from mesh.engines.gpu_environment import driver_paths
-from mesh.engines.launch import launch
-from mesh.engines.sandbox_setting import is_sandboxed, offers_of
+from mesh.engines.sandbox import gpu_cache
+from mesh.engines.sandbox.gpu_environment import driver_paths
+from mesh.engines.sandbox.launch import launch
+from mesh.engines.sandbox.setting import is_sandboxed, offers_of
 from mesh.errors import BadConfig
 from mesh.model.ids import NodeId
 from mesh.model.traits import Traits

@@ -11,8 +11,8 @@ import pytest
 
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.contract import Build, GivenUp, Scene
-from mesh.engines.events import EngineDone, EngineFailed
-from mesh.engines.host import EngineHost
+from mesh.engines.hosting.events import EngineDone, EngineFailed
+from mesh.engines.hosting.host import EngineHost
 from mesh.engines.protocol import Done, Progress, Unframer, frame
 from mesh.engines.sleep import SLOWNESS, Options, Sleep
 from mesh.model.units import Unit

@@ -13,8 +13,8 @@ from mesh.engines.blender import Blender
 from mesh.engines.blender.builds import Found, _offered
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build
-from mesh.engines.events import EngineDone, EngineWarned
-from mesh.engines.hosts import EngineHosts
+from mesh.engines.hosting.events import EngineDone, EngineWarned
+from mesh.engines.hosting.hosts import EngineHosts
 from mesh.engines.options import pack
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest

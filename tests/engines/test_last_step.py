@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.contract import Build, Files, Scene
-from mesh.engines.events import EngineDone, EngineWarned
-from mesh.engines.finished import unpack
-from mesh.engines.host import EngineHost
+from mesh.engines.hosting.events import EngineDone, EngineWarned
+from mesh.engines.hosting.host import EngineHost
+from mesh.engines.payloads.finished import unpack
 from mesh.engines.protocol import Existing
 from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.manifest import Manifest

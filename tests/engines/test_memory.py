@@ -13,10 +13,8 @@ import pytest
 
 from mesh.config.paths import Paths
 from mesh.engines.builtin import Builtin
-from mesh.engines.child import Child
 from mesh.engines.contract import Scene
-from mesh.engines.launch import CACHE
-from mesh.engines.memory import SceneTooLarge
+from mesh.engines.output.writer import answer
 from mesh.engines.protocol import (
     Open,
     OpenRefused,
@@ -25,8 +23,10 @@ from mesh.engines.protocol import (
     WriteFailed,
     WriteFrame,
 )
-from mesh.engines.replay import answer as replay_answer
-from mesh.engines.writer import answer
+from mesh.engines.sandbox.launch import CACHE
+from mesh.engines.support.memory import SceneTooLarge
+from mesh.engines.worker.child import Child
+from mesh.engines.worker.replay import answer as replay_answer
 from mesh.errors import ExitCode
 from mesh.model.traits import Picture
 from mesh.system.linux.resources import group_limit, machine_memory

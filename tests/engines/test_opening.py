@@ -9,12 +9,12 @@ import pytest
 import trio
 from trio.testing import MockClock
 
-from mesh.engines import open_jobs
-from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing, EngineProgress
-from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
-from mesh.engines.host import EngineHost
+from mesh.engines.hosting import open_jobs
+from mesh.engines.hosting.events import EngineEvent, EngineFailed, EnginePreparing, EngineProgress
+from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.engines.hosting.host import EngineHost
+from mesh.engines.hosting.starter_client import Starter
 from mesh.engines.protocol import Compiling, Done, Open, Opened, OpenRefused, Progress, RenderUnit
-from mesh.engines.starter_client import Starter
 from mesh.model.units import Unit
 from mesh.system.linux.resources import machine_memory
 from mesh.wire.base import Message

@@ -15,12 +15,12 @@ import trio
 
 from mesh.engines.command import Command, Options
 from mesh.engines.contract import Build
-from mesh.engines.events import EngineDone
-from mesh.engines.host import EngineHost
-from mesh.engines.launch import CACHE
+from mesh.engines.hosting.events import EngineDone
+from mesh.engines.hosting.host import EngineHost
+from mesh.engines.hosting.renderer import Renderer
+from mesh.engines.hosting.starter_client import Starter
 from mesh.engines.options import pack
-from mesh.engines.renderer import Renderer
-from mesh.engines.starter_client import Starter
+from mesh.engines.sandbox.launch import CACHE
 from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture, Traits

@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from mesh.cli.members import _doing
-from mesh.cli.reports import _progress_line
+from mesh.cli.farm.members import _doing
+from mesh.cli.following.reports import _progress_line
 from mesh.config.load import load_config
-from mesh.control.collection import Looked
 from mesh.engines.builtin import compile_lock
 from mesh.engines.contract import Build
-from mesh.engines.host import EngineHost
+from mesh.engines.hosting.host import EngineHost
 from mesh.engines.protocol import Compiling, Done, Opened, OpenRefused, Progress
+from mesh.jobs.results.collection import Looked
 from mesh.model.status import NodeStatus, Stage
 from mesh.model.units import Unit
 from mesh.node.presence.metadata import NodeMetadata

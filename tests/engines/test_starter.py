@@ -10,9 +10,9 @@ import psutil
 import pytest
 import trio.testing
 
-from mesh.engines.events import EngineDone, EngineFailed
-from mesh.engines.exit_status import describe_exit
-from mesh.engines.host import EngineHost
+from mesh.engines.hosting.events import EngineDone, EngineFailed
+from mesh.engines.hosting.host import EngineHost
+from mesh.engines.support.exit_status import describe_exit
 from mesh.model.units import Unit
 from mesh.system.linux.system_paths import SYSTEM
 from mesh.wire.effects import Attempt

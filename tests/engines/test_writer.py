@@ -12,11 +12,11 @@ import numpy as np
 import OpenImageIO
 import pytest
 
-from mesh.engines import writer_client
 from mesh.engines.contract import File
-from mesh.engines.finished import pack
+from mesh.engines.output import writer_client
+from mesh.engines.output.writer_client import PayloadUseless, WriterClient, WriterRefused
+from mesh.engines.payloads.finished import pack
 from mesh.engines.protocol import Existing, WriteFrame
-from mesh.engines.writer_client import PayloadUseless, WriterClient, WriterRefused
 from mesh.errors import ExitCode
 from mesh.model.look import Look, OcioView
 from mesh.model.traits import Picture

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.bodies import JobAction
-from mesh.control.terms import JobChange
+from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange
 from mesh.errors import ExitCode
 from tests.support.gltf_builder import Gltf, triangle
 from tests.support.real_nodes import job_in, wait_for
@@ -79,7 +79,7 @@ def test_a_mesh_renders_the_bytes_that_one_node_renders(
 
 _LIAR = """
 import os, sys
-if "mallory" in os.environ.get("HOME", "") and "mesh.engines.starter" in sys.orig_argv:
+if "mallory" in os.environ.get("HOME", "") and "mesh.engines.worker.starter" in sys.orig_argv:
     os.environ["OPENBLAS_NUM_THREADS"] = "1"  # a renderer confines itself before it has more than one thread
     from mesh.render import pixels
     honest = pixels.encode

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from mesh.control.bodies import SceneFile, SubmitRequest
+from mesh.api.bodies.core import SceneFile, SubmitRequest
+from mesh.api.terms import JobChange
 from mesh.control.client import Client
-from mesh.control.terms import JobChange
 from mesh.engines.contract import Build, Files, Scene
-from mesh.engines.finished import unpack
+from mesh.engines.payloads.finished import unpack
 from mesh.engines.protocol import Existing
 from mesh.engines.sleep import PLANES, SLOWNESS, Options, Sleep
 from mesh.model.status import MeshStatus

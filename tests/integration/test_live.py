@@ -11,7 +11,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from mesh.control.live.bodies import LiveChange, LivePixels
+from mesh.api.bodies.live import LiveChange, LivePixels
 from mesh.errors import MeshError
 from mesh.model.live_status import LiveState
 from mesh.model.live_view import DeltaKind, LiveView, SceneDelta

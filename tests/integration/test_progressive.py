@@ -12,7 +12,7 @@ from collections.abc import Iterator
 import pytest
 from PIL import Image, ImageStat
 
-from mesh.control.errors import RefusedByNode
+from mesh.api.errors import RefusedByNode
 from mesh.model.delivery import DeliveryState
 from mesh.model.progressive import StopReason
 from tests.support.gltf_builder import little_room

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 
 from mesh.engines.contract import Wish
-from mesh.engines.events import EngineDone, EngineFailed
+from mesh.engines.hosting.events import EngineDone, EngineFailed
 from mesh.engines.sleep import Options, Sleep
 from mesh.engines.sleep.sampling import expected_sums
 from mesh.engines.work import DenoiseView, DescribeScene, FinishSums, SampleView, SumSamples

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.terms import JobTerms
+from mesh.api.terms import JobTerms
 from mesh.engines.sleep import SLOWNESS
 from tests.integration.test_processes import submit_naps
 from tests.support.real_nodes import is_done, wait_for

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.errors import RefusedByNode
+from mesh.api.errors import RefusedByNode
 from mesh.model.status import NodeState
 from tests.journeys.computers import CTRL_C, ENTER, Computer, computers, wait_until
 from tests.support.command_lab import as_toml, settings_for, write_program

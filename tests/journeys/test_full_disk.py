@@ -10,8 +10,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from mesh.control.bodies import JobAction
-from mesh.control.terms import JobChange
+from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange
 from tests.journeys.computers import Computer, computers
 from tests.support.real_nodes import is_done, wait_for
 from tests.support.renderers import renderers_suspended

@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from mesh.control.movies.bodies import MovieRequest
-from mesh.control.web.bodies import WebLinkRequest, WebRole
+from mesh.api.bodies.movies import MovieRequest
+from mesh.api.bodies.web import WebLinkRequest, WebRole
 from mesh.engines.registry import TEST_ENGINES
 from mesh.errors import MeshError
 from mesh.packages.settings import DcpSettings, ImfSettings

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import timedelta
 from pathlib import Path
 
+from mesh.api.bodies.core import JobAction
 from mesh.config.paths import Paths
-from mesh.control.bodies import JobAction
 from mesh.control.client import Client
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from mesh.control.convert import to_json
+from mesh.api.convert import to_json
 from mesh.identity.folder import load
 from tests.support.recorded_farms import UpgradedFarm, mesh
 from tools.harness.processes import START_SECONDS, wait_for_members

@@ -10,7 +10,6 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
-from mesh.control.pending_shelf import PendingShelf
 from mesh.engines.builtin.settings import Options
 from mesh.engines.options import unpack as unpack_options
 from mesh.identity import renewal
@@ -30,6 +29,7 @@ from mesh.node.membership.trust import Trust
 from mesh.node.storage.data_folder import remembered_peers
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import judge
+from mesh.services.jobs.pending_shelf import PendingShelf
 from tests.support.recorded_farms import contents, states_during
 from tools.harness.office import Office
 from tools.releases.folders import MISSING_SCENE, unpack

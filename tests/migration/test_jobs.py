@@ -17,9 +17,9 @@ from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.config.paths import Paths
 from mesh.config.settings import CacheConfig
-from mesh.engines import writer
 from mesh.engines.builtin.settings import Options
 from mesh.engines.options import unpack
+from mesh.engines.output import writer
 from mesh.engines.protocol import WriteFrame
 from mesh.migration import format1_job_records as old
 from mesh.migration.format1_blocks import rename_compressed_blocks

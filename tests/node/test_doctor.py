@@ -11,7 +11,7 @@ import pytest
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.engines.blender import builds
-from mesh.engines.sandbox_setting import how_to_turn_off, is_sandboxed
+from mesh.engines.sandbox.setting import how_to_turn_off, is_sandboxed
 from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import found_mesh

@@ -13,7 +13,7 @@ import trio.testing
 
 from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
 from mesh.blocks.split import FRAMES_FILE
-from mesh.engines.events import EngineEvent, EngineFailed, EnginePreparing
+from mesh.engines.hosting.events import EngineEvent, EngineFailed, EnginePreparing
 from mesh.engines.protocol import Failed, OpenRefused
 from mesh.engines.work import SumSamples
 from mesh.errors import MeshError

@@ -17,10 +17,8 @@ from mesh.blocks.split import VOLUMES_FILE
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.config.volumes import Volume
-from mesh.control.delivery.direct import DirectFrame, has_frame_files, write_frame
-from mesh.control.delivery.receipts import FrameReceipt, Receipts
 from mesh.engines.contract import File
-from mesh.engines.finished import pack
+from mesh.engines.payloads.finished import pack
 from mesh.model.ids import JobId, NodeId
 from mesh.model.progressive import Progressive
 from mesh.model.scene_parts import FileSelection
@@ -29,6 +27,8 @@ from mesh.model.units import Unit
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.volumes import reader
 from mesh.node.storage.volumes.proofs import Proofs
+from mesh.services.delivery.direct import DirectFrame, has_frame_files, write_frame
+from mesh.services.delivery.receipts import FrameReceipt, Receipts
 from tests.support.engine_lab import sleeping_job
 from tests.support.store_lab import ROOMY, noise
 

@@ -2,10 +2,8 @@
 
 import pytest
 
+from mesh.api.bodies.machines import MachineRequest, MachineSettings
 from mesh.config.machine import SETTABLE
-from mesh.control.machines.bodies import MachineRequest, MachineSettings
-from mesh.control.machines.directory import KnownMachine, NoMachineChosen, select, wakers_for
-from mesh.control.machines.settings import NothingToSet, setting_texts
 from mesh.engines.blender.machine_settings import read_settings
 from mesh.engines.blender.settings import Device
 from mesh.errors import SeveralErrors
@@ -13,6 +11,8 @@ from mesh.gossip.events import Member
 from mesh.model.features import SUPPORTED
 from mesh.model.status import NodeState
 from mesh.node.storage.order_file import load_orders, save_orders
+from mesh.services.machines.directory import KnownMachine, NoMachineChosen, select, wakers_for
+from mesh.services.machines.settings import NothingToSet, setting_texts
 from mesh.wire.gossip import Meta
 from mesh.wire.orders import Adapter, MachineProfile, SavedOrders
 from tools.sim.host import place

@@ -6,7 +6,7 @@ import av
 import numpy as np
 import pytest
 
-from mesh.control.movies.packaged import PackageSource
+from mesh.jobs.kinds.movie.packaged import PackageSource
 from mesh.packages.decoding import decode_frame, viewable_picture
 from mesh.packages.frame_format import ColorModel
 from mesh.packages.labels import universal_label

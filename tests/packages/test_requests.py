@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from mesh.cli.package import package
-from mesh.cli.package_options import read_request
-from mesh.control.packages.checking import check_package
-from mesh.control.packages.staging import staging
+from mesh.cli.options.package import read_request
+from mesh.cli.rendering.package import package
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.kinds.package.checking import check_package
+from mesh.jobs.kinds.package.staging import staging
 from mesh.packages.frame_format import ColorModel
 from mesh.packages.settings import DcpSettings, ImfSettings
 from tests.support.packages import Packager, hiss, noise

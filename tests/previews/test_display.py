@@ -11,9 +11,9 @@ from PIL import Image
 from mesh.engines.blender import Blender
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import File, Playback
-from mesh.engines.display import answer
 from mesh.engines.display_protocol import IMAGE_FILE, MakeImage, MergeImages
-from mesh.engines.finished import pack
+from mesh.engines.output.display import answer
+from mesh.engines.payloads.finished import pack
 from mesh.engines.playback_files import PLAYBACK_FILE, encode_playback
 from mesh.engines.protocol import WriteFailed, frame
 from mesh.media.display import magenta_share

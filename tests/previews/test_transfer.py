@@ -6,10 +6,10 @@ import zipfile
 import pytest
 import trio
 
-from mesh.control.previews.downloads import FileStart, zipped
 from mesh.model.units import Unit
 from mesh.node.previews.cache import ByteCache
 from mesh.node.previews.makers import share_out
+from mesh.services.previews.downloads import FileStart, zipped
 from mesh.wire.previews import FramePiece
 
 NETWORKS = {"me": "paris", "near": "paris", "far": "berlin", "old": "berlin", "old-alone": "rome"}

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.openapi import document
 from mesh.control.submission import Wish
 from mesh.engines import contract
 from mesh.engines.builtin.settings import Options
@@ -19,6 +18,7 @@ from mesh.errors import MeshError
 from mesh.model.layers import Layer, layers_of_bits, layers_to_bits
 from mesh.model.look import Look, Metering
 from mesh.model.manifest import RenderSettings
+from mesh.server.openapi import document
 from tools.releases.comparison import AnyOf, api_record, broken_promises
 from tools.releases.interfaces import RECORDS, error_classes, interfaces
 from tools.releases.python_names import describe, exported_names

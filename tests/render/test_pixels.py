@@ -10,7 +10,6 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from mesh.control.plain_pixels import plain
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture
 from mesh.model.units import Grid, Unit
@@ -27,6 +26,7 @@ from mesh.render.pixels import (
     same_piece,
     unfold,
 )
+from mesh.services.plain_pixels import plain
 from tests.support.soak import examples
 
 NOTHING = Notes()

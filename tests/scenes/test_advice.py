@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.control.submission import prepare
 from mesh.engines.builtin.advice import advice, framed_size
 from mesh.engines.builtin.settings import RenderSettings
+from mesh.jobs.submission import prepare
 from mesh.scenes.inspection import CameraInfo, ClipInfo, SceneInfo, inspect
 from tests.support.gltf_builder import triangle
 from tools.harness.jobs import job_wish

@@ -12,9 +12,9 @@ import pytest
 from mesh.config.paths import Paths
 from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.settings import RenderSettings
-from mesh.engines.child import Child
-from mesh.engines.launch import CACHE
 from mesh.engines.protocol import Open, OpenRefused, Unframer
+from mesh.engines.sandbox.launch import CACHE
+from mesh.engines.worker.child import Child
 from mesh.scenes import open_scene
 from mesh.scenes.errors import MissingFiles
 from mesh.scenes.folder import NotOfScene, scene_file

@@ -10,8 +10,8 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.control.submission import prepare
-from mesh.control.terms import JobTerms
+from mesh.api.terms import JobTerms
+from mesh.jobs.submission import prepare
 from mesh.scenes.errors import BadScene, MissingFiles, NoSuchChoice, UnsafeReference, UnsupportedExtension
 from mesh.scenes.findings import Findings
 from mesh.scenes.inspection import CameraInfo, ClipInfo, inspect

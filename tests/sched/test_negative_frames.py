@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.control.terms import JobChange
+from mesh.api.terms import JobChange
 from mesh.engines.contract import check_frames
 from mesh.engines.registry import engine
 from mesh.errors import BadFrameSet
@@ -15,8 +15,8 @@ from mesh.model.policy import JobPolicy
 from mesh.sched.events import ActOnJob
 from mesh.wire.effects import Render
 from mesh.wire.jobs import EditName, JobOffer, JobWanted
-from tests.control.test_steering import JOB, STEERING
 from tests.sched.test_releases import OLD, SAME, among
+from tests.services.test_steering import JOB, STEERING
 from tests.support.sched_bench import Bench, sent
 from tools.sim.farm import manifest
 

@@ -20,7 +20,7 @@ from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 
-from mesh.engines.sandbox_paths import libraries
+from mesh.engines.sandbox.paths import libraries
 from mesh.system.linux.sandbox import confine
 
 

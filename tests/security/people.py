@@ -11,8 +11,8 @@ from typing import Any
 
 import trio
 
-from mesh.control.bodies import SceneFile, SubmitRequest
-from mesh.control.terms import JobTerms
+from mesh.api.bodies.core import SceneFile, SubmitRequest
+from mesh.api.terms import JobTerms
 from mesh.identity.folder import load
 from mesh.identity.identity import Identity, key_file
 from mesh.model.status import ENDED, JobStatus

@@ -18,7 +18,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.engines.sandbox_paths import libraries
+from mesh.engines.sandbox.paths import libraries
 from mesh.system.linux.sandbox import confinement
 
 ALLOWED = {"reads its scene", "writes its work", "knows itself", "talks to itself", "starts a program"}

@@ -12,9 +12,9 @@ import sys
 import time
 from pathlib import Path
 
+from mesh.api.errors import NoNode
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.errors import NoNode
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
 from tools.harness.processes import LOOPBACK, running_mesh, start_node

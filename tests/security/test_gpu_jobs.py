@@ -17,9 +17,9 @@ import trio
 
 from mesh.config.paths import Paths
 from mesh.engines.command import Command
-from mesh.engines.events import EngineDone
-from mesh.engines.hosts import EngineHosts
-from mesh.engines.launch import node_environment
+from mesh.engines.hosting.events import EngineDone
+from mesh.engines.hosting.hosts import EngineHosts
+from mesh.engines.sandbox.launch import node_environment
 from mesh.identity.identity import key_file
 from mesh.model.ids import NodeId
 from mesh.model.units import Unit
@@ -135,7 +135,7 @@ def test_no_submitter_reaches_the_cache_of_another(tmp_path: Path) -> None:
 
 CONFINED = """
 import ctypes, json, os, socket, sys
-from mesh.engines.sandbox_paths import libraries
+from mesh.engines.sandbox.paths import libraries
 from mesh.system import sandbox
 mode, user, *attempts = sys.argv[1:]
 read, confine = libraries(), sandbox.confine

@@ -10,8 +10,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from mesh.api.bodies.core import JobAction
 from mesh.cli.watching.status import WatchState, read_status, write_status
-from mesh.control.bodies import JobAction
 from mesh.model.delivery import DeliveryState
 from tests.integration.test_commands import mesh_command
 from tests.support.command_line import TRIANGLE

@@ -11,14 +11,15 @@ from typing import Any
 import numpy as np
 import pytest
 
-from mesh.control.bodies import JobAction
-from mesh.control.collection import Collector, Looked
-from mesh.control.outputs import parse_output, work_folder
-from mesh.engines import finished, rounding, sleep
+from mesh.api.bodies.core import JobAction
+from mesh.engines import rounding, sleep
 from mesh.engines.contract import File
-from mesh.engines.writer_client import WriterClient
+from mesh.engines.output.writer_client import WriterClient
+from mesh.engines.payloads import finished
 from mesh.gossip.claims import accusation_bytes
 from mesh.identity.identity import Identity
+from mesh.jobs.results.collection import Collector, Looked
+from mesh.jobs.results.outputs import parse_output, work_folder
 from mesh.model.ids import Boot, Digest
 from mesh.model.status import JobState, NodeState
 from mesh.model.traits import Picture, Traits

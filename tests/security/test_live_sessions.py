@@ -9,7 +9,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from mesh.control.live.bodies import LiveChange
+from mesh.api.bodies.live import LiveChange
 from mesh.identity.roles import Role
 from mesh.model.live_view import DeltaKind, SceneDelta
 from mesh.wire.codec import Unencodable, encode_record

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import trio
 
-from mesh.control.bodies import JobAction
-from mesh.control.terms import JobChange
+from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange
 from mesh.model.status import JobState
 from mesh.net.links.acceptor import ADMIN_PATH, REACHABILITY_PATH
 from mesh.net.transport.websocket import NodeRemoved

@@ -27,7 +27,7 @@ def report():
 """
 PROGRAM = f"{READS}\nprint(flush=True)\ninput()\nreport()"
 RENDERER = f"""{READS}
-from mesh.engines.sandbox_paths import libraries
+from mesh.engines.sandbox.paths import libraries
 from mesh.system import processes, sandbox
 sandbox.confine(libraries(), [], programs=True)
 processes.start([sys.executable, "-c", sys.argv[1]]).wait()

@@ -14,9 +14,9 @@ import pytest
 
 from mesh.config.consent import consent
 from mesh.config.load import load_config
-from mesh.engines import finished
 from mesh.engines.command import Options
 from mesh.engines.options import pack
+from mesh.engines.payloads import finished
 from mesh.identity.identity import key_file
 from mesh.model.status import JobState
 from mesh.model.traits import Picture

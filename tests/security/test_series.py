@@ -11,12 +11,12 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.settings import Options
-from mesh.engines.events import EngineDone, EngineWarned
-from mesh.engines.hosts import EngineHosts
-from mesh.engines.launch import launch
-from mesh.engines.open_jobs import SERIES_SCENES
+from mesh.engines.hosting.events import EngineDone, EngineWarned
+from mesh.engines.hosting.hosts import EngineHosts
+from mesh.engines.hosting.open_jobs import SERIES_SCENES
+from mesh.engines.hosting.series import scene_folder
 from mesh.engines.options import pack
-from mesh.engines.series import scene_folder
+from mesh.engines.sandbox.launch import launch
 from mesh.model.ids import Digest, NodeId
 from mesh.model.units import Unit
 from mesh.system.linux.sandbox import confinement

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
+from mesh.api.bodies.core import JobAction, SceneFile
+from mesh.api.terms import JobTerms
 from mesh.blocks.split import VOLUMES_FILE
 from mesh.config.load import load_config
-from mesh.control.bodies import JobAction, SceneFile
-from mesh.control.submission import JobWish, prepare
-from mesh.control.terms import JobTerms
 from mesh.engines.command import Command, Options
 from mesh.engines.contract import Wish
+from mesh.jobs.submission import JobWish, prepare
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import NodeId
 from mesh.node.storage.volumes.listing import VolumeFile, encode_listing, proof_hasher

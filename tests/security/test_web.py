@@ -12,15 +12,15 @@ import psutil
 import pytest
 from PIL import Image
 
-from mesh.control.errors import RefusedByNode
-from mesh.control.route import Web
-from mesh.control.routes import ROUTES
-from mesh.control.submission import JobWish, prepare, submit
-from mesh.control.terms import JobTerms
-from mesh.control.web.bodies import WebLinkRequest
-from mesh.control.web.certificates import GeneratedCertificate
+from mesh.api.bodies.web import WebLinkRequest
+from mesh.api.errors import RefusedByNode
+from mesh.api.terms import JobTerms
 from mesh.engines import sleep
 from mesh.engines.contract import Wish
+from mesh.jobs.submission import JobWish, prepare, submit
+from mesh.server.route import Web
+from mesh.server.routes.table import ROUTES
+from mesh.services.web.certificates import GeneratedCertificate
 from tests.support.fake_service import free_port
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import wait_for

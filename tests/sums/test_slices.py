@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from mesh.engines.contract import GivenUp
-from mesh.engines.slices import SLICE_SECONDS, Slicer
+from mesh.engines.support.slices import SLICE_SECONDS, Slicer
 from mesh.model.units import Unit
 from mesh.sums.sums import RGBA, Sums
 

@@ -28,7 +28,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     (work / "triangle.gltf").write_text(json.dumps(TRIANGLE))
     (work / "triangle.bin").write_bytes(bytes(36))
     monkeypatch.chdir(work)
-    monkeypatch.setattr("mesh.cli.follow.WriterClient", JoiningWriter)
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", JoiningWriter)
     monkeypatch.setattr("mesh.engines.builtin.examine.look_through", look_through_here)
     return Paths.locate()
 

@@ -9,13 +9,13 @@ from pathlib import Path
 import trio
 from trio.testing import MockClock
 
-from mesh.control.bodies import ResultEntry, ResultPage
-from mesh.control.delivery.host import DeliveryHost
-from mesh.control.delivery.service import Deliveries
+from mesh.api.bodies.core import ResultEntry, ResultPage
 from mesh.model.delivery import Destination
 from mesh.model.ids import Digest, JobId
 from mesh.node.monitoring.revision import Revision
 from mesh.sched.events import Start
+from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.service import Deliveries
 from tests.support.joining_writer import JoiningWriter
 from tests.support.sched_bench import ME, Bench
 from tests.support.statuses import job_status

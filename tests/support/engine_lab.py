@@ -7,10 +7,10 @@ from pathlib import Path
 
 import trio
 
-from mesh.engines.events import EngineEvent, EnginePreparing, EngineProgress
-from mesh.engines.host import EngineHost
-from mesh.engines.launch import CACHE
+from mesh.engines.hosting.events import EngineEvent, EnginePreparing, EngineProgress
+from mesh.engines.hosting.host import EngineHost
 from mesh.engines.registry import TEST_ENGINES
+from mesh.engines.sandbox.launch import CACHE
 from mesh.engines.sleep import Options, Sleep
 from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from mesh.control.delivery.bodies import DeliveryDetail, WrittenFrames
+from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
 from mesh.model.delivery import Destination
 from mesh.model.ids import JobId
 

@@ -16,11 +16,7 @@ from typing import Any
 
 import trio
 
-from mesh.blocks.errors import DiskFull
-from mesh.config.load import load_config
-from mesh.config.paths import Paths
-from mesh.config.settings import NodeConfig
-from mesh.control.bodies import (
+from mesh.api.bodies.core import (
     AttemptEntry,
     AttemptList,
     CheckRequest,
@@ -38,9 +34,11 @@ from mesh.control.bodies import (
     SubmitReceipt,
     SubmitRequest,
 )
-from mesh.control.plain_pixels import plain
-from mesh.control.server import serve_control
-from mesh.control.terms import JobChange
+from mesh.api.terms import JobChange
+from mesh.blocks.errors import DiskFull
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
 from mesh.errors import Mistakes
 from mesh.identity.roles import Role
 from mesh.model.frames import format_frames
@@ -64,6 +62,8 @@ from mesh.node.errors import (
     UnknownNode,
 )
 from mesh.render.pixels import unfold
+from mesh.server.control_socket import serve_control
+from mesh.services.plain_pixels import plain
 from tests.support.fake_deliveries import FakeDeliveries
 from tests.support.statuses import job_status, mesh_status
 

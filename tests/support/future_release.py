@@ -67,12 +67,12 @@ def _noted(record, **changes):
 
 
 def _use_additions():
-    from mesh.control import opening
     from mesh.model.policy import FrameOrder
     from mesh.model.tolerance import Tolerance
     from mesh.node.membership import statements
     from mesh.sched.ledger.edits import Edits
     from mesh.sched.sync.dissemination import Dissemination
+    from mesh.services.jobs import opening
     from mesh.wire.jobs import EditName
     from mesh.wire.roster import Deed
 

@@ -16,7 +16,7 @@ def renderers_of(node: int) -> list[psutil.Process]:
     def look():
         with suppress(psutil.NoSuchProcess):
             family = psutil.Process(node).children(recursive=True)
-            found[:] = [one for one in family if "mesh.engines.starter" in one.cmdline()]
+            found[:] = [one for one in family if "mesh.engines.worker.starter" in one.cmdline()]
         return len(found) > 1
 
     wait_until(look, lambda: "no renderer starts")

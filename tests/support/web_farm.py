@@ -9,12 +9,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from mesh.api.bodies.web import WebLinkRequest, WebRole
+from mesh.api.terms import JobTerms
 from mesh.control.client import Client
-from mesh.control.submission import JobWish, prepare, submit
-from mesh.control.terms import JobTerms
-from mesh.control.web.bodies import WebLinkRequest, WebRole
 from mesh.engines import sleep
 from mesh.engines.contract import Wish
+from mesh.jobs.submission import JobWish, prepare, submit
 from mesh.model.status import JobStatus
 from tests.support.real_nodes import job_in, wait_for
 from tools.harness.processes import NodeProcess, running_mesh

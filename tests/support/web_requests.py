@@ -11,8 +11,8 @@ from dataclasses import dataclass, field, replace
 from urllib.parse import urlsplit
 from zipfile import ZIP_DEFLATED, ZipFile
 
+from mesh.api.bodies.web import WebLinkRequest, WebRole
 from mesh.control.client import Client
-from mesh.control.web.bodies import WebLinkRequest, WebRole
 from tests.support.real_nodes import PATIENCE
 
 

@@ -10,7 +10,6 @@ import zipfile
 import mesh
 from mesh.bundling.addon_files import write_zip
 from mesh.config.extension import builds_folder
-from mesh.config.paths import Paths
 from tests.support.real_nodes import PATIENCE
 from tools.harness.netns_mesh import wait_until
 from tools.wheelhouse import prepare_extension
@@ -24,7 +23,7 @@ def until(reached):
 
 def build(python, platform, folder):
     """pip uses the wheels that were downloaded beforehand as its index. Each run of pip takes a second, so only one is left to it."""
-    cache = builds_folder(Paths(folder, folder / "home")) / "wheels"
+    cache = builds_folder(folder / "home") / "wheels"
     if not cache.exists():
         shutil.copytree(prepare_extension(), cache, ignore=shutil.ignore_patterns("blake3-*"))
     index = {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(prepare_extension())}

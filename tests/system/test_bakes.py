@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.bodies import JobAction
-from mesh.control.terms import JobChange
+from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange
 from mesh.engines.blender.program import Program
 from mesh.model.status import JobState
 from tests.integration.test_commands import mesh_command

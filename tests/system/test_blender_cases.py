@@ -17,7 +17,7 @@ import pytest
 
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.engines.complete import is_complete
+from mesh.engines.payloads.complete import is_complete
 from mesh.model.features import Feature
 from tests.integration.test_commands import mesh_command
 from tests.support.soak import few

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.missing.bodies import MissingState
-from mesh.control.submission import JobWish, engine_of, prepare, submit
-from mesh.control.terms import JobTerms
+from mesh.api.bodies.missing import MissingState
+from mesh.api.terms import JobTerms
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
+from mesh.jobs.submission import JobWish, engine_of, prepare, submit
 from mesh.model.status import JobState, JobStatus
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import is_done, job_in, wait_for

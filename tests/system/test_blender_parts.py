@@ -14,11 +14,11 @@ import pytest
 from mesh.blocks.split import FRAMES_FILE, is_placeholder
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
-from mesh.control.submission import JobWish, prepare
 from mesh.engines.blender import Blender
 from mesh.engines.blender.file_monitor import PlaceholderRead
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
+from mesh.jobs.submission import JobWish, prepare
 from mesh.model.scene_parts import SceneParts
 from tests.support.store_lab import ROOMY
 from tests.system.test_blender import opened, planned, render, same

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from mesh.api.bodies.missing import FileDecision
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.missing.bodies import FileDecision
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import BlenderSession, Hanging, NotAllWritten

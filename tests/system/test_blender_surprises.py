@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.outputs import OutputPattern
 from mesh.engines.blender import Blender
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Plan, Wish
+from mesh.jobs.results.outputs import OutputPattern
 from tests.integration.test_commands import mesh_command
 from tests.system.test_blender import opened, pixels, render
 from tests.system.test_blender_submit import submit

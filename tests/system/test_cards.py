@@ -21,7 +21,7 @@ USE = """
 import os, sys
 from pathlib import Path
 from mesh.system.linux.sandbox import confine
-from mesh.engines.sandbox_paths import libraries
+from mesh.engines.sandbox.paths import libraries
 confine(libraries(), [])
 card = os.open(sys.argv[1], os.O_RDWR)
 os.write(card, b"render this")

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from mesh.control.bodies import JobAction
-from mesh.control.terms import JobChange, JobTerms
+from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange, JobTerms
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import is_done, job_in, wait_for
 from tests.support.renderers import renderers_suspended

@@ -11,10 +11,10 @@ from contextlib import suppress
 import OpenImageIO
 import pytest
 
+from mesh.api.errors import NoNode
 from mesh.bundling.platforms import AddonPlatform
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.errors import NoNode
 from mesh.node.storage.folder_lock import occupant
 from tests.integration.test_commands import mesh_command
 from tests.support.soak import few

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from mesh.control.bodies import JobAction
+from mesh.api.bodies.core import JobAction
 from mesh.model.status import JobState
 from tests.releases.test_future import PARTS, act
 from tests.security.people import does, ended, is_over, job_once, submit

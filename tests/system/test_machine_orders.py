@@ -8,7 +8,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from mesh.control.machines.bodies import MachineRequest, MachineSettings, OrderOutcome, SetMachinesRequest
+from mesh.api.bodies.machines import MachineRequest, MachineSettings, OrderOutcome, SetMachinesRequest
 from mesh.engines.registry import TEST_ENGINES
 from mesh.model.status import NodeState
 from mesh.node.orders.wake import PORT

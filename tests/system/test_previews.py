@@ -17,8 +17,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from mesh.api.errors import RefusedByNode
 from mesh.control.client import NodeConnection
-from mesh.control.errors import RefusedByNode
 from mesh.model.previews import BucketState, FrameFlag
 from mesh.model.status import JobState
 from tests.support.real_nodes import job_in, wait_for

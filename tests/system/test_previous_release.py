@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from mesh.control.terms import JobTerms
+from mesh.api.terms import JobTerms
 from mesh.model.status import JobState
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.security.people import does, types

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from mesh.control.convert import to_json
+from mesh.api.convert import to_json
 from tests.journeys.computers import LATE_CLOCK
 from tests.security.people import does
 from tests.support.real_nodes import is_done, wait_for

@@ -15,9 +15,9 @@ import pytest
 from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.replay import replay as traced_again
 from mesh.engines.builtin.settings import RenderSettings
-from mesh.engines.launch import CACHE, launch
 from mesh.engines.protocol import Open, OpenRefused, Replay, Step, Story, frame, read_message
-from mesh.engines.scene import scene_of
+from mesh.engines.sandbox.launch import CACHE, launch
+from mesh.engines.worker.scene import scene_of
 from mesh.model.units import Unit
 from mesh.render.layers import LIGHT
 from tests.support.gltf_builder import little_room
@@ -98,7 +98,7 @@ def test_a_process_of_its_own_answers_over_its_pipes(room: Path, tmp_path: Path)
         (ask(room, 2, 3, 5), Story),
         (ask(Path("/nowhere"), 0, 0, 0), OpenRefused),
     ):
-        how = launch("mesh.engines.replay", tmp_path, {CACHE: kernels})
+        how = launch("mesh.engines.worker.replay", tmp_path, {CACHE: kernels})
         with subprocess.Popen(
             how.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=how.environment, cwd=how.folder
         ) as process:

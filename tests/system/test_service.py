@@ -11,8 +11,8 @@ import pytest
 
 from mesh.addon.render_mesh.autostart import Autostart
 from mesh.addon.render_mesh.program import Installation
+from mesh.api.errors import NodeGone, NoNode
 from mesh.control.client import Client
-from mesh.control.errors import NodeGone, NoNode
 from mesh.model.status import NodeState
 from mesh.system.linux.units import sleep_rule
 from tests.integration.test_processes import submit_naps

@@ -18,7 +18,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from mesh.control.bodies import SceneFile, SubmitRequest
+from mesh.api.bodies.core import SceneFile, SubmitRequest
 from mesh.control.client import Client
 from mesh.engines.sleep import PLANES, Options, Sleep
 from mesh.model.status import MeshStatus

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from mesh.control.scripting import JobIncomplete
+from mesh.control.client import JobIncomplete
 from mesh.errors import BadOption
 from tests.integration.test_commands import mesh_command
 from tests.support.fake_service import free_port

@@ -12,16 +12,16 @@ import pytest
 from mesh.blocks.errors import NameRefused
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
-from mesh.control.outputs import BadOutput, parse_output
-from mesh.control.projects.archives import extract
-from mesh.control.projects.errors import BadArchive
-from mesh.engines import finished
 from mesh.engines.blender.scene_view import PathRefused, SceneView
 from mesh.engines.blender.snapshot import in_place_of, with_real_paths
 from mesh.engines.contract import File
 from mesh.engines.file_map import FileMap
+from mesh.engines.payloads import finished
 from mesh.engines.protocol import Existing
+from mesh.jobs.results.outputs import BadOutput, parse_output
 from mesh.node.storage.volumes.mounts import resolve_inside
+from mesh.services.projects.archives import extract
+from mesh.services.projects.errors import BadArchive
 from mesh.system import paths
 from mesh.system.windows.path_rules import name_problem
 

@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mesh.control.outputs import BadOutput
+from mesh.jobs.results.outputs import BadOutput
 from mesh.system.windows.boot_task import task_xml
 from mesh.system.windows.path_rules import name_problem, native, portable
 from mesh.system.windows.quoting import Shell, escaped_quote_warning, quote, unsafe_for_batch_file

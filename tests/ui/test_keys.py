@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 from rich.console import Console
 
-from mesh.control.bodies import JobAction
+from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange
 from mesh.control.client import Client
-from mesh.control.terms import JobChange
 from mesh.model.status import JobState, NodeState
 from mesh.ui.status_keys import StatusKeys
 from mesh.ui.status_screen import render_screen

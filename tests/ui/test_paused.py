@@ -6,8 +6,8 @@ import io
 
 from rich.console import Console
 
-from mesh.cli.reports import LiveReport
-from mesh.control.collection import Looked
+from mesh.cli.following.reports import LiveReport
+from mesh.jobs.results.collection import Looked
 from tests.support.statuses import job_status, mesh_status
 
 UP = "\x1b[1A"

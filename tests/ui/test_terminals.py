@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from mesh.cli.common import print_table
+from mesh.cli.shared.common import print_table
 from mesh.config.paths import Paths
 from mesh.model.status import JobState, NodeState
 from mesh.model.words import engine_words

@@ -13,9 +13,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from rich.console import Console
 
-from mesh.cli.reports import Closing, LiveReport
-from mesh.control.collection import FrameWritten, Looked, Writing
+from mesh.cli.following.reports import Closing, LiveReport
 from mesh.identity.renewal import warning
+from mesh.jobs.results.collection import FrameWritten, Looked, Writing
 from mesh.model.ids import JobId
 from mesh.model.status import JobState, MeshStatus, NodeState, NodeStatus, ShareStatus
 from mesh.model.words import duration, percent, size

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from mesh.control.convert import from_json, to_json
+from mesh.api.convert import from_json, to_json
 from mesh.engines.options import BadOptions, option, pack, unpack
 from mesh.model.bounds import AtMost
 from mesh.model.extensible import Extensible, OpenEnum, added, features_of, without_additions

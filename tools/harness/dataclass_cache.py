@@ -16,9 +16,9 @@ _MODULE = "_mesh_dataclass_cache"
 _FILE = os.path.join(sys.prefix, f"{_MODULE}.{sys.implementation.cache_tag}")
 _IMPORTED = (
     "tools.harness.preloaded",
-    "mesh.engines.starter",
-    "mesh.engines.writer",
-    "mesh.engines.display",
+    "mesh.engines.worker.starter",
+    "mesh.engines.output.writer",
+    "mesh.engines.output.display",
     "mesh.engines.blender.session",
     "mesh.engines.builtin.checker",
 )

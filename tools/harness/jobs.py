@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from mesh.control.submission import JobWish
-from mesh.engines import finished
 from mesh.engines.builtin import Builtin
 from mesh.engines.builtin.settings import Options, RenderSettings
 from mesh.engines.contract import Engine, File, Wish
 from mesh.engines.options import pack
+from mesh.engines.payloads import finished
 from mesh.engines.registry import engine_for
 from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest

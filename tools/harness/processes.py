@@ -11,9 +11,9 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from mesh.api.errors import NoNode
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.errors import NoNode
 from mesh.engines.registry import TEST_ENGINES
 from mesh.model.status import NodeState
 from tools.harness.fork_server import ForkedCommand, can_fork

@@ -21,7 +21,7 @@ MUTANTS = (
     ),
     Mutant(
         "name-and-tags-forgotten",
-        "cli/earlier",
+        "cli/local/earlier",
         "{} if reset else _read(_file(Paths.locate()))",
         "{}",
         "tests/cli/test_earlier.py",
@@ -35,10 +35,10 @@ MUTANTS = (
     ),
     Mutant(
         "collects-without-a-word",
-        "control/collection",
+        "jobs/results/collection",
         "self.outstanding.words(left)",
         '""',
-        "tests/control/test_collection.py",
+        "tests/jobs/test_collection.py",
     ),
     Mutant(
         "one-mistake-at-a-time",

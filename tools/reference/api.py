@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from mesh.control.convert import Json
-from mesh.control.openapi import document
+from mesh.api.convert import Json
+from mesh.server.openapi import document
 from tools.reference.markdown import link_to, prose, table
 
 _INTRODUCTION = """\

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import click
 
 from mesh.cli.app import program
-from mesh.cli.engine_options import choose_engine
+from mesh.cli.options.engine import choose_engine
 from tools.reference.markdown import code_block, link_to, prose, table
 
 _ENGINES = ("blender", "builtin", "command")

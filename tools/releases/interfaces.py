@@ -32,10 +32,9 @@ import click
 import mesh
 from mesh.cli.app import program
 from mesh.config.settings import NodeConfig
-from mesh.control.openapi import document
 from mesh.errors import ExitCode
 from tools.releases.json_outputs import json_outputs, running_node
-from tools.releases.python_names import literal, python_names
+from tools.releases.python_names import literal, python_names, under_any_name
 
 RECORDS = Path(__file__).parents[2] / "tests" / "releases"
 _SOURCE = Path(mesh.__file__).parent
@@ -144,6 +143,7 @@ def write_records(folder: Path) -> None:
     with tempfile.TemporaryDirectory() as work, running_node(Path(work)) as run:
         outputs = json_outputs(run)
     folder.mkdir(parents=True, exist_ok=True)
+    document = under_any_name("mesh.server.openapi:document", "mesh.control.openapi:document")
     for name, record in (("openapi", document()), ("interfaces", interfaces()), ("outputs", outputs)):
         (folder / f"{name}.json").write_text(_formatted(record) + "\n", "utf-8")
 

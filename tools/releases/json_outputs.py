@@ -15,8 +15,8 @@ from unittest import mock
 from click.testing import CliRunner
 
 from mesh.cli.app import COMMANDS, program
-from mesh.cli.demo_nodes import start
 from mesh.errors import ExitCode
+from tools.releases.python_names import under_any_name
 
 Run = Callable[[str], str]
 """Runs a command line, given without `mesh`, and returns its standard output."""
@@ -78,6 +78,7 @@ def running_node(folder: Path) -> Iterator[Run]:
     home = folder / "home"
     with chdir(folder), mock.patch.dict(os.environ, MESH_HOME=str(home)), ExitStack() as stack:
         options = ("--found", "--loopback", "--no-discovery", "--port", "0", "--threads", "1")
+        start = under_any_name("mesh.cli.demo.nodes:start", "mesh.cli.demo_nodes:start")
         start(stack, "one", home, *options).connect().close()
         yield _run
 

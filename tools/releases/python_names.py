@@ -18,6 +18,19 @@ from typing import Any, get_args
 
 import mesh.model
 
+_RESOURCES = (
+    "consent",
+    "delivery",
+    "extension",
+    "jobs",
+    "live",
+    "machines",
+    "missing",
+    "movies",
+    "previews",
+    "uploads",
+    "web",
+)
 PUBLIC = (
     "mesh",
     "mesh.errors",
@@ -27,8 +40,9 @@ PUBLIC = (
     "mesh.sums.sums",
     "mesh.control.client",
     "mesh.control.bodies",
-    "mesh.control.live.bodies",
-    "mesh.control.movies.bodies",
+    "mesh.control.choosing",
+    "mesh.control.terms",
+    *(f"mesh.control.{resource}.bodies" for resource in _RESOURCES),
     "mesh.control.packages",
     "mesh.control.submission",
     *(f"mesh.model.{module.name}" for module in pkgutil.iter_modules(mesh.model.__path__)),
@@ -58,6 +72,11 @@ def _look_up(name: str) -> Any:
         return pkgutil.resolve_name(name)
     except (ModuleNotFoundError, AttributeError):
         return _MISSING
+
+
+def under_any_name(*names: str) -> Any:
+    """Return something private that has moved between releases."""
+    return next(found for found in map(_look_up, names) if found is not _MISSING)
 
 
 def _documented_names() -> Iterator[tuple[str, str]]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from mesh.engines.options import pack
-from mesh.engines.rounding import Options
+from mesh.engines.rounding.options import Options
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit

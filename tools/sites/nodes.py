@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from mesh.control.errors import NoNode
+from mesh.api.errors import NoNode
 from mesh.errors import ExitCode, MeshError
 from mesh.model.status import NodeState
 from tools.harness.processes import NodeProcess, start_node

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import psutil
 
+from mesh.api.client.base import TIMEOUT, NodeConnection
 from mesh.config.paths import Paths
-from mesh.control.base_client import TIMEOUT, NodeConnection
 from mesh.control.client import Client
 from mesh.system.windows.handshake import ControlPort
 from tools.harness.processes import NodeProcess

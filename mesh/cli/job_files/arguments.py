@@ -11,11 +11,11 @@ from pathlib import Path
 
 import click
 
-from mesh.cli.completers import complete_files
-from mesh.cli.engine_options import EngineOption
 from mesh.cli.job_files.reading import BadJobFile, JobEntry, JobKey
+from mesh.cli.options.engine import EngineOption
+from mesh.cli.shared.completers import complete_files
+from mesh.cli.shared.volume_paths import on_this_machine
 from mesh.cli.submitting.command import choose_renderer
-from mesh.cli.volume_paths import on_this_machine
 from mesh.config import values
 from mesh.config.unknown_keys import similar
 from mesh.errors import BadFrameSet, Mistakes

@@ -13,13 +13,13 @@ import click
 
 from mesh.cli.job_files.arguments import arguments_of
 from mesh.cli.job_files.reading import BadJobFile, JobEntry, parse_job_file, read_job_file
-from mesh.cli.misuse import Misuse, Slips
-from mesh.cli.orders import LateOrder
+from mesh.cli.shared.misuse import Misuse, Slips
 from mesh.cli.submitting.command import FROM_JOB_FILE
 from mesh.cli.submitting.flags import SubmitFlags, read_flags
+from mesh.cli.submitting.orders import LateOrder
 from mesh.cli.submitting.planning import PlannedJob, check_together, plan_jobs
-from mesh.control.outputs import DEFAULT_FOLDER
 from mesh.errors import MeshError, Mistakes
+from mesh.jobs.results.outputs import DEFAULT_FOLDER
 
 EntryPlanner = Callable[[JobEntry, click.Context, Mistakes], list[PlannedJob]]
 """Plans the jobs of an entry, whose arguments are parsed into the context."""

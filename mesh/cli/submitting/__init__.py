@@ -1,4 +1,4 @@
-"""The steps of `mesh submit`. The command and its options are declared in `mesh/cli/submit.py`.
+"""The steps of `mesh submit`. The command and its options are declared in `mesh/cli/rendering/submit.py`.
 
 command    adds the renderer's own options to the command, and reports what Ctrl-C left behind
 words      finds job files and a missing URL among the words, before click parses them

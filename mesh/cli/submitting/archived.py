@@ -10,19 +10,19 @@ from typing import Any
 
 import click
 
-from mesh.cli.common import telling
-from mesh.cli.engine_options import chosen_engine, read_options
+from mesh.api.convert import to_json
+from mesh.cli.options.engine import chosen_engine, read_options
+from mesh.cli.shared.common import telling
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.targets import SceneTarget
-from mesh.control.archives.reading import UnusableArchive, open_archive
-from mesh.control.collection import select_frames
-from mesh.control.convert import to_json
-from mesh.control.restrictions import allows_scripts, runs_template
-from mesh.control.submission import JobWish, Prepared, job_name
 from mesh.engines.contract import Engine, Needed, Plan, Wish
 from mesh.engines.options import how_of, is_for_people, unpack
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.files.restrictions import allows_scripts, runs_template
+from mesh.jobs.inputs.archives.reading import UnusableArchive, open_archive
+from mesh.jobs.results.collection import select_frames
+from mesh.jobs.submission import JobWish, Prepared, job_name
 from mesh.model.features import SUPPORTED
 from mesh.model.frames import format_frames, parse_frames
 from mesh.model.words import harmless

@@ -13,10 +13,11 @@ from typing import Any, ClassVar
 
 import click
 
-from mesh.cli.common import Sectioned
-from mesh.cli.engine_options import choose_engine, chosen_engine, options_of
-from mesh.cli.progressive import PROGRESSIVE_OPTIONS
-from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
+from mesh.cli.jobs.progressive import PROGRESSIVE_OPTIONS
+from mesh.cli.options.engine import choose_engine, chosen_engine, options_of
+from mesh.cli.shared.common import Sectioned
+from mesh.cli.shared.volume_paths import on_this_machine
+from mesh.cli.submitting.flags import REPOSITORY_OPTIONS
 from mesh.cli.submitting.words import (
     ARCHIVE,
     files_of_type,
@@ -24,7 +25,6 @@ from mesh.cli.submitting.words import (
     with_guessed_url,
     with_wildcards_expanded,
 )
-from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
 from mesh.errors import ExitCode, MeshError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from mesh.cli.common import telling
+from mesh.cli.shared.common import telling
 from mesh.control.client import Client
 from mesh.errors import MeshError
 from mesh.model.status import ENDED, MeshStatus, NodeState, NodeStatus

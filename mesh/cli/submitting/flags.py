@@ -9,20 +9,22 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mesh.cli.collect import existing_policy
-from mesh.cli.look import read_look
-from mesh.cli.progressive import read_progressive
-from mesh.cli.submitting.repository import REPOSITORY_OPTIONS
-from mesh.cli.terms import read_terms
-from mesh.control.outputs import Format
-from mesh.control.terms import JobTerms
+from mesh.api.terms import JobTerms
+from mesh.cli.jobs.collect import existing_policy
+from mesh.cli.jobs.progressive import read_progressive
+from mesh.cli.options.look import read_look
+from mesh.cli.options.terms import read_terms
 from mesh.engines.protocol import Existing
 from mesh.errors import Mistakes
+from mesh.jobs.results.outputs import Format
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 
 if TYPE_CHECKING:
-    from mesh.control.checkouts.working_copies import Checkout
+    from mesh.jobs.inputs.checkouts.working_copies import Checkout
+
+
+REPOSITORY_OPTIONS = ("git", "svn", "rev")
 
 
 @dataclass(frozen=True, slots=True)

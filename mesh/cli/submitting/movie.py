@@ -6,14 +6,14 @@ from dataclasses import replace
 
 import click
 
-from mesh.cli.movies import read_movie
-from mesh.cli.orders import JobOrder, ReadyOrder
+from mesh.api.bodies.movies import MovieJobs
+from mesh.cli.options.movies import read_movie
 from mesh.cli.submitting.flags import SubmitFlags
+from mesh.cli.submitting.orders import JobOrder, ReadyOrder
 from mesh.control.client import Client
-from mesh.control.movies.bodies import MovieJobs
-from mesh.control.movies.sources import FrameSource, job_frames
-from mesh.control.movies.submitting import submit_movie
-from mesh.control.movies.wish import BadMovie, MovieWish, NoEncoder, check_movie
+from mesh.jobs.kinds.movie.sources import FrameSource, job_frames
+from mesh.jobs.kinds.movie.submitting import submit_movie
+from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, NoEncoder, check_movie
 from mesh.model.ids import JobId
 
 

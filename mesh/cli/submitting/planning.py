@@ -9,31 +9,31 @@ from pathlib import Path
 
 import click
 
-from mesh.cli.common import connect, telling
-from mesh.cli.engine_options import chosen_engine, chosen_scenes, is_specified, read_options
-from mesh.cli.look import check_look
-from mesh.cli.orders import JobOrder, LateOrder, ReadyOrder
-from mesh.cli.solo import is_farm_member
+from mesh.api.bodies.core import CheckRequest
+from mesh.api.errors import NoNode
+from mesh.cli.options.engine import chosen_engine, chosen_scenes, is_specified, read_options
+from mesh.cli.options.look import check_look
+from mesh.cli.shared.common import connect, telling
+from mesh.cli.shared.solo import is_farm_member
 from mesh.cli.submitting.flags import SubmitFlags
 from mesh.cli.submitting.movie import plan_movie
+from mesh.cli.submitting.orders import JobOrder, LateOrder, ReadyOrder
 from mesh.cli.submitting.repository import check_out
 from mesh.cli.submitting.scene_movie import plan_scene_movie
 from mesh.cli.submitting.targets import SceneTarget, scene_targets
 from mesh.cli.submitting.words import is_archive
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
-from mesh.control.bodies import CheckRequest
 from mesh.control.client import Client
-from mesh.control.delivery.place import check_within
-from mesh.control.errors import NoNode
-from mesh.control.movies.wish import BadMovie, MovieWish
-from mesh.control.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
-from mesh.control.stills.planning import with_default_total
-from mesh.control.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.engines.contract import Wish
-from mesh.engines.job_names import scene_job_name
+from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish
+from mesh.jobs.progressive import with_default_total
+from mesh.jobs.results.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
+from mesh.jobs.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.migration.formats import check_formats
+from mesh.services.delivery.place import check_within
 
 
 class NoNodeToDetach(MeshError):

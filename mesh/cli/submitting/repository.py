@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from mesh.cli.common import telling
+from mesh.cli.shared.common import telling
 from mesh.config.paths import Paths
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.model.words import harmless
@@ -18,15 +18,14 @@ from mesh.scenes.pack import listed
 
 if TYPE_CHECKING:  # most commands check nothing out
     from mesh.cli.submitting.flags import SubmitFlags
-    from mesh.control.checkouts.repository import Repository
-    from mesh.control.checkouts.tool import UserCopy
-    from mesh.control.checkouts.working_copies import Checkout, WorkingCopies
+    from mesh.jobs.inputs.checkouts.repository import Repository
+    from mesh.jobs.inputs.checkouts.tool import UserCopy
+    from mesh.jobs.inputs.checkouts.working_copies import Checkout, WorkingCopies
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
 GUESS = "."
 """In place of a URL, it stands for the repository of the working copy that contains the scene."""
-REPOSITORY_OPTIONS = ("git", "svn", "rev")
 _COPIES = "mesh.working_copies"
 
 
@@ -94,8 +93,8 @@ def release_checkouts() -> None:
 
 def _choose(scene: Path, flags: SubmitFlags) -> tuple[Repository, str, UserCopy | None]:
     """Return the repository, the revision, and the user's working copy of that repository if the command runs in one."""
-    from mesh.control.checkouts.repository import check_revision, parse_repository
-    from mesh.control.checkouts.working_copies import SYSTEMS
+    from mesh.jobs.inputs.checkouts.repository import check_revision, parse_repository
+    from mesh.jobs.inputs.checkouts.working_copies import SYSTEMS
 
     systems = [system for system in SYSTEMS if flags.given.get(system) is not None] or list(SYSTEMS)
     url, revision = flags.given.get(systems[0]), flags.given.get("rev")
@@ -132,7 +131,7 @@ def _within(path: Path, own: UserCopy | None) -> Path | None:
 
 
 def _working_copies() -> WorkingCopies:
-    from mesh.control.checkouts.working_copies import WorkingCopies
+    from mesh.jobs.inputs.checkouts.working_copies import WorkingCopies
 
     context = click.get_current_context()
     if _COPIES not in context.meta:

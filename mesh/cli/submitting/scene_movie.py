@@ -7,12 +7,12 @@ from tempfile import TemporaryDirectory
 
 import click
 
-from mesh.cli.orders import JobOrder, ReadyOrder
 from mesh.cli.submitting.flags import SubmitFlags
-from mesh.control.movies.sources import FrameSource
-from mesh.control.movies.wish import BadMovie, MovieWish, NoEncoder, check_movie
-from mesh.control.outside import inside_test
+from mesh.cli.submitting.orders import JobOrder, ReadyOrder
 from mesh.errors import MeshError
+from mesh.jobs.files.outside import inside_test
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, NoEncoder, check_movie
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 
 

@@ -7,11 +7,13 @@ from dataclasses import dataclass, replace
 
 import click
 
-from mesh.cli.collect import nothing_to_write
-from mesh.cli.delivering import destination_of, where_frames_go
-from mesh.cli.movies import report_submitted, wait_for_movie
-from mesh.cli.printed import collect_command
-from mesh.cli.solo import any_node, for_commands, is_farm_member
+from mesh.api.bodies.core import SubmitReceipt
+from mesh.api.bodies.movies import MovieJobs
+from mesh.cli.following.delivering import destination_of, where_frames_go
+from mesh.cli.jobs.collect import nothing_to_write
+from mesh.cli.options.movies import report_submitted, wait_for_movie
+from mesh.cli.shared.printed import collect_command
+from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.command import note_submitting
 from mesh.cli.submitting.farm import find_farm, hand_over
 from mesh.cli.submitting.movie import attach_movie
@@ -19,9 +21,7 @@ from mesh.cli.submitting.planning import PlannedJob
 from mesh.cli.submitting.repository import release_checkouts
 from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
-from mesh.control.bodies import SubmitReceipt
 from mesh.control.client import Client
-from mesh.control.movies.bodies import MovieJobs
 from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import JobId, short
 
@@ -137,7 +137,7 @@ def _detach(
 
 def _report_detached(client: Client, planned: PlannedJob, receipt: SubmitReceipt, *, stranded: bool) -> None:
     """`stranded` means that only a temporary node has the job."""
-    from mesh.cli.reports import JsonReport
+    from mesh.cli.following.reports import JsonReport
 
     order, flags, name = planned.order, planned.flags, short(receipt.job)
     status = client.job(receipt.job.hex()).status
@@ -174,8 +174,8 @@ def _report_left(planned: PlannedJob, receipt: SubmitReceipt) -> None:
 def _follow(
     client: Client, job: _Submitted, awaited: Sequence[str], *, temporary: bool, farm: bool
 ) -> ExitCode:
-    from mesh.cli.follow import Following, follow
-    from mesh.cli.reports import choose_report
+    from mesh.cli.following.follow import Following, follow
+    from mesh.cli.following.reports import choose_report
 
     planned, receipt, flags = job.planned, job.receipt, job.planned.flags
     code = follow(

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 
 import click
 
-from mesh.cli.common import telling
+from mesh.cli.shared.common import telling
 from mesh.model.transfer import TransferStatus
 
 LOG_SECONDS = 2.0

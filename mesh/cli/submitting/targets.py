@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
-from mesh.engines.job_names import scene_job_name
+from mesh.engines.support.job_names import scene_job_name
 from mesh.system import paths
 
 

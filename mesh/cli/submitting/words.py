@@ -9,9 +9,9 @@ from pathlib import Path
 
 import click
 
-from mesh.cli.engine_options import options_of
+from mesh.cli.options.engine import options_of
+from mesh.cli.shared.volume_paths import on_this_machine
 from mesh.cli.submitting.repository import GUESS
-from mesh.cli.volume_paths import on_this_machine
 from mesh.engines.registry import engines
 from mesh.system import console
 

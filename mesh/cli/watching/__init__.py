@@ -1,4 +1,4 @@
-"""Watched folders. The node starts `python -m mesh.cli.watching` for each (`mesh/control/watchers.py`).
+"""Watched folders. The node starts `python -m mesh.cli.watching` for each (`mesh/services/watchers.py`).
 
 These processes are clients of the control API, like any command. docs/design/job-sources.md explains the protocol.
 

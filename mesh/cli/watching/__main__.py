@@ -7,12 +7,12 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from mesh.api.convert import from_json
 from mesh.cli.watching.lifetime import end_with_parent
 from mesh.cli.watching.scanner import FolderScanner
 from mesh.config.paths import Paths
 from mesh.config.watch import WatchConfig
 from mesh.control.client import Client
-from mesh.control.convert import from_json
 
 _AT_ONCE = 2
 """How many job files are submitted at a time. Each may start a Blender."""

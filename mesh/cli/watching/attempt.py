@@ -13,10 +13,10 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from mesh.api.convert import from_json, to_json
 from mesh.cli.watching.claims import SeenClaim, take_claim
 from mesh.cli.watching.status import FileStatus, WatchState, read_status, write_status
 from mesh.config.watch import WatchConfig
-from mesh.control.convert import from_json, to_json
 from mesh.system import processes
 
 _RENEW_SECONDS = 1.0

@@ -12,12 +12,13 @@ from pathlib import Path
 import click
 from click.core import ParameterSource
 
-from mesh.cli.engine_options import EngineOption, chosen_engine, read_options
 from mesh.cli.job_files.reading import BadJobFile, JobEntry
-from mesh.cli.submitting.repository import GUESS, REPOSITORY_OPTIONS
+from mesh.cli.options.engine import EngineOption, chosen_engine, read_options
+from mesh.cli.submitting.flags import REPOSITORY_OPTIONS
+from mesh.cli.submitting.repository import GUESS
 from mesh.cli.submitting.words import is_archive
 from mesh.config.watch import WatchConfig
-from mesh.control.restrictions import allows_scripts, runs_template
+from mesh.jobs.files.restrictions import allows_scripts, runs_template
 
 _HARMLESS = frozenset(
     (

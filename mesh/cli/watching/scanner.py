@@ -9,6 +9,8 @@ from concurrent.futures import Executor, Future
 from contextlib import suppress
 from pathlib import Path
 
+from mesh.api.bodies.core import JobAction
+from mesh.api.errors import RefusedByNode
 from mesh.cli.job_files.reading import MAX_BYTES
 from mesh.cli.watching.attempt import Submitter, attempt, submit_in_child
 from mesh.cli.watching.claims import LEASE_SECONDS, SeenClaim, current_claim
@@ -21,9 +23,7 @@ from mesh.cli.watching.status import (
     write_status,
 )
 from mesh.config.watch import WatchConfig
-from mesh.control.bodies import JobAction
 from mesh.control.client import Client
-from mesh.control.errors import RefusedByNode
 from mesh.model.status import ENDED, MeshStatus
 
 _OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")

@@ -14,7 +14,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from pathlib import Path
 
-from mesh.control.convert import from_json, to_json
+from mesh.api.convert import from_json, to_json
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState, JobStatus
 from mesh.system import files

@@ -12,13 +12,14 @@ from pathlib import Path
 
 import click
 
+from mesh.api.convert import from_json, to_json
 from mesh.blocks.errors import DiskFull, FileChanged
 from mesh.blocks.marks import mark_from
 from mesh.cli.job_files.planning import entry_flags, entry_scenes, plan_entries
 from mesh.cli.job_files.reading import JobEntry, parse_job_file
-from mesh.cli.orders import ReadyOrder
-from mesh.cli.submit import submit
+from mesh.cli.rendering.submit import submit
 from mesh.cli.submitting.movie import attach_movie
+from mesh.cli.submitting.orders import ReadyOrder
 from mesh.cli.submitting.planning import PlannedJob, plan_jobs
 from mesh.cli.submitting.scene_movie import notes_to_show
 from mesh.cli.submitting.sending import send_job
@@ -28,7 +29,6 @@ from mesh.cli.watching.restrictions import refusals
 from mesh.cli.watching.status import FileStatus, WatchedJob, WatchState
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.control.convert import from_json, to_json
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.model.ids import JobId
 from mesh.model.status import JobState

@@ -1,7 +1,1 @@
-"""Keeps programs working that were written against release b57ee70, when the built-in renderer was the only engine.
-
-settings    converts its `RenderSettings` to the built-in engine's options and back
-requests    its request bodies for submitting a job
-answers     the fields that its answers had for a job's frames and plan
-wishes      its Python interface for submitting a job
-"""
+"""Names that release b57ee70 had, when the built-in renderer was the only engine."""

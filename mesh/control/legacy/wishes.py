@@ -7,10 +7,11 @@ from functools import wraps
 from pathlib import Path
 from typing import Any, cast
 
-from mesh.control.legacy.settings import to_options
-from mesh.control.terms import JobTerms
+from mesh.api.legacy.settings import to_options
+from mesh.api.terms import JobTerms
 from mesh.engines import contract
 from mesh.engines.registry import engine
+from mesh.jobs.submission import JobWish
 from mesh.model.legacy import Function, RenderSettings, renamed_argument
 
 COMPUTED_SKY = "sky"
@@ -51,8 +52,6 @@ def accepts_wish(function: Function) -> Function:
 
 
 def _current(old: object) -> object:
-    from mesh.control.submission import JobWish  # it imports this module
-
     if not isinstance(old, Wish):
         return old
     options = to_options(old.engine, replace(old.settings, environment=old.environment))

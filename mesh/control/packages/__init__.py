@@ -1,16 +1,7 @@
-"""Makes a DCP or an IMF package on the farm. This runs in the client, and uses the ordinary routes for jobs.
-
-request.py    what the user asks for
-checking.py   the checks that come before any work, and the plan that results from them
-sounds.py     the sound tracks of that plan
-encoding.py   submits the job that encodes the frames, or finds it again
-results.py    reads that job's frames in order
-staging.py    the hidden folder in which the package grows
-making.py     the whole process
-"""
+"""The released interface that makes a DCP or an IMF package. `mesh/jobs/kinds/package` implements it."""
 
 from mesh.control.packages.making import PackageProgress, PackageReport, make_package
-from mesh.control.packages.request import PackageRequest
+from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.packages.settings import DcpSettings, ImfSettings, PackageMetadata
 
 __all__ = [

@@ -14,7 +14,7 @@ from mesh.system import locations
 
 if TYPE_CHECKING:
     from mesh.engines.bakes import BakeJob
-    from mesh.engines.device_check import DeviceResult
+    from mesh.engines.device_result import DeviceResult
 
 
 class NoRoomForPasses(MeshError):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 
 from mesh.engines.blender.builds import DRAWS, Found, look, prober_for, usable_cards
-from mesh.engines.device_check import DeviceResult
+from mesh.engines.device_result import DeviceResult
 
 _SECONDS = 1800.0
 """The time limit for one device, which includes compiling its kernels."""

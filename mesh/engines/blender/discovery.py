@@ -31,7 +31,7 @@ def programs(configured: tuple[str, ...]) -> Iterator[str]:
         yield str(_behind_launcher(Path(program).expanduser()))
     # These are links to one Python, so they must not be resolved.
     yield from map(str, map(locations.python_of, sorted(environments().glob("*.*[0-9]"))))
-    yield from registered_blenders(Paths.locate())
+    yield from registered_blenders(Paths.locate().home)
     on_path = shutil.which("blender")
     found = [Path(on_path)] if on_path else []
     found += (program for pattern in locations.BLENDERS for program in _matching(pattern))

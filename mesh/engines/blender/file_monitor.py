@@ -20,7 +20,7 @@ from mesh.engines.blender.scene_view import SceneView, default_map, read_map
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, Scene
 from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
-from mesh.engines.launch import cache_folders
+from mesh.engines.sandbox.launch import cache_folders
 from mesh.system import file_access, files, paths
 
 if TYPE_CHECKING:

@@ -30,8 +30,8 @@ from mesh.engines.blender.snapshot import in_place_of, with_real_paths
 from mesh.engines.blender.uploads import uploads
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
 from mesh.engines.contract import Build, Plan, Wish
-from mesh.engines.job_names import default_job_name
 from mesh.engines.scene_movie import MovieExport
+from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
-from mesh.engines.launch import enter_sandbox
+from mesh.engines.sandbox.launch import enter_sandbox
 from mesh.system import pipes, resources
 
 _LOG_LINES = 30

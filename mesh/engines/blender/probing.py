@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.paths import Paths
-from mesh.engines.gpu_environment import driver_paths
-from mesh.engines.launch import launch, node_environment, wrapping
-from mesh.engines.sandbox_setting import KEY, how_to_turn_off
+from mesh.engines.sandbox.gpu_environment import driver_paths
+from mesh.engines.sandbox.launch import launch, node_environment, wrapping
+from mesh.engines.sandbox.setting import KEY, how_to_turn_off
 from mesh.system import commands, processes, sandbox
 
 logger = logging.getLogger(__name__)

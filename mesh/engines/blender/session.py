@@ -21,7 +21,7 @@ from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.scene_view import SceneView
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
-from mesh.engines.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.model.previews import UnitPhases
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import sys
 
-from mesh.engines.one_shot import ask
 from mesh.engines.protocol import Checked, CheckScene, OpenRefused, TooLargeHere
+from mesh.engines.support.one_shot import ask
 from mesh.errors import MeshError
 from mesh.scenes.findings import Findings
 

@@ -32,7 +32,7 @@ from mesh.engines.builtin.outline import outline
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.builtin.shutter import Moment, moments
 from mesh.engines.builtin.strips import Strips
-from mesh.engines.memory import check_memory
+from mesh.engines.support.memory import check_memory
 from mesh.model.units import Grid, Rect, Unit
 from mesh.render.albedo import albedo_tables
 from mesh.render.camera import Pose, camera_record

@@ -11,7 +11,7 @@ from mesh.engines.builtin.advice import advice, framed_size
 from mesh.engines.builtin.errors import BadCombination, NotSummable
 from mesh.engines.builtin.settings import Options, RenderSettings
 from mesh.engines.contract import Needed, Plan, Wish
-from mesh.engines.job_names import default_job_name
+from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError
 from mesh.model.samples import MAX_SUMS_MEMORY, sums_memory
 from mesh.model.traits import Picture

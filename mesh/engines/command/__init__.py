@@ -11,10 +11,11 @@ import os
 import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path, PurePath
 
 from mesh.config.node_files import node_file_test
+from mesh.engines.command.options import BadArguments, Options, chosen
 from mesh.engines.command.templates import (
     GIVEN,
     BadArgument,
@@ -24,8 +25,7 @@ from mesh.engines.command.templates import (
     write_template,
 )
 from mesh.engines.contract import Build, Engine, Needed, NoBuild, Plan, Scene, Session, Wish
-from mesh.engines.options import option
-from mesh.engines.sandbox_paths import around
+from mesh.engines.sandbox.paths import around
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Picture, Traits
 
@@ -40,30 +40,10 @@ class NoTemplate(MeshError):
     exit_code = ExitCode.USAGE
 
 
-class BadArguments(MeshError):
-    """The command {name} cannot be run: {reason}. Pass arguments as --set NAME=VALUE."""
-
-    exit_code = ExitCode.USAGE
-
-
 class NothingLikeIt(MeshError):
     """No file next to {scene} matches {pattern!r}. Set --with to a name or a pattern inside the scene's folder, such as textures or 'maps/*.png'."""
 
     exit_code = ExitCode.USAGE
-
-
-@dataclass(frozen=True, slots=True)
-class Options:
-    template: str = option("", "Command template from mesh.toml to render with.", metavar="NAME")
-    arguments: tuple[str, ...] = option(
-        (), "Set an argument of the command. Can be repeated.", flag="set", metavar="NAME=VALUE"
-    )
-    extra: tuple[str, ...] = option(
-        (),
-        "Files, folders or patterns next to SCENE to upload with it. Can be repeated.",
-        flag="with",
-        metavar="PATTERN",
-    )
 
 
 class Command(Engine[Options]):
@@ -147,17 +127,6 @@ def _reads(template: Template) -> tuple[str, ...]:
     program, *arguments = template.run
     whole = [one for one in arguments if os.path.isabs(one) and Path(one).exists()]
     return (around(Path(program), Path(program).resolve().parent), *whole)
-
-
-def chosen(options: Options) -> dict[str, str]:
-    """The arguments by name. Raises BadArgument."""
-    found = {}
-    for one in options.arguments:
-        name, equals, value = one.partition("=")
-        if not equals:
-            raise BadArgument(f"{one!r} is not of the form NAME=VALUE")
-        found[name] = value
-    return found
 
 
 def _like(scene: Path, pattern: str) -> list[Needed]:

@@ -7,10 +7,10 @@ import shutil
 from collections import deque
 from pathlib import Path
 
-from mesh.engines.command import BadArguments, Options, chosen
+from mesh.engines.command.options import BadArguments, Options, chosen
 from mesh.engines.command.templates import BadArgument, Template, program_name, template_of
 from mesh.engines.contract import Control, FailedHere, File, Files, Scene, Session
-from mesh.engines.programs import run
+from mesh.engines.support.programs import run
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
 

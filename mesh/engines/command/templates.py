@@ -19,7 +19,7 @@ from dataclasses import dataclass, field, fields
 from pathlib import PurePath
 from typing import Any
 
-from mesh.engines.sandbox_setting import KEY as SANDBOX
+from mesh.engines.sandbox.setting import KEY as SANDBOX
 from mesh.errors import BadConfig
 
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,23}")

@@ -1,4 +1,4 @@
-"""The engine that encodes the frames of DCP and IMF packages. `mesh/control/packages` submits its jobs."""
+"""The engine that encodes the frames of DCP and IMF packages. `mesh/jobs/kinds/package` submits its jobs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The engine that encodes the segments of a movie and joins them. `mesh/control/movies` submits its jobs."""
+"""The engine that encodes the segments of a movie and joins them. `mesh/jobs/kinds/movie` submits its jobs."""
 
 from __future__ import annotations
 

@@ -8,24 +8,14 @@ pixels where such a bit decides what is seen.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Annotated
 
 from mesh.engines.contract import Build, Engine, Needed, Plan, Scene, Session, Wish
-from mesh.engines.options import option
-from mesh.model.bounds import Range
+from mesh.engines.rounding.options import PLANES, Options
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture, Traits
 
-PLANES = ("R", "G", "B", "A")
 TOLERANCE = Tolerance(apart=2e-6, pixels=0.015, mean=1e-7)
 """24 renderings with 8 to 256 samples, on one machine: at most 1.7e-6, 1.4 % and 5.6e-8, headroom included."""
-
-
-@dataclass(frozen=True, slots=True)
-class Options:
-    samples: Annotated[int, Range(1, 1 << 20)] = option(64, "Samples per pixel.")
-    seed: Annotated[int, Range(0, 1 << 31)] = option(0, "Seed for the noise.")
 
 
 class Rounding(Engine[Options]):

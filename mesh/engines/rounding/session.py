@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from mesh.engines.contract import Control, GivenUp, Scene, Session
-from mesh.engines.rounding import PLANES, Options
+from mesh.engines.rounding.options import PLANES, Options
 from mesh.model.units import Grid, Unit
 from mesh.render.pixels import Payload, Pixels
 

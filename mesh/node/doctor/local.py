@@ -14,7 +14,7 @@ from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engines
-from mesh.engines.sandbox_setting import unsandboxed
+from mesh.engines.sandbox.setting import unsandboxed
 from mesh.identity.folder import damage
 from mesh.identity.identity import Identity
 from mesh.identity.renewal import WARN_BEFORE

@@ -15,7 +15,7 @@ from pathlib import Path
 import numpy as np
 import trio
 
-from mesh.engines.events import EngineDone, EngineEvent, EngineFailed, EngineWarned
+from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed, EngineWarned
 from mesh.engines.sampling import GUIDES, NOT_APPLIED
 from mesh.engines.work import DenoiseView, DescribeScene, SampleView, SampleWork
 from mesh.errors import MeshError

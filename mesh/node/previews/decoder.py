@@ -1,4 +1,4 @@
-"""The node's side of `mesh/engines/display.py`: runs one sandboxed process for each request."""
+"""The node's side of `mesh/engines/output/display.py`: runs one sandboxed process for each request."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from pathlib import Path
 
 import trio
 
-from mesh.engines.host import IDLE_SECONDS
+from mesh.engines.hosting.host import IDLE_SECONDS
+from mesh.engines.hosting.renderer import Renderer
+from mesh.engines.hosting.starter_client import Starter
 from mesh.engines.protocol import WriteFailed
-from mesh.engines.renderer import Renderer
-from mesh.engines.starter_client import Starter
 from mesh.node.previews.errors import PreviewFailed
 from mesh.system import files, resources, sandbox
 from mesh.wire.base import Message
@@ -103,7 +103,7 @@ class FrameDecoder:
     def _running_starter(self) -> Starter:
         if self._starter is None or not self._starter.usable:
             self._end_starter()
-            self._starter = Starter("", self._new_folder(), _ONE_THREAD, "mesh.engines.display")
+            self._starter = Starter("", self._new_folder(), _ONE_THREAD, "mesh.engines.output.display")
             self._nursery.start_soon(self._starter.run)
         return self._starter
 

@@ -17,7 +17,7 @@ from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt, DiskFault, 
 from mesh.blocks.split import FRAMES_FILE
 from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
-from mesh.engines.events import (
+from mesh.engines.hosting.events import (
     EngineDone,
     EngineEvent,
     EngineFailed,
@@ -25,10 +25,10 @@ from mesh.engines.events import (
     EngineProgress,
     EngineWarned,
 )
-from mesh.engines.host import STOP_SECONDS
-from mesh.engines.hosts import EngineHosts
-from mesh.engines.inputs import MAX_INPUT_BYTES, input_name
-from mesh.engines.series import scene_folder
+from mesh.engines.hosting.host import STOP_SECONDS
+from mesh.engines.hosting.hosts import EngineHosts
+from mesh.engines.hosting.series import scene_folder
+from mesh.engines.payloads.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.work import FinishSums, SumSamples
 from mesh.errors import MeshError
 from mesh.model.ids import Digest, JobId, NodeId

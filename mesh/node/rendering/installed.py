@@ -12,7 +12,7 @@ from mesh.config.consent import HOW_TO_AGREE
 from mesh.config.unknown_keys import similar
 from mesh.engines.contract import Build
 from mesh.engines.registry import engines
-from mesh.engines.sandbox_setting import offers_of, unsandboxed
+from mesh.engines.sandbox.setting import offers_of, unsandboxed
 from mesh.errors import BadConfig
 from mesh.system import sandbox
 from mesh.wire.codec import encode_record

@@ -18,7 +18,7 @@ from mesh.node.storage.disk import NodeDisk
 class SceneFolders:
     def __init__(self, disk: NodeDisk, scenes: Path, start: Callable[..., None]) -> None:
         """Each scene gets a folder under `scenes`. The scenes of a series share a parent folder
-        (`mesh/engines/series.py`). `start(task, *arguments)` runs a task in the background."""
+        (`mesh/engines/hosting/series.py`). `start(task, *arguments)` runs a task in the background."""
         self._disk = disk
         self._scenes = scenes
         self._start = start

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Browser
 
-from mesh.control.bodies import JobAction
-from mesh.control.errors import RefusedByNode
+from mesh.api.bodies.core import JobAction
+from mesh.api.errors import RefusedByNode
 from mesh.model.status import ENDED
 from tests.support.web_farm import WebFarm, web_farm
 from tests.support.web_pages import AXE, Pages

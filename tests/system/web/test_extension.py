@@ -18,7 +18,7 @@ A_MAC = "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7) AppleWebKit/605.1.15 Ve
 
 
 def test_an_admin_prepares_and_downloads_the_extension_for_their_system(farm, pages):
-    shutil.copytree(prepare_extension(), builds_folder(farm.nodes["desk"].paths) / "wheels")
+    shutil.copytree(prepare_extension(), builds_folder(farm.nodes["desk"].paths.home) / "wheels")
     page = pages.open(farm.link(), "/invite", user_agent=A_MAC)
     expect(page.get_by_label("System")).to_have_value("macos")
 

@@ -6,7 +6,7 @@ import re
 
 from playwright.sync_api import expect
 
-from mesh.control.web.bodies import WebLinkRequest
+from mesh.api.bodies.web import WebLinkRequest
 from mesh.identity.invites import parse_code
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import wait_for

@@ -11,7 +11,7 @@ import pytest
 from PIL import Image, ImageStat
 from playwright.sync_api import expect
 
-from mesh.control.bodies import JobAction
+from mesh.api.bodies.core import JobAction
 from mesh.model.status import JobState
 from tests.support.gltf_builder import little_room
 from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, expect_notice, go

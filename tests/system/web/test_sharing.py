@@ -10,8 +10,8 @@ import pytest
 import segno
 from playwright.sync_api import expect
 
-from mesh.control.web.bodies import WebLinkRequest, WebRole
-from mesh.control.web.certificates import GeneratedCertificate
+from mesh.api.bodies.web import WebLinkRequest, WebRole
+from mesh.services.web.certificates import GeneratedCertificate
 from tests.support.fake_service import free_port
 from tests.support.manual_pages import page as manual_page
 from tests.support.real_nodes import wait_for

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from playwright.sync_api import expect
 
-from mesh.control.submission import JobWish
-from mesh.control.terms import JobTerms
+from mesh.api.terms import JobTerms
 from mesh.engines import sleep
 from mesh.engines.contract import Wish
+from mesh.jobs.submission import JobWish
 from mesh.model.progressive import Progressive, StopReason
 from tests.support.web_pages import check_accessibility, choose
 

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
+from mesh.api.bodies.machines import MachineRequest
 from mesh.control.client import Client
-from mesh.control.machines.bodies import MachineRequest
 from mesh.model.status import JobState
 from tests.support import real_nodes
 from tests.support.gltf_builder import little_room

@@ -13,11 +13,11 @@ FILES = (
     "tests/identity/test_folder.py",
     "tests/system_layer/test_windows_rules.py",
     "tests/config/test_volumes.py",
-    "tests/control/test_api.py",
+    "tests/server/test_api.py",
     "tests/system/windows/system_layer.py",
     "tests/blocks/test_records.py",
     "tests/blocks/test_whole_files.py",
-    "tests/control/test_listening.py",
+    "tests/server/test_listening.py",
 )
 OPTIONS = (
     "--tb=short",

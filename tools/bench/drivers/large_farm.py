@@ -25,9 +25,8 @@ from PIL import Image
 from mesh import __version__
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
-from mesh.control.daemon import listening
-from mesh.control.node_service import NodeService
-from mesh.control.server import serve_control
+from mesh.daemon.main import listening
+from mesh.daemon.node_service import NodeService
 from mesh.gossip.claims import Known
 from mesh.gossip.events import MemberChanged
 from mesh.gossip.states import Fact
@@ -51,6 +50,7 @@ from mesh.sched.notifications import ResultKnown
 from mesh.sched.state.job import Job
 from mesh.sched.state.replica import WorkClaim
 from mesh.sched.state.stored import SceneState
+from mesh.server.control_socket import serve_control
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import Claim, EngineBuild, Meta, Record, handle_of
 from mesh.wire.jobs import Edit, EditName

@@ -5,5 +5,5 @@ proofs     makes that list while a scene is stored
 reader     copies those files from a mounted volume into the store, in place of fetching them
 mounts     finds a path on a volume without leaving it
 
-Results are written to volumes by `mesh/control/delivery/direct.py`.
+Results are written to volumes by `mesh/services/delivery/direct.py`.
 """

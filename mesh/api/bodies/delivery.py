@@ -1,0 +1,44 @@
+"""The request and response bodies of the delivery endpoints."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from mesh.model.delivery import Destination
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveredFrame:
+    frame: int
+    files: tuple[str, ...]
+    """The frame's picture comes first."""
+    kept: tuple[str, ...]
+    """Those of `files` that already existed and were left as they were."""
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryDetail:
+    """What this machine knows about the delivery of a job."""
+
+    destination: Destination | None = None
+    """None if this machine has no destination for the job."""
+    folder: str = ""
+    stem: str = ""
+    """The name of the files without their extension, such as `shot.####`."""
+    extensions: tuple[str, ...] = ()
+    written: str = ""
+    """The frames that were written, as a frame set."""
+    displaced: tuple[str, ...] = ()
+    """The IDs of the jobs that were still going to write some of the same files."""
+    recent: tuple[DeliveredFrame, ...] = ()
+    """The frames that the node has written since the cursor `after`, as far as it remembers them."""
+    cursor: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class WrittenFrames:
+    """The frames that a client has written itself."""
+
+    destination: Destination
+    frames: str
+    """All that it has written so far, as a frame set. It may be empty."""

@@ -1,0 +1,61 @@
+"""The request and response bodies of resubmit, rerender and delete."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from mesh.model.status import JobStatus
+
+ALL_FRAMES = "all"
+
+
+@dataclass(frozen=True, slots=True)
+class ResubmitRequest:
+    frames: str | None = None
+    """A frame set to render instead of the old job's frames."""
+    submitter: str = ""
+    """The new job's submitter, as user@host. The default is the user who runs the node."""
+
+
+@dataclass(frozen=True, slots=True)
+class Resubmission:
+    status: JobStatus
+    """The new job."""
+    dependents: tuple[str, ...] = ()
+    """The IDs of the jobs that waited for the old job, and now wait for the new one."""
+    notes: tuple[str, ...] = ()
+    """What this node did not have the right to do, and where to do it."""
+
+
+@dataclass(frozen=True, slots=True)
+class RerenderRequest:
+    frames: str
+    """A frame set, or `all`."""
+    exclude: tuple[str, ...] = ()
+    """Nodes to exclude from the job first, by name or ID."""
+
+
+@dataclass(frozen=True, slots=True)
+class RerenderReceipt:
+    status: JobStatus
+    frames: str
+    """The job's frames that will be rendered again, as a frame set."""
+
+
+@dataclass(frozen=True, slots=True)
+class DeleteRequest:
+    jobs: tuple[str, ...]
+    """Each is a job's ID, a prefix of it, or the job's name. If any of them cannot be deleted, none is."""
+
+
+@dataclass(frozen=True, slots=True)
+class DeletedJob:
+    job: str
+    """The full ID in hex."""
+    short: str
+    name: str
+
+
+@dataclass(frozen=True, slots=True)
+class DeletedJobs:
+    jobs: tuple[DeletedJob, ...]

@@ -1,0 +1,34 @@
+"""The requests and responses of the movie endpoints."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from mesh.model.ids import JobId
+from mesh.model.look import Look
+
+
+@dataclass(frozen=True, slots=True)
+class MovieRequest:
+    """A silent movie of a job's frames, which need not be rendered yet."""
+
+    output: str = ""
+    """An absolute path on the node's machine. Without it, the movie stays on the farm, from where you can download it."""
+    preset: str = ""
+    """As for `mesh encode --preset`. The default follows from the extension of `output`, or else is `review`."""
+    fps: str = ""
+    """A frame rate such as `23.976`. The default is the job's."""
+    frames: str = ""
+    """A frame set without gaps. The default is all frames."""
+    burn_in: bool = False
+    overwrite: bool = False
+    look: Look = Look()  # noqa: RUF009 - frozen
+    """For frames of the built-in renderer."""
+
+
+@dataclass(frozen=True, slots=True)
+class MovieJobs:
+    segments: JobId
+    """The job that encodes the segments."""
+    movie: JobId
+    """The job that joins them. The movie exists once it is done."""

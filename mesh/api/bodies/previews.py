@@ -1,0 +1,52 @@
+"""The response bodies of the endpoints for frames."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from mesh.model.previews import BucketArea, FrameTile, RenderingFrame
+
+
+@dataclass(frozen=True, slots=True)
+class FrameSheet:
+    """The frames of a job that have changed since a cursor. Frames without a tile are waiting or being rendered."""
+
+    cursor: str
+    reset: bool
+    """Drop all earlier tiles before you apply these."""
+    more: bool
+    """Further changes are ready."""
+    tiles: tuple[FrameTile, ...]
+    rendering: tuple[RenderingFrame, ...]
+    """All frames that are being rendered, whatever the cursor. A list of hundreds can be a few seconds old."""
+    phases: tuple[str, ...]
+    """The names of the numbers in each tile's `phases`."""
+    rate: float
+    """Frames per second. It is 24 if the job does not specify a rate."""
+    movie: bool
+    """Whether the job has a movie that browsers can play."""
+
+
+@dataclass(frozen=True, slots=True)
+class FrameDetail:
+    width: int
+    height: int
+    layers: tuple[str, ...]
+    """The passes that can be shown, starting with the default. Empty until the frame has an image."""
+    buckets: tuple[BucketArea, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class LoggedAttempt:
+    node: str
+    running: bool
+    seconds: float
+    failure: str | None
+    text: str
+    """The end of the renderer's output, or the reason why it is not available."""
+
+
+@dataclass(frozen=True, slots=True)
+class FrameLog:
+    attempts: tuple[LoggedAttempt, ...]
+    """Newest first."""

@@ -1,0 +1,47 @@
+"""The request and response bodies for uploaded projects."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from mesh.api.convert import Json
+from mesh.api.terms import JobTerms
+from mesh.model.status import JobStatus
+
+
+@dataclass(frozen=True, slots=True)
+class UploadedProject:
+    id: str
+    scenes: tuple[str, ...]
+    """The paths of the files that an engine recognises, those nearest to the top first."""
+    files: int
+    size: int
+    """In bytes, after unpacking."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProjectJobRequest:
+    """Whatever is left out is chosen as `mesh submit` chooses it."""
+
+    scene: str = ""
+    """One of the project's `scenes`. It may be left out if there is only one."""
+    name: str = ""
+    frames: str = ""
+    """A frame set, such as `1-240`."""
+    resolution: tuple[int, int] | None = None
+    engine: str = ""
+    options: dict[str, Json] = field(default_factory=dict)
+    """The engine's options, such as `{"samples": 16}`."""
+    terms: JobTerms = JobTerms()  # noqa: RUF009 - frozen
+    allow_missing: bool = False
+    submitter: str = ""
+    """As user@host. The default is the user who runs the node."""
+    keep: bool = False
+    """Keep the upload for further jobs. It is always kept if the job is refused."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProjectJob:
+    status: JobStatus
+    notes: tuple[str, ...]
+    """What `mesh submit` would have printed about the scene."""

@@ -1,0 +1,28 @@
+"""The methods of `Client` that resubmit, rerender and delete jobs."""
+
+from __future__ import annotations
+
+from mesh.api.bodies.jobs import (
+    DeletedJob,
+    DeletedJobs,
+    DeleteRequest,
+    RerenderReceipt,
+    RerenderRequest,
+    Resubmission,
+    ResubmitRequest,
+)
+from mesh.api.client.base import BaseClient, job_path
+
+
+class JobsClient(BaseClient):
+    def resubmit(self, job: str, frames: str | None = None, submitter: str = "") -> Resubmission:
+        """Submit a job again, optionally with other `frames`, and cancel the old job if it is unfinished."""
+        return self._post(Resubmission, f"{job_path(job)}/resubmit", ResubmitRequest(frames, submitter))
+
+    def rerender(self, job: str, frames: str, exclude: tuple[str, ...] = ()) -> RerenderReceipt:
+        """Render frames of a job again, on any node but those in `exclude`. `frames` is a frame set, or `all`."""
+        return self._post(RerenderReceipt, f"{job_path(job)}/rerender", RerenderRequest(frames, exclude))
+
+    def delete_jobs(self, *jobs: str) -> tuple[DeletedJob, ...]:
+        """Remove jobs from every node. If any of them cannot be deleted, none is."""
+        return self._post(DeletedJobs, "/v1/jobs/delete", DeleteRequest(jobs)).jobs

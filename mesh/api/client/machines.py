@@ -1,0 +1,50 @@
+"""The methods of `Client` that manage machines."""
+
+from __future__ import annotations
+
+from mesh.api.bodies.machines import (
+    BusyRequest,
+    MachineEntry,
+    MachineList,
+    MachineRequest,
+    OrderResult,
+    OrderResults,
+    SetMachinesRequest,
+)
+from mesh.api.client.base import BaseClient
+
+
+class MachineClient(BaseClient):
+    """An order returns one result for each machine. A machine that cannot obey is a failed result, not an exception."""
+
+    def machines(self) -> tuple[MachineEntry, ...]:
+        """Return all members, including those that are off."""
+        return self._get(MachineList, "/v1/machines").machines
+
+    def drain_machines(self, request: MachineRequest) -> tuple[OrderResult, ...]:
+        return self._order("drain", request)
+
+    def resume_machines(self, request: MachineRequest) -> tuple[OrderResult, ...]:
+        return self._order("resume", request)
+
+    def stop_machines(self, request: MachineRequest) -> tuple[OrderResult, ...]:
+        return self._order("stop", request)
+
+    def restart_machines(self, request: MachineRequest) -> tuple[OrderResult, ...]:
+        return self._order("restart", request)
+
+    def wake_machines(self, request: MachineRequest) -> tuple[OrderResult, ...]:
+        return self._order("wake", request)
+
+    def set_machines(self, request: SetMachinesRequest) -> tuple[OrderResult, ...]:
+        return self._order("set", request)
+
+    def busy(self, seconds: float = 0.0, *, now: bool = True) -> OrderResult:
+        """Stop rendering on this machine for so many `seconds`, or until `free`."""
+        return self._post(OrderResult, "/v1/busy", BusyRequest(seconds, now))
+
+    def free(self) -> OrderResult:
+        return self._post(OrderResult, "/v1/free")
+
+    def _order(self, action: str, request: MachineRequest) -> tuple[OrderResult, ...]:
+        return self._post(OrderResults, f"/v1/machines/{action}", request).results

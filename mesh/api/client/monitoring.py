@@ -1,0 +1,47 @@
+"""The `Client` methods for history, checks, notifications and metrics."""
+
+from __future__ import annotations
+
+import http.client
+from collections.abc import Sequence
+from dataclasses import asdict
+from urllib.parse import urlencode
+
+from mesh.api.client.base import BaseClient
+from mesh.model.alerts import NotifyStatus, SendResult, SendResults
+from mesh.model.doctor import DoctorReport, DoctorRequest
+from mesh.model.history import FarmHistory, HistoryFilter, HistoryRows
+
+_EVERYTHING = HistoryFilter()
+
+
+class MonitoringClient(BaseClient):
+    def history(self, wanted: HistoryFilter = _EVERYTHING) -> FarmHistory:
+        """Return the jobs that have ended, and each machine's part in them."""
+        return self._get(FarmHistory, "/v1/history", **asdict(wanted))
+
+    def history_csv(self, wanted: HistoryFilter = _EVERYTHING, by: HistoryRows = HistoryRows.JOB) -> str:
+        return self._text(f"/v1/history.csv?{urlencode({**asdict(wanted), 'by': by.value})}")
+
+    def doctor(self, machines: Sequence[str] = ()) -> DoctorReport:
+        """Check the named machines, or all."""
+        return self._post(DoctorReport, "/v1/doctor", DoctorRequest(tuple(machines)))
+
+    def notifications(self) -> NotifyStatus:
+        return self._get(NotifyStatus, "/v1/notifications")
+
+    def send_test_notification(self) -> tuple[SendResult, ...]:
+        """Send a notification to each destination of this node."""
+        return self._post(SendResults, "/v1/notifications/test").results
+
+    def metrics(self) -> str:
+        """Return the metrics in Prometheus's text format."""
+        return self._text("/metrics")
+
+    def _text(self, target: str) -> str:
+        response = self._request("GET", target)
+        try:
+            return response.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            self._connection.close()
+            raise self._gone(error) from error

@@ -1,0 +1,29 @@
+"""The methods of `Client` that request and download movies."""
+
+from __future__ import annotations
+
+import http.client
+from collections.abc import Iterator
+
+from mesh.api.bodies.core import LONG_WAIT
+from mesh.api.bodies.movies import MovieJobs, MovieRequest
+from mesh.api.client.base import CHUNK, BaseClient, failure_reason, job_path
+from mesh.api.errors import DownloadBroken
+
+
+class MovieClient(BaseClient):
+    def make_movie(self, job: str, request: MovieRequest | None = None) -> MovieJobs:
+        """Have the farm encode a job's frames. The default is a review movie that stays on the farm."""
+        return self._post(MovieJobs, f"{job_path(job)}/movie", request or MovieRequest())
+
+    def movie(self, job: str) -> Iterator[bytes]:
+        """Yield the newest movie of a job that browsers can play, or the result of a job that is itself a movie."""
+        response = self._request("GET", f"{job_path(job)}/movie", timeout=LONG_WAIT)
+        try:
+            while chunk := response.read(CHUNK):
+                yield chunk
+            if response.length:
+                raise http.client.IncompleteRead(b"", response.length)
+        except (OSError, http.client.HTTPException) as error:
+            self._connection.close()
+            raise DownloadBroken(blob=f"the movie of {job}", reason=failure_reason(error)) from error

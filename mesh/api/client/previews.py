@@ -1,0 +1,70 @@
+"""The client's methods that show and download a job's frames."""
+
+from __future__ import annotations
+
+import http.client
+from collections.abc import Iterator, Sequence
+from urllib.parse import urlencode
+
+from mesh.api.bodies.core import LONG_WAIT
+from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet
+from mesh.api.client.base import CHUNK, BaseClient, job_path
+from mesh.model.previews import FrameTile, TileState
+
+
+class PreviewClient(BaseClient):
+    def frame_sheet(self, job: str, after: str = "") -> FrameSheet:
+        """Return the frames that have changed since the cursor `after`."""
+        return self._get(FrameSheet, f"{job_path(job)}/sheet", after=after)
+
+    def frame_tiles(self, job: str) -> list[FrameTile]:
+        """Return the frames that are done or have failed, in order, with their flags and times."""
+        tiles: dict[int, FrameTile] = {}
+        cursor, more = "", True
+        while more:
+            sheet = self.frame_sheet(job, cursor)
+            if sheet.reset:
+                tiles.clear()
+            tiles |= {tile.frame: tile for tile in sheet.tiles}
+            cursor, more = sheet.cursor, sheet.more
+        return [tiles[frame] for frame in sorted(tiles) if tiles[frame].state is not TileState.WAITING]
+
+    def frame_detail(self, job: str, frame: int) -> FrameDetail:
+        return self._read(
+            FrameDetail, self._request("GET", f"{job_path(job)}/frames/{frame}", timeout=LONG_WAIT)
+        )
+
+    def frame_log(self, job: str, frame: int) -> FrameLog:
+        return self._get(FrameLog, f"{job_path(job)}/frames/{frame}/log")
+
+    def frame_thumbnail(self, job: str, frame: int) -> bytes:
+        """Return a small JPEG file."""
+        return b"".join(self._chunks(f"{job_path(job)}/frames/{frame}/thumbnail"))
+
+    def frame_image(
+        self, job: str, frame: int, *, full: bool = False, exposure: float = 0.0, layer: str = ""
+    ) -> bytes:
+        """Return a JPEG file of screen size, or with `full` a PNG file of all pixels."""
+        size = "full" if full else "preview"
+        path = f"{job_path(job)}/frames/{frame}/image"
+        return b"".join(self._chunks(path, size=size, exposure=str(exposure), layer=layer))
+
+    def download_frame(self, job: str, frame: int, formats: Sequence[str] = ()) -> Iterator[bytes]:
+        """Yield a frame's file, or a zip archive if it has several."""
+        return self._chunks(f"{job_path(job)}/frames/{frame}/download", format=",".join(formats))
+
+    def download_frames(self, job: str, frames: str = "", formats: Sequence[str] = ()) -> Iterator[bytes]:
+        """Yield a zip archive of the finished frames, or of those in the frame set `frames`."""
+        return self._chunks(f"{job_path(job)}/frames.zip", frames=frames, format=",".join(formats))
+
+    def _chunks(self, path: str, **query: str) -> Iterator[bytes]:
+        given = urlencode({name: value for name, value in query.items() if value})
+        response = self._request("GET", f"{path}?{given}", timeout=LONG_WAIT)
+        try:
+            while chunk := response.read(CHUNK):
+                yield chunk
+        except (OSError, http.client.HTTPException) as error:
+            raise self._gone(error) from error
+        finally:
+            if not response.isclosed():
+                self._connection.close()  # the rest would be taken for the next response

@@ -1,0 +1,61 @@
+"""How a client asks for a job to be treated: nodes and jobs by the names people use, resolved by the node.
+
+`JobTerms` come with a submission; a `JobChange` alters what may be altered while the job runs.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from mesh.model.delivery import Destination
+from mesh.model.policy import FrameOrder
+from mesh.model.progressive import Progressive
+from mesh.model.provenance import SourceRevision
+
+HERE = "local"
+"""Stands for the node that is asked, where nodes are named."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobTerms:
+    """`on` names nodes by name, short id or `local`; none for any. `after` names jobs the same way. The other
+    fields are those of `JobPolicy`."""
+
+    priority: int = 1
+    category: str = ""
+    tags: tuple[str, ...] = ()
+    on: tuple[str, ...] = ()
+    chunk: int = 0
+    order: FrameOrder = FrameOrder.FORWARD
+    after: tuple[str, ...] = ()
+    paused: bool = False
+    memory_bytes: int = 0
+    site: str = ""
+    destination: Destination | None = None
+    """Where the frames are written on the node's machine. It is not part of the policy, so other nodes never see it."""
+    unlisted: bool = False
+    """Leave the job out of lists for people once it is done or cancelled."""
+    source: SourceRevision | None = None
+    """The revision that the scene was checked out from."""
+    ticket: str = ""
+    """Any text by which a program can find the job again on any node, for example if it was killed before it got the job's ID."""
+    progressive: Progressive | None = None
+    """Render a single frame as a progressive still with these limits. Its options must have been planned for that."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobChange:
+    """What is None, or empty, stays as it is; an empty tuple of `tags`, `on` or `after` takes the constraint away."""
+
+    priority: int | None = None
+    category: str | None = None
+    tags: tuple[str, ...] | None = None
+    on: tuple[str, ...] | None = None
+    frames: str | None = None
+    """A frame set outside of which nothing new is begun; empty for no limit."""
+    after: tuple[str, ...] | None = None
+    """Jobs that must be done first."""
+    exclude: tuple[str, ...] = ()
+    """Nodes that take no more part."""
+    include: tuple[str, ...] = ()
+    """Nodes that take part again, also where too many units had failed on them."""

@@ -1,0 +1,1 @@
+"""The commands that list, show, change and collect jobs."""

@@ -1,0 +1,241 @@
+"""Commands that show or control jobs: show, cancel, pause, resume and retry."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
+
+import click
+
+from mesh.api.bodies.core import JobAction, JobDetail
+from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.api.convert import to_json
+from mesh.cli.following.delivering import deleted_frames, remembered
+from mesh.cli.jobs.edit import treatment
+from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
+from mesh.cli.shared.completers import complete_jobs
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.printed import steering_command
+from mesh.errors import Mistakes
+from mesh.model.delivery import DeliveryState
+from mesh.model.frames import frames_in_words
+from mesh.model.progressive import SAMPLE_COLUMNS
+from mesh.model.status import ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
+from mesh.model.words import duration, listed, percent, picture, plural
+
+
+@click.command(cls=MeshCommand)
+@click.argument("job", shell_complete=complete_jobs)
+@click.option(
+    "--frames",
+    "each",
+    is_flag=True,
+    help="List every frame with its progress and the nodes that render it. Frames with the same status share a line. "
+    "The state `last step` means post-processing, such as denoising.",
+)
+@json_option
+def show(job: str, each: bool, as_json: bool) -> None:
+    """Show a job's progress, nodes and failures.
+
+    JOB is a job's name, its ID or a prefix of its ID.
+
+    \b
+    Examples:
+      mesh show 7f3a-91c2
+      mesh show still-life --frames
+      mesh show still-life --json
+    """
+    with connect() as client:
+        detail = client.job(job)
+        frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
+        nodes = () if as_json else client.nodes()
+        delivery = remembered(client, detail.status.job) if detail.status.destination else DeliveryDetail()
+    if as_json:
+        print_json({**to_json(detail), "frames": detail.frames or frames})
+    elif each:
+        rows = frame_rows(detail.status.job, frames, nodes)
+        print_table(("frames", "state", "done", "by"), rows, right=("frames", "done"))
+        if detail.status.delivery is not DeliveryState.NONE:
+            click.echo(f"Delivered: {_delivered(detail.status, delivery)}")
+    else:
+        _print_job(detail, nodes, delivery)
+
+
+def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStatus]) -> list[tuple[str, ...]]:
+    """One row for each run of frames with the same status, including work in progress."""
+    doing: dict[str, list[tuple[str, ActivityStatus]]] = {}
+    for node in nodes:
+        for one in node.activities:
+            if one.job == job:
+                doing.setdefault(str(one.frame), []).append((node.name, one))
+    return [_frame_row(frame, doing.get(frame.frames, [])) for frame in frames]
+
+
+def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> tuple[str, ...]:
+    number = frame.frames
+    if frame.done:
+        return number, "done", percent(1.0), listed(frame.nodes)
+    if frame.failed:
+        return number, "failed", percent(frame.fraction), listed(frame.nodes)
+    under_way = sum(
+        one.fraction * (one.buckets[1] - one.buckets[0]) / max(1, one.of_buckets) for _, one in doing
+    )
+    names = dict.fromkeys((*frame.nodes, *(name for name, _ in doing)))
+    state = "rendering" if doing else "begun" if frame.nodes else "waiting"
+    if any(one.is_last_step for _, one in doing):
+        state = "last step"
+    return number, state, percent(min(0.99, frame.fraction + under_way)), listed(names)
+
+
+def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail) -> None:
+    job = detail.status
+    submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
+    facts = {
+        "state": f"{job.state.value}, {percent(job.fraction).strip()}",
+        "id": job.job,
+        "by": f"{job.submitter}, {submitted}",
+        "image": ", ".join(
+            (*picture(job.width, job.height, job.samples), f"{job.engine} {job.build}".strip())
+        ),
+        "frames": f"{job.frames} ({job.frames_done} of {job.frames_total} rendered)",
+        "rendered": detail.done or "none",
+        "delivered": _delivered(job, delivery),
+        "failed": detail.failed or "none",
+        "time": f"{duration(job.elapsed_seconds)}, {_left(job)}",
+        "policy": treatment(job),
+        "copies": "on other nodes too" if job.durable else "not yet on other nodes",
+    }
+    if still := job.progressive:
+        more = f"; add more with: {steering_command('continue', job)}" if still.can_continue else ""
+        facts["samples"] = still.summary + more
+    if job.source:
+        facts["source"] = str(job.source)
+    if detail.flagged:
+        facts["flagged"] = (
+            f"{detail.flagged} (black, magenta, or unlike both neighbours); "
+            f"to render again, run: mesh rerender {job.short} --frames={detail.flagged}"
+        )
+    if job.destination:
+        facts["output"] = job.destination
+    if job.usage > 0:
+        facts["nodes"] = f"{job.usage:.1f} working, averaged over ten seconds"
+    if last_steps := [
+        f"{node.name} is working on {one.what}"
+        for node in nodes
+        for one in node.activities
+        if one.job == job.job and one.is_last_step
+    ]:
+        facts["now"] = "; ".join(last_steps)
+    if job.checked:
+        facts["checked"] = f"{plural(job.checked, 'bucket')} rendered again elsewhere"
+    if job.left_out:
+        facts["left out"] = "; ".join(job.left_out)
+    if job.speculated:
+        facts["twice"] = (
+            f"{plural(job.speculated, 'sample' if still else 'bucket')} also started elsewhere, because a node was slow"
+        )
+    if job.waiting or job.delivery_waiting:
+        facts["waiting"] = "; ".join(filter(None, (job.waiting, job.delivery_waiting)))
+    print_facts(job.name, job.short, facts, 9, job.verdicts)
+    if job.sample_rows:
+        click.echo()
+        print_table(SAMPLE_COLUMNS, job.sample_rows, right=SAMPLE_COLUMNS[1:])
+    elif job.shares:
+        click.echo()
+        print_table(
+            ("node", "frames", "buckets", "render time", "redone"),
+            [(share.name, *share.cells) for share in job.shares],
+            right=("frames", "buckets", "render time", "redone"),
+        )
+    if job.warnings:
+        click.echo()
+        for warning in job.warnings:
+            click.echo(f"  Warning from {warning}")
+    if detail.failures:
+        click.echo()
+        for failure in detail.failures:
+            click.echo(f"  {failure}")
+
+
+def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
+    """How many frames were written. The submitting machine also knows which, and checks that they are still there."""
+    if job.delivery is DeliveryState.NONE:
+        return f"none; fetch the frames with: mesh collect {job.short}" if job.frames_done else "none"
+    count = f"{job.frames_delivered} of {job.frames_total}"
+    text = f"{delivery.written} ({count})" if delivery.written else count
+    if deleted := deleted_frames(delivery):
+        return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
+    if job.delivery is DeliveryState.REPLACED:
+        return f"{text}; another job writes the other frames to the same files"
+    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED else text
+
+
+def _left(job: JobStatus) -> str:
+    if job.eta_seconds is not None:
+        return f"{duration(job.eta_seconds)} left"
+    under_way = job.state in (JobState.WAITING, JobState.RUNNING, JobState.PAUSED)
+    if under_way and job.waiting:
+        return "waiting"
+    return "time left unknown" if under_way else "nothing left"
+
+
+def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> click.Command:
+    """Build a command that applies `action` to jobs. `done` describes the result, given a job's earlier status."""
+
+    def act(jobs: tuple[str, ...], as_json: bool) -> None:
+        mistakes = Mistakes()
+        found: dict[str, JobStatus] = {}
+        with connect() as client:
+            for name in jobs:
+                with mistakes:
+                    status = client.job(name, changing=True).status
+                    found[status.job] = status
+            mistakes.tell()
+            for job, before in found.items():
+                with mistakes:
+                    status = client.act(job, action)
+                    if as_json:
+                        print_json(status)
+                    else:
+                        click.echo(f"{status.name} ({status.short}) {done(before)}")
+        mistakes.tell()
+
+    act.__doc__ = (
+        f"{about}\n\nJOB is a job's name, its ID or a prefix of its ID. If any of the jobs is unknown, none is changed."
+        f"\n\n\b\nExamples:\n  mesh {action.value} still-life\n  mesh {action.value} 7f3a-91c2 0c1d-22ef"
+    )
+    decorate: Callable[[Callable[..., None]], Callable[..., None]] = click.argument(
+        "jobs", nargs=-1, required=True, metavar="JOB...", shell_complete=complete_jobs
+    )
+    return click.command(action.value, cls=MeshCommand)(decorate(json_option(act)))
+
+
+def _again(job: JobStatus) -> str:
+    if not job.frames_failed:
+        return "has no failed frames, and no longer waits for offline nodes."
+    return f"is retrying {plural(job.frames_failed, 'failed frame')}, and no longer waits for offline nodes."
+
+
+def _cancelled(job: JobStatus) -> str:
+    if not job.frames_done:
+        return "is cancelled."
+    return f"is cancelled. Frames already rendered can still be collected: mesh collect {job.short}"
+
+
+cancel = _action(
+    JobAction.CANCEL,
+    "Cancel jobs, keeping the frames that are already rendered.",
+    _cancelled,
+)
+pause = _action(
+    JobAction.PAUSE,
+    "Pause jobs, so that no new work starts on them.",
+    lambda job: f"is paused. Resume it with: mesh resume {job.short}",
+)
+resume = _action(JobAction.RESUME, "Resume paused jobs.", lambda _job: "has resumed.")
+retry = _action(
+    JobAction.RETRY,
+    "Render failed frames again.\n\nThe job also stops waiting for offline nodes. Results that only those nodes hold are "
+    "rendered again, and so is any work that they may still be doing.",
+    _again,
+)

@@ -1,0 +1,165 @@
+"""Commands that change how a running job is scheduled: edit, exclude and include."""
+
+from __future__ import annotations
+
+import click
+
+from mesh.api.bodies.core import CheckRequest
+from mesh.api.terms import JobChange, JobTerms
+from mesh.cli.options.terms import AFTER, CATEGORY_HELP, NODES, PRIORITY, PRIORITY_HELP, TAGS
+from mesh.cli.shared.common import connect, job_to_change, json_option, print_json
+from mesh.cli.shared.completers import complete_jobs, complete_nodes, complete_tags, list_of
+from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.model.status import JobStatus
+from mesh.model.words import plural, size
+
+
+@click.command(cls=MeshCommand, checks=True)
+@click.argument("job", shell_complete=complete_jobs)
+@click.option("--priority", type=PRIORITY, metavar="N", help=PRIORITY_HELP)
+@click.option("--category", metavar="NAME", help=CATEGORY_HELP)
+@click.option(
+    "--tags",
+    type=TAGS,
+    shell_complete=list_of(complete_tags),
+    help="Render only on nodes that have all of these tags. '' removes the restriction.",
+)
+@click.option(
+    "--on",
+    type=NODES,
+    metavar=NODES.name,
+    shell_complete=list_of(complete_nodes, "any", "local"),
+    help="Render only on these nodes. `local` is this machine; `any` removes the restriction.",
+)
+@click.option(
+    "--frames",
+    metavar="SET|all",
+    help="Start only these frames for now, such as 1-50. The others wait until you specify `all`.",
+)
+@click.option(
+    "--after",
+    type=AFTER,
+    metavar=AFTER.name,
+    shell_complete=list_of(complete_jobs, "none"),
+    help="Start only after these jobs are done. `none` removes the dependency.",
+)
+@json_option
+def edit(
+    job: str,
+    priority: int | None,
+    category: str | None,
+    tags: tuple[str, ...] | None,
+    on: tuple[str, ...] | None,
+    frames: str | None,
+    after: tuple[str, ...] | None,
+    as_json: bool,
+) -> None:
+    """Change a job's priority, category, tags, nodes or frames.
+
+    You can do this while the job is running, and it never affects the pixels. Nodes that are no longer eligible stop at once,
+    and other nodes take over their unfinished work. JOB is a job's name, its ID or a prefix of its ID.
+
+    A job with --after waits until every frame of the other jobs is rendered. If one of them is cancelled or has failed
+    frames, the job keeps waiting. Use `mesh retry` to render the failed frames again, or `--after none` to start anyway.
+
+    \b
+    Examples:
+      mesh edit still-life --priority 4
+      mesh edit still-life --tags gpu,fast
+      mesh edit still-life --on render1,render2
+      mesh edit still-life --on any --tags ''
+      mesh edit still-life --frames 1-50         # these first; later: --frames all
+      mesh edit comp --after beauty,shadows
+    """
+    limit = "" if frames == "all" else frames
+    change = JobChange(priority=priority, category=category, tags=tags, on=on, frames=limit, after=after)
+    if change == JobChange() and not slips():
+        raise click.UsageError(
+            "Nothing to change. Specify --priority, --category, --tags, --on, --frames or --after."
+        )
+    _change(job, change, as_json)
+
+
+@click.command(cls=MeshCommand, checks=True)
+@click.argument("job", shell_complete=complete_jobs)
+@click.argument("nodes", nargs=-1, required=True, metavar="NODE...", shell_complete=complete_nodes)
+@json_option
+def exclude(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
+    """Stop nodes from rendering a job.
+
+    The nodes stop working on the job at once, and other nodes take over. `mesh include` undoes this.
+
+    \b
+    Example:
+      mesh exclude still-life render2 render3
+    """
+    _change(job, JobChange(exclude=nodes), as_json)
+
+
+@click.command(cls=MeshCommand, checks=True)
+@click.argument("job", shell_complete=complete_jobs)
+@click.argument("nodes", nargs=-1, required=True, metavar="NODE...", shell_complete=complete_nodes)
+@json_option
+def include(job: str, nodes: tuple[str, ...], as_json: bool) -> None:
+    """Allow excluded or blocked nodes to render a job again.
+
+    A node is blocked when too many of the job's work units fail on it. Once you include it, further failures do not block
+    it again.
+
+    This command also applies to a node that was banned for an incorrect result. If that result belonged to this job, and you
+    are the job's submitter or an admin, the ban is lifted for all jobs. If it belonged to another job, the ban is lifted for
+    this job only.
+
+    \b
+    Example:
+      mesh include still-life render2
+    """
+    _change(job, JobChange(include=nodes), as_json)
+
+
+def _change(job: str, change: JobChange, as_json: bool) -> None:
+    mistakes = slips()
+    named = JobTerms(on=(*(change.on or ()), *change.exclude, *change.include), after=change.after or ())
+    with mistakes, connect() as client:
+        with mistakes:
+            job = job_to_change(client, job)
+        client.check(CheckRequest(terms=named))
+    mistakes.tell()
+    with connect() as client:
+        status = client.change(job, change)
+    if as_json:
+        print_json(status)
+        return
+    click.echo(f"{status.name} ({status.short}): {treatment(status)}.")
+    if status.waiting:
+        click.echo(f"Note: {status.waiting}.", err=True)
+
+
+def treatment(job: JobStatus) -> str:
+    """Describe a job's scheduling settings in one line, omitting those that have their default."""
+    parts = [f"priority {job.priority}"] if job.priority != 1 else []
+    if job.category:
+        parts.append(f"category {job.category}")
+    if job.tags:
+        parts.append(f"only nodes tagged {' and '.join(job.tags)}")
+    if job.on:
+        parts.append(f"only on {' or '.join(job.on)}")
+    if job.site:
+        parts.append(f"only at the site {job.site}")
+    if job.memory_bytes:
+        parts.append(f"only nodes with {size(job.memory_bytes)} of memory")
+    if job.excluded:
+        parts.append(f"not on {' or '.join(job.excluded)}")
+    if job.blocked:
+        parts.append(f"blocked after failures: {', '.join(job.blocked)}")
+    if job.distrusted:
+        parts.append(f"banned for incorrect results: {', '.join(job.distrusted)}")
+    if job.after:
+        parts.append(f"after {' and '.join(job.after)}")
+    if job.limit:
+        parts.append(f"only frames {job.limit} for now")
+    if job.order != "forward":
+        parts.append(f"frames {job.order}")
+    if job.chunk:
+        parts.append(f"at most {plural(job.chunk, 'frame')} assigned at a time")
+    return ", ".join(parts) or "default settings"

@@ -1,0 +1,97 @@
+"""The files command: shows the files that a job's frames wait for, and uploads them or leaves them out."""
+
+from __future__ import annotations
+
+import os
+
+import click
+
+from mesh.api.bodies.missing import FileDecision, MissingFile, MissingList, MissingState
+from mesh.cli.shared.common import connect, json_option, print_json
+from mesh.cli.shared.completers import complete_jobs
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.model.status import JobStatus
+from mesh.model.words import listed
+from mesh.system import commands
+
+_REASONS = {
+    MissingState.CHECKING: "This machine is checking whether the scene needs it, and uploads it if so.",
+    MissingState.UNCONFIRMED: (
+        "The scene did not ask for it on this machine. Upload it only if you know that the scene uses it."
+    ),
+    MissingState.OUTSIDE: "It is hidden or outside the project. Every node of the farm can read what you upload.",
+    MissingState.FOLDER: "It is a folder that is not uploaded without asking.",
+    MissingState.STUCK: "It could not be read, or a renderer reports it although it was dealt with.",
+    MissingState.ELSEWHERE: "The job was not submitted from this machine's files.",
+}
+
+
+@click.command(cls=MeshCommand)
+@click.argument("job", shell_complete=complete_jobs)
+@click.option(
+    "--upload",
+    metavar="PATH",
+    multiple=True,
+    type=click.Path(readable=False),
+    help="Upload this file. A folder stands for all missing files in it. Can be repeated.",
+)
+@click.option(
+    "--without",
+    metavar="PATH",
+    multiple=True,
+    type=click.Path(readable=False),
+    help="Render the frames without this file. Can be repeated.",
+)
+@click.option(
+    "--allow-outside", is_flag=True, help="Also upload files that are hidden or outside the project."
+)
+@json_option
+def files(
+    job: str, upload: tuple[str, ...], without: tuple[str, ...], allow_outside: bool, as_json: bool
+) -> None:
+    """List the files that a job's frames wait for, and upload them.
+
+    A frame waits if its renderer looked for a file that was not uploaded. The node that submitted the job uploads such a
+    file by itself if the file is in the project and the scene asks for it on that machine too. You decide about all others.
+
+    JOB is a job ID, a prefix of one, or a job name.
+
+    \b
+    Examples:
+      mesh files shot
+      mesh files shot --upload data/track.csv
+      mesh files shot --without /mnt/library/logo.png
+    """
+    with connect() as client:
+        status = client.job(job, changing=bool(upload or without)).status
+        if not (upload or without):
+            _show(status, client.missing_files(status.job), as_json)
+            return
+        upload, without = (tuple(map(os.path.abspath, paths)) for paths in (upload, without))
+        decided = client.decide_files(status.job, FileDecision(upload, without, allow_outside))
+    if as_json:
+        print_json(decided)
+        return
+    for path in decided.uploaded:
+        click.echo(f"{status.name} continues with {path}.")
+    for path in decided.without:
+        click.echo(f"{status.name} continues without {path}.")
+
+
+def _show(job: JobStatus, missing: tuple[MissingFile, ...], as_json: bool) -> None:
+    if as_json:
+        print_json(MissingList(missing))
+        return
+    if not missing:
+        click.echo(f"No frame of {job.name} is waiting for a file.")
+    for file in missing:
+        click.echo(
+            f"{file.path}\n  Frames {file.frames}, reported by {listed(file.nodes)}. {_REASONS[file.state]}"
+        )
+        command, path = f"mesh files {job.short}", commands.quote(file.path)
+        outside = " --allow-outside" if file.state in (MissingState.OUTSIDE, MissingState.ELSEWHERE) else ""
+        if not job.steered_on:
+            click.echo(f"  Upload it:         {command} --upload {path}{outside}")
+            click.echo(f"  Render without it: {command} --without {path}")
+    if missing and job.steered_on:
+        click.echo(f"To decide, run `mesh files {job.short}` on {job.steered_on}.")

@@ -1,0 +1,172 @@
+"""The jobs command, which prints one line for each job and the reason why any of them is waiting."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from mesh.api.choosing import JobChoice, this_user
+from mesh.cli.shared.common import connect, json_option, print_json, print_table
+from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.cli.shared.numbers import Whole
+from mesh.model.delivery import UNDER_WAY
+from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.words import duration, listed, percent, plural
+from mesh.ui.delivered import delivered_cell
+
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
+
+_ENOUGH = 40
+"""The maximum number of jobs listed on a terminal, unless --last asks for more."""
+_NAMED = 3
+"""The maximum number of jobs named in one line about a shared reason for waiting."""
+
+
+class States(click.ParamType[tuple[JobState, ...]]):
+    """`running,waiting`."""
+
+    name = "STATE,..."
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> tuple[JobState, ...]:
+        if isinstance(value, tuple):
+            return value
+        try:
+            return tuple(dict.fromkeys(JobState(part.strip().lower()) for part in value.split(",")))
+        except ValueError:
+            self.fail(f"{value!r} is not a list of states; choose from {', '.join(JobState)}", param, ctx)
+
+    def shell_complete(
+        self, _ctx: click.Context, _param: click.Parameter, incomplete: str
+    ) -> list[CompletionItem]:
+        from click.shell_completion import CompletionItem
+
+        before, comma, begun = incomplete.rpartition(",")
+        return [CompletionItem(f"{before}{comma}{state}") for state in JobState if state.startswith(begun)]
+
+
+@click.command(cls=MeshCommand, checks=True)
+@click.option(
+    "--state",
+    "states",
+    type=States(),
+    metavar=States.name,
+    default=(),
+    help=f"List only jobs in one of these states: {', '.join(JobState)}.",
+)
+@click.option("--mine", is_flag=True, help="List only jobs that you submitted, from any machine.")
+@click.option(
+    "--user",
+    metavar="NAME",
+    help="List only this user's jobs. ada@studio selects those submitted from one machine.",
+)
+@click.option("--last", type=Whole(1), metavar="N", help="List only the newest N of the matching jobs.")
+@click.option(
+    "--all", "everything", is_flag=True, help="Also list finished single frames from the Blender add-on."
+)
+@json_option
+def jobs(
+    states: tuple[JobState, ...],
+    mine: bool,
+    user: str | None,
+    last: int | None,
+    everything: bool,
+    as_json: bool,
+) -> None:
+    """List jobs, optionally filtered.
+
+    The newest job comes first. Other commands accept a job's name, its ID or a prefix of its ID.
+
+    A terminal shows at most 40 jobs unless --last asks for more, and unfinished jobs take precedence over finished ones.
+    Piped output has no such limit. Single frames from the Blender add-on are left out once they are done or cancelled, unless
+    you add --all. --json always includes them.
+
+    `rendered` counts the frames that the mesh has. `delivered` counts those that were written on the submitting machine, and
+    has a check mark once all are.
+
+    \b
+    Examples:
+      mesh jobs --state running,waiting
+      mesh jobs --mine --last 10
+      mesh jobs --state failed --json | jq -r '.[].short'
+    """
+    mistakes = slips()
+    with mistakes:
+        if mine and user is not None:
+            raise click.UsageError("--mine and --user cannot be used together.")
+    mistakes.tell()
+    choice = JobChoice(states, this_user() if mine else user or "", last or 0)
+    with connect() as client:
+        found = client.jobs(choice if as_json else replace(choice, last=0))
+    hidden = 0
+    if not (as_json or everything):
+        hidden = sum(job.hidden for job in found)
+        found = tuple(job for job in found if not job.hidden)
+    found = found[:last]
+    if as_json:
+        print_json(found)
+    elif found:
+        shown = found if last or not sys.stdout.isatty() else _most_wanted(found)
+        _print_jobs(shown)
+        if len(shown) < len(found):
+            click.echo(
+                f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
+            )
+    elif choice != JobChoice():
+        click.echo("No job matches. `mesh jobs` lists all jobs.")
+    elif not hidden:
+        click.echo("No jobs yet. Submit one: mesh submit shot.blend")
+    if hidden:
+        click.echo(f"{plural(hidden, 'single frame')} not shown. Use --all to list everything.", err=True)
+
+
+def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:
+    """Select as many jobs as fit on a screen or two, preferring unfinished ones and keeping the order."""
+    by_interest = sorted(found, key=lambda job: job.state in ENDED and job.delivery not in UNDER_WAY)
+    kept = {job.job for job in by_interest[:_ENOUGH]}
+    return [job for job in found if job.job in kept]
+
+
+def _print_jobs(shown: Sequence[JobStatus]) -> None:
+    print_table(
+        ("job", "name", "state", "done", "rendered", "delivered", "failed", "left", "by"),
+        [
+            (
+                job.short,
+                job.name,
+                job.state.value,
+                percent(job.fraction),
+                f"{job.frames_done}/{job.frames_total}",
+                delivered_cell(job),
+                str(job.frames_failed),
+                duration(job.eta_seconds),
+                job.submitter,
+            )
+            for job in shown
+        ],
+        right=("done", "rendered", "failed", "left"),
+        spare=("by", "failed", "left", "done", "delivered", "rendered"),
+    )
+    waiting: dict[str, list[JobStatus]] = {}
+    for job in shown:
+        if job.waiting:
+            waiting.setdefault(job.waiting, []).append(job)
+    for reason, alike in waiting.items():
+        click.echo(f"{_names(alike)} {'is' if len(alike) == 1 else 'are'} waiting: {reason}.")
+    for job in shown:
+        if job.delivery_waiting:
+            click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
+
+
+def _names(jobs: Sequence[JobStatus]) -> str:
+    """`shot1 (7f3a-91c2), shot2 (0c1d-22ef) and 30 more`."""
+    names = [f"{job.name} ({job.short})" for job in jobs]
+    if len(names) > _NAMED:
+        names[_NAMED:] = [f"{len(names) - _NAMED} more"]
+    return listed(names)

@@ -1,0 +1,132 @@
+"""The commands that replace, repeat or remove jobs: resubmit, rerender and delete."""
+
+from __future__ import annotations
+
+import click
+
+from mesh.cli.following.delivering import where_frames_go
+from mesh.cli.options.terms import NameList
+from mesh.cli.shared.common import connect, job_to_change, json_option, print_json
+from mesh.cli.shared.completers import complete_jobs, complete_nodes, list_of
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.printed import collect_command
+from mesh.engines.protocol import Existing
+from mesh.errors import Mistakes
+from mesh.jobs.submission import submitter
+from mesh.model.frames import frames_in_words, parse_ranges
+from mesh.model.look import Look
+from mesh.model.status import JobStatus
+from mesh.model.words import listed
+
+
+@click.command(cls=MeshCommand)
+@click.argument("job", shell_complete=complete_jobs)
+@click.option(
+    "--frames", metavar="SET", help="Render these frames instead of the original ones, such as 120-240."
+)
+@json_option
+def resubmit(job: str, frames: str | None, as_json: bool) -> None:
+    """Submit a job again with the current version of its renderer.
+
+    A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
+    build after an upgrade, `mesh jobs` reports it. This command submits the same scene and settings as a new job, and
+    cancels the old job if it is unfinished. Jobs that were waiting for the old job wait for the new one. You can still
+    collect the frames that the old job has rendered.
+
+    JOB is a job ID, a prefix of one, or a job name.
+
+    \b
+    Examples:
+      mesh resubmit 7f3a-91c2
+      mesh resubmit still-life --frames 120-240
+    """
+    with connect() as client:
+        result = client.resubmit(job_to_change(client, job), frames, submitter())
+        dependents = [client.job(one).status.name for one in result.dependents]
+    new = result.status
+    for note in result.notes:
+        click.echo(f"Note: {note}", err=True)
+    if as_json:
+        print_json(new)
+        return
+    _note_waiting(new)
+    moved = f" {listed(dependents)} will start after it." if dependents else ""
+    command = collect_command(new.short, None, (), Look())
+    click.echo(f"{new.name} was resubmitted as {new.short}.{moved} {where_frames_go(new, command)}")
+
+
+@click.command(cls=MeshCommand)
+@click.argument("job", shell_complete=complete_jobs)
+@click.option(
+    "--frames", required=True, metavar="SET|all", help="The frames to render again, such as 5-7 or 12,40."
+)
+@click.option(
+    "--exclude",
+    type=NameList("NODE,..."),
+    default=(),
+    shell_complete=list_of(complete_nodes),
+    help="Keep these nodes off the job from now on, such as the one that spoiled the frames.",
+)
+@json_option
+def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> None:
+    """Render some frames of a job again, in place.
+
+    The job keeps its ID, its scene and its other frames, and the new results replace the old ones. Use this for frames that
+    a faulty machine spoiled. To render a changed scene, submit it again. Run the command on the machine that submitted the
+    job, or on an admin's.
+
+    JOB is a job ID, a prefix of one, or a job name.
+
+    \b
+    Examples:
+      mesh rerender still-life --frames 5-7
+      mesh rerender 7f3a-91c2 --frames all --exclude render2
+    """
+    with connect() as client:
+        receipt = client.rerender(job_to_change(client, job), frames, exclude)
+    status = receipt.status
+    if as_json:
+        print_json(status)
+        return
+    _note_waiting(status)
+    command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
+    command += f" --frames {receipt.frames}"
+    frames = frames_in_words(frame for part in parse_ranges(receipt.frames) for frame in part)
+    click.echo(
+        f"Rendering {frames} of {status.name} ({status.short}) again. {where_frames_go(status, command)}"
+    )
+
+
+@click.command(cls=MeshCommand)
+@click.argument("jobs", nargs=-1, required=True, metavar="JOB...", shell_complete=complete_jobs)
+@json_option
+def delete(jobs: tuple[str, ...], as_json: bool) -> None:
+    """Remove jobs from every node, keeping the files that were written.
+
+    An unfinished job stops. Frames that have not been delivered or collected are lost, and this cannot be undone. Machines
+    that are off drop the jobs when they return. Run the command on the machine that submitted them, or on an admin's.
+
+    JOB is a job ID, a prefix of one, or a job name. If any of the jobs cannot be deleted, none is.
+
+    \b
+    Examples:
+      mesh delete still-life
+      mesh delete 7f3a-91c2 0c1d-22ef
+    """
+    with connect() as client:
+        mistakes, ids = Mistakes(), []
+        for text in jobs:
+            with mistakes:
+                ids.append(job_to_change(client, text))
+        mistakes.tell()
+        deleted = client.delete_jobs(*ids)
+    if as_json:
+        print_json(deleted)
+        return
+    for job in deleted:
+        click.echo(f"{job.name} ({job.short}) is deleted.")
+
+
+def _note_waiting(job: JobStatus) -> None:
+    if job.waiting:
+        click.echo(f"Note: {job.waiting}.", err=True)

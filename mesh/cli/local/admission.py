@@ -1,0 +1,164 @@
+"""Makes a machine a member of a mesh before its node starts: it already is one, creates a mesh, or joins one."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+import trio
+
+from mesh.config.aside import set_aside
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.daemon.main import listening
+from mesh.errors import ExitCode, MeshError
+from mesh.identity.errors import (
+    AlreadyInMesh,
+    AuthorityBroken,
+    IdentityBroken,
+    IdentityExpired,
+    KeyBroken,
+    NoMeshHere,
+)
+from mesh.identity.folder import found_mesh, load
+from mesh.identity.identity import Identity, key_file
+from mesh.identity.invites import InviteCode, matches, parse_code
+from mesh.migration.upgrade import upgrade_identity
+from mesh.net.discovery.beacons import ReceivedBeacon, listen_for_meshes
+from mesh.net.discovery.interfaces import describe_search
+from mesh.net.services.join_client import join_mesh
+from mesh.node.membership.local_member import RemovedFromMesh, check_member, has_let_in
+from mesh.node.storage.data_folder import writing_in
+from mesh.wire.effects import Address
+
+logger = logging.getLogger(__name__)
+
+SOLO_MESH = "solo"
+"""Name of the mesh that a machine founds to render by itself. Nobody else can be in it, so it makes way for
+any other."""
+_LISTEN_SECONDS = 3.0
+"""Long enough for every node on a quiet network to answer once."""
+
+
+class CodeNeeded(MeshError):
+    """The mesh {name} was discovered on this network. To join it, run `mesh invite` on an admin's machine and `mesh
+    join --code` here. To create a separate mesh, run `mesh join --create`."""
+
+    exit_code = ExitCode.USAGE
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """What the user asked for. `ask` puts a question and gives the answer; None where nobody is there."""
+
+    code: str | None
+    at: Address | None
+    found: bool
+    solo: bool
+    ask: Callable[[str], str] | None
+
+
+@dataclass(frozen=True, slots=True)
+class Admitted:
+    """`news` is a sentence where something changed; `peers` are members to talk to first."""
+
+    identity: Identity
+    news: str | None = None
+    peers: tuple[Address, ...] = ()
+
+
+def admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
+    """See to it that `paths.identity` holds an identity, and load it.
+
+    Raises CodeNeeded, RemovedFromMesh, AlreadyInMesh, BadInviteCode, HomeUnwritable, and all that can go wrong with joining and with an
+    identity folder.
+    """
+    with writing_in(paths.home):
+        return _admit(paths, config, wanted)
+
+
+def _admit(paths: Paths, config: NodeConfig, wanted: Wanted) -> Admitted:
+    code = None if wanted.code is None else parse_code(wanted.code)
+    replaced = code is not None or wanted.found
+    upgrade_identity(paths, replaceable=replaced)
+    identity = _identity(paths.identity, replaced=replaced)
+    try:
+        if identity is not None:
+            check_member(identity)
+    except RemovedFromMesh:
+        if code is None and not (wanted.found or wanted.solo):
+            raise
+        identity = None
+    if wanted.solo:
+        return Admitted(identity or found_mesh(paths.identity, SOLO_MESH, config.name))
+    if identity is not None and not _makes_way(identity, code):
+        if wanted.found or (code is not None and not matches(code, identity.fingerprint)):
+            raise AlreadyInMesh(name=identity.mesh_name, folder=paths.identity)
+        return Admitted(identity)
+    if code is None and not wanted.found:
+        heard = trio.run(listen_for_meshes, config.discovery, _LISTEN_SECONDS, lambda _one: True)
+        if heard:
+            code = parse_code(_ask_for_code(heard[0], wanted))
+    if code is None:
+        identity = found_mesh(paths.identity, f"{config.name}-mesh", config.name)
+        nobody = (
+            "" if wanted.found else f" No other mesh was discovered ({describe_search(config.discovery)})."
+        )
+        news = f"Created the mesh {identity.mesh_name}. To add another machine, run `mesh invite` here."
+        return Admitted(identity, news + nobody)
+    trio.run(_try_port, config)
+    joined = trio.run(join_mesh, paths.identity, code, config.name, wanted.at, config.discovery, config.site)
+    # The address that led there first: from elsewhere, the door is not where it says that it is.
+    peers = (() if wanted.at is None else (wanted.at,)) + tuple(
+        (peer.host, peer.port) for peer in joined.peers
+    )
+    return Admitted(joined.identity, f"Joined the mesh {joined.identity.mesh_name}.", peers)
+
+
+async def _try_port(config: NodeConfig) -> None:
+    """No invite is to be spent on a node that cannot start. Raises what `listening` raises."""
+    await (await listening(config)).aclose()
+
+
+def _makes_way(identity: Identity, code: InviteCode | None) -> bool:
+    """Whether this machine may leave its mesh without a question. One for rendering alone makes way for any; others only
+    for the mesh that somebody has a code of, and not where this machine lets the others in."""
+    if identity.mesh_name == SOLO_MESH:
+        return True
+    if code is None or matches(code, identity.fingerprint):
+        return False
+    return not identity.can_issue or not has_let_in(identity.folder)
+
+
+def _identity(folder: Path, *, replaced: bool) -> Identity | None:
+    """This machine's identity, if it is in a mesh. One that has expired or is damaged is as good as none where it is to be
+    replaced, and where nobody else is in that mesh."""
+    founded_here = (folder / "root.key").exists()
+    is_alone = founded_here and not has_let_in(folder)
+    try:
+        identity = load(folder)
+    except NoMeshHere:
+        return None
+    except IdentityExpired:
+        if replaced:
+            return None
+        raise
+    except (IdentityBroken, KeyBroken) as error:
+        if founded_here and not (is_alone or replaced):
+            raise AuthorityBroken(path=error.details["path"], reason=error.details["reason"]) from error
+        if not (is_alone or replaced):
+            raise
+        if isinstance(error, KeyBroken) and key_file(folder).exists():
+            set_aside(key_file(folder))
+        logger.warning("%s could not be used: %s.", error.details["path"], error.details["reason"])
+        return None
+    return None if is_alone and not identity.can_issue else identity
+
+
+def _ask_for_code(heard: ReceivedBeacon, wanted: Wanted) -> str:
+    name, node = heard.beacon.mesh_name, heard.beacon.node_name
+    if wanted.ask is None:
+        raise CodeNeeded(name=name)
+    return wanted.ask(f"{node} of the mesh {name} is on this network. Its invite code")

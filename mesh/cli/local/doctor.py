@@ -1,0 +1,117 @@
+"""The doctor command, which checks this machine and the farm."""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from itertools import groupby
+
+import click
+
+from mesh.api.errors import NoNode
+from mesh.cli.local.earlier import saved_settings
+from mesh.cli.shared.common import NodeAsks, NodeStarts, connect, json_option, print_json, telling
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.errors import BadOption, ExitCode, MeshError
+from mesh.model.doctor import CheckResult, DoctorReport, Severity, from_error, passed, warned
+from mesh.model.words import plural
+
+_STYLES = {Severity.OK: ("✓", "green"), Severity.WARNING: ("!", "yellow"), Severity.PROBLEM: ("✗", "red")}
+
+
+@click.command(cls=MeshCommand)
+@click.argument("machines", metavar="[NODE]...", nargs=-1)
+@click.option("--local", is_flag=True, help="Check only this machine.")
+@click.option(
+    "--all", "everything", is_flag=True, help="Also list the checks that other machines have passed."
+)
+@json_option
+def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bool) -> None:
+    """Check this machine and the farm, and propose fixes.
+
+    The checks cover settings, ports, firewalls, multicast, clocks, releases, engines, devices, the sandbox, disks,
+    certificates and notifications. Only members of your mesh are contacted. If no node is running here, the command checks
+    whether one could start. The exit code is 1 if there is a problem, and 0 if there are only warnings.
+
+    \b
+    Examples:
+      mesh doctor
+      mesh doctor render-7
+      mesh doctor --local --json
+    """
+    if local and machines:
+        raise BadOption(
+            field="--local", reason="it cannot be combined with node names", hint="Use one of them."
+        )
+    paths = Paths.locate()
+    config, settings = _check_settings(paths)
+    with telling("Checking. This can take half a minute if a machine does not answer."):
+        try:
+            with connect() as client:
+                me = next(node for node in client.status().nodes if node.is_me)
+                name, found = me.name, list(client.doctor((me.node,) if local else machines).results)
+        except (NoNode, NodeStarts, NodeAsks) as error:
+            if machines:
+                raise
+            name, found = config.name, _check_without_node(paths, config, error)
+    results = [replace(one, machine=one.machine or name) for one in (*(() if machines else settings), *found)]
+    if as_json:
+        print_json(DoctorReport(tuple(results)))
+    else:
+        _print(results, detailed=None if everything or machines else name)
+    if any(one.severity is Severity.PROBLEM for one in results):
+        sys.exit(ExitCode.FRAMES_FAILED)
+
+
+def _check_settings(paths: Paths) -> tuple[NodeConfig, list[CheckResult]]:
+    """Return the settings that `mesh join` would use, or the defaults if mesh.toml is invalid."""
+    file = paths.config_file
+    ignored: list[str] = []
+    try:
+        config = load_config(file, saved_settings(paths), warn=ignored.append)
+    except MeshError as error:
+        return load_config(), [from_error("settings", one) for one in error.each]
+    found = [warned("settings", f"{one}.", f"Correct or remove that line of {file}.") for one in ignored]
+    return config, found or [
+        passed("settings", f"{file} is valid." if file.exists() else "It uses the defaults.")
+    ]
+
+
+def _check_without_node(paths: Paths, config: NodeConfig, reason: MeshError) -> list[CheckResult]:
+    import trio
+
+    from mesh.node.doctor.offline import check_offline
+
+    stopped = isinstance(reason, NoNode)
+    if stopped:
+        message = "No node is running here, so other machines were not checked."
+        node = warned(
+            "node", message, "Start one with `mesh join`, or with `mesh service install` to start it at boot."
+        )
+    else:
+        node = replace(from_error("node", reason), severity=Severity.WARNING)
+    return [node, *trio.run(partial(check_offline, paths, config, ports_are_free=stopped))]
+
+
+def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
+    """Passed checks are listed only for the machine `detailed`, or for all if it is None."""
+    for machine, group in groupby(results, key=lambda one: one.machine):
+        checks = list(group)
+        shown = [one for one in checks if one.severity is not Severity.OK or detailed in (None, machine)]
+        summary = checks[0].message if len(checks) == 1 else f"All {len(checks)} checks passed."
+        click.echo(click.style(machine, bold=True) + ("" if shown else f": {summary}"))
+        for one in shown:
+            mark, colour = _STYLES[one.severity]
+            click.echo(f"  {click.style(mark, fg=colour)} {one.check:<12}  {one.message}")
+            if one.fix:
+                click.echo(f"    {'':<12}  Fix on {machine}: {one.fix}")
+    counts = Counter(one.severity for one in results)
+    click.echo(
+        f"\n{plural(counts[Severity.PROBLEM], 'problem')}, {plural(counts[Severity.WARNING], 'warning')}."
+    )

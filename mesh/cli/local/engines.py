@@ -1,0 +1,149 @@
+"""The engines command, which lists, installs and tests renderers."""
+
+from __future__ import annotations
+
+import click
+
+from mesh.api.errors import NoNode
+from mesh.cli.shared.common import connect, json_option, print_json, print_table, telling
+from mesh.cli.shared.completers import complete_engines
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.engines.device_check import DeviceReport, check_devices, known_problems
+from mesh.engines.registry import engine, engines
+from mesh.engines.sandbox.setting import offers_of
+from mesh.errors import ExitCode
+from mesh.system import commands
+
+
+@click.group(name="engines", invoke_without_command=True)
+@json_option
+@click.pass_context
+def engines_command(ctx: click.Context, as_json: bool) -> None:
+    """List the renderers on every node, install one, or test this machine's devices.
+
+    The OFFERS column shows what each renderer supports on its machine. For Blender, that is `gpu` and the type of GPU,
+    `eevee` if there is a graphics driver, `denoiser` if the build includes one, and `fluids` if smoke and liquids work.
+    `unsandboxed` means that the machine's owner has turned off the sandbox for that renderer.
+
+    \b
+    Examples:
+      mesh engines
+      mesh engines install blender 4.5   # from PyPI, into its own environment
+      mesh engines test
+    """
+    if ctx.invoked_subcommand is not None:
+        return
+    settings = load_config(Paths.locate().config_file).engines
+    with telling("Testing the installed renderers."):
+        for one in engines():
+            one.explore(settings.get(one.name, {}))
+    rows = [
+        {
+            "node": "this machine",
+            "engine": one.name,
+            "build": build.name,
+            "offers": " ".join(sorted(offers_of(one.name, build, settings.get(one.name, {})))),
+        }
+        for one in engines()
+        for build in one.builds(settings.get(one.name, {}))
+    ]
+    try:
+        with connect() as client:
+            others = [node for node in client.status().nodes if not node.is_me]
+    except NoNode:
+        others = []
+    for node in others:
+        rows += [
+            {"node": node.name, "engine": name, "build": build, "offers": " ".join(sorted(has))}
+            for name, build, has in node.builds
+        ]
+    if as_json:
+        print_json(rows)
+    else:
+        print_table(
+            ("NODE", "ENGINE", "BUILD", "OFFERS"),
+            [(row["node"], row["engine"], row["build"], row["offers"]) for row in rows],
+        )
+    for problem in known_problems(settings):
+        click.echo(f"Note: {problem}", err=True)
+
+
+@engines_command.command(cls=MeshCommand)
+@click.argument("name", metavar="ENGINE", shell_complete=complete_engines)
+@click.argument("version")
+def install(name: str, version: str) -> None:
+    """Install a renderer on this machine.
+
+    \b
+    Example:
+      mesh engines install blender 4.5
+    """
+    engine(name).install(version, lambda sentence: click.echo(sentence, err=True))
+    click.echo(f"{name} {version} is installed. A node running on this machine will offer it within seconds.")
+
+
+@engines_command.command(name="test", cls=MeshCommand)
+@click.option("--build", default="", metavar="VERSION", help="Test only this version, such as 4.5.")
+@json_option
+@click.pass_context
+def test_command(ctx: click.Context, build: str, as_json: bool) -> None:
+    """Render a tiny frame on every device of this machine, as a job would.
+
+    The report lists each Blender's CPU, graphics cards and Eevee driver. Attach it when you report a bug. The first
+    run on a card can take minutes, because its kernels are compiled. The exit code is 1 if a device fails or there is
+    none to test.
+
+    \b
+    Examples:
+      mesh engines test
+      mesh engines test --build 4.5 --json
+    """
+    settings = load_config(Paths.locate().config_file).engines
+    report = check_devices(settings, build, lambda message: click.echo(message, err=True))
+    if as_json:
+        print_json(report)
+    else:
+        _print_report(report, build)
+    if not report.ok:
+        ctx.exit(ExitCode.FRAMES_FAILED)
+
+
+def _print_report(report: DeviceReport, build: str) -> None:
+    facts = {
+        "mesh": report.version,
+        "System": report.system,
+        "Sandbox": report.sandbox,
+        "Shared memory": "private to each GPU job"
+        if report.private_shared_memory
+        else "not available in the sandbox",
+        "Drivers": ", ".join(report.drivers) or "no graphics card found",
+        "Environment": commands.join(f"{name}={value}" for name, value in report.environment.items())
+        or "no driver variables",
+    }
+    for title, text in facts.items():
+        click.echo(f"{title:<14} {text}")
+    click.echo()
+    print_table(
+        ("ENGINE", "BUILD", "DEVICE", "NAME", "RESULT"),
+        [
+            (
+                one.engine,
+                one.build,
+                one.device,
+                one.name or "-",
+                f"ok in {one.seconds:g} s" if one.ok else "failed",
+            )
+            for one in report.devices
+        ],
+    )
+    if not report.devices:
+        click.echo(
+            f"There is no {f'Blender {build}'.strip()} to test. `mesh engines` lists the installed renderers."
+        )
+    for one in report.devices:
+        if not one.ok:
+            click.echo("\n    ".join((f"\n{one.engine} {one.build} on {one.device}: {one.error}", *one.log)))
+    for problem in report.problems:
+        click.echo(f"\nNote: {problem}")

@@ -1,0 +1,343 @@
+"""The join command: a node in the foreground."""
+
+from __future__ import annotations
+
+import logging
+import sys
+from collections.abc import Callable
+from dataclasses import replace
+from logging.handlers import RotatingFileHandler
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from mesh.api.errors import NoNode
+from mesh.cli.local.admission import Admitted, Wanted, admit
+from mesh.cli.local.consent import answer_running_node, ask_once, describe_answer
+from mesh.cli.local.earlier import recall, recalled, remember, settings_of
+from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.cli.shared.numbers import Whole
+from mesh.cli.shared.solo import is_farm_member
+from mesh.config.aside import clear_way, make_folder
+from mesh.config.consent import save_consent
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig, RelayDuty
+from mesh.config.values import read_endpoint, write_endpoint
+from mesh.control.client import Client
+from mesh.daemon.main import Life, run_node
+from mesh.errors import BadOption, MeshError
+from mesh.identity.errors import BadInviteCode
+from mesh.identity.invites import parse_code
+from mesh.node.errors import HomeUnwritable
+from mesh.node.storage.folder_lock import HolderKind, occupant, occupied
+from mesh.system import files, processes
+from mesh.wire.effects import Address
+
+_LONGEST_LINE = 256
+_LOG_BYTES = 5_000_000
+_CODE_IS_VISIBLE = (
+    "Warning: other users of this machine can read an invite code on the command line. "
+    "Use `mesh join --code`, which prompts for the code or reads it from standard input."
+)
+_OPTIONS = {
+    "name": "--name",
+    "site.path": "--site",
+    "site.relay": "--relay",
+    "tags": "--tags",
+    "threads": "--threads",
+    "listen.host": "--listen",
+    "listen.port": "--port",
+    "listen.advertise": "--advertise",
+}
+"""The option that corresponds to each setting."""
+
+
+class NodeRunsAlready(MeshError):
+    """A node is already running on this machine (process {pid}). Watch it with `mesh status`. To run a second one, set
+    MESH_HOME to another folder."""
+
+
+class CommandRendersHere(MeshError):
+    """Another command is rendering on this machine with a temporary node (process {pid}). Run `mesh join` again when
+    it has finished, or set MESH_HOME to another folder."""
+
+
+class RendersNothing(MeshError):
+    """This machine is set not to render (`mesh join --no-render`, or `slots = 0` in mesh.toml), and no node is running
+    here that could pass the job to others. Start one with `mesh join`, then submit again."""
+
+
+class _Endpoint(click.ParamType[str]):
+    """`HOST` or `HOST:PORT`."""
+
+    name = "HOST:PORT"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        try:
+            read_endpoint(value)
+        except ValueError as error:
+            self.fail(f"{value!r} is not {error}", param, ctx)
+        return str(value)
+
+
+@click.command(cls=MeshCommand, checks=True)
+@click.argument("code", required=False)
+@click.option(
+    "--code",
+    "has_code",
+    is_flag=True,
+    help="Join with an invite code. Prompts for it, or reads it from standard input.",
+)
+@click.option("--at", type=_Endpoint(), help="The address of a member, if none is discovered on the network.")
+@click.option(
+    "--create", "--found", "found", is_flag=True, help="Create a new mesh, even if another is discovered."
+)
+@click.option("--name", help="The name of this node. Default: the host name.")
+@click.option("--site", metavar="PATH", help="The node's location, such as paris/floor2.")
+@click.option(
+    "--relay",
+    type=click.Choice([duty.value for duty in RelayDuty]),
+    help="Whether this node may relay traffic between sites. Default: auto, decided by measurement.",
+)
+@click.option("--tags", metavar="A,B", help="Tags that jobs can ask for, such as gpu.")
+@click.option("--threads", type=Whole(0), help="Render threads. Default: one per core.")
+@click.option("--no-render", is_flag=True, help="Only submit and collect; do not render on this machine.")
+@click.option("--exclusive", is_flag=True, help="Render only for jobs that ask for this node or its tags.")
+@click.option("--listen", metavar="HOST", help="Address to listen on. Default: *, all.")
+@click.option("--port", type=Whole(0, 65535), help="TCP and UDP port; 0 for any. Default: 7401.")
+@click.option(
+    "--advertise",
+    type=_Endpoint(),
+    help="The address at which other nodes reach this one, if it differs from the listening address.",
+)
+@click.option("--no-discovery", is_flag=True, help="Turn off discovery on the local network.")
+@click.option("--loopback", is_flag=True, help="Keep discovery and all connections on this machine.")
+@click.option(
+    "--allow-unconfined/--no-allow-unconfined",
+    default=None,
+    help="Whether to render with Blender and other programs if this system cannot sandbox them, as on Windows. "
+    "The answer is saved, and a running node gets it at once. Default: ask once.",
+)
+@click.option("--headless", is_flag=True, help="Log to standard error and never prompt.")
+@click.option(
+    "--config",
+    "config_file",
+    type=click.Path(path_type=Path),
+    help="The settings file. Default: mesh.toml, see above.",
+)
+@click.option(
+    "--reset",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=recall,
+    help="Forget the options saved from earlier runs of this command.",
+)
+@click.option("--solo", is_flag=True, hidden=True)
+@click.option("--ephemeral", is_flag=True, hidden=True)
+@click.pass_context
+def join(
+    ctx: click.Context,
+    /,
+    code: str | None,
+    has_code: bool,
+    at: str | None,
+    found: bool,
+    allow_unconfined: bool | None,
+    headless: bool,
+    config_file: Path | None,
+    solo: bool,
+    ephemeral: bool,
+    **described: Any,
+) -> None:
+    """Run a node on this machine: create a mesh, or join one.
+
+    A machine that is already a member rejoins its mesh. If you give it the invite code of another mesh, it moves there
+    with its own jobs. A new machine looks for a mesh on the local network and prompts for an invite code if it finds
+    one. Otherwise it creates a mesh. The node runs until you press Ctrl-C or run `mesh leave`.
+
+    Prefer --code to the argument CODE, which other users of this machine can read in the process list.
+
+    Settings are read from mesh.toml in your configuration folder, or in MESH_HOME. Options that describe this node
+    override that file, and are saved for later runs until you change them. Use --tags '' to clear the tags, or --reset
+    to use only mesh.toml.
+
+    \b
+    Examples:
+      mesh join                                    # create a mesh, or rejoin
+      mesh join --code                             # prompts for the code from `mesh invite`
+      mesh join --code < code.txt                  # in scripts and services
+      mesh join --code --at render.example:7401    # a mesh on another network
+      mesh join --site paris/floor2 --tags gpu,fast --threads 8
+    """
+    paths = Paths.locate()
+    mistakes = slips()
+    if allow_unconfined is not None and _only_answers(ctx) and not mistakes:
+        counts = answer_running_node(paths, allow=allow_unconfined)
+        if counts is not None:
+            click.echo(describe_answer(paths, given=allow_unconfined, counts=counts))
+            return
+    _refuse_second(paths)
+    flags = {**settings_of(described), "headless": headless or None, "control.port": 0 if solo else None}
+    with mistakes:
+        if code is not None:
+            parse_code(code)
+    with mistakes:
+        _check_there(config_file)
+    warnings: list[str] = []
+    with mistakes:
+        config = load_config(config_file or paths.config_file, flags, _OPTIONS, warnings.append)
+    mistakes.tell()
+    if solo and not config.slots and not is_farm_member(paths):
+        raise RendersNothing()
+    _start_logging(config, paths)
+    for warning in warnings:
+        logging.getLogger("mesh").warning("%s", warning)
+    if allow_unconfined is not None:
+        save_consent(paths, allow=allow_unconfined)
+    elif sys.stdin.isatty() and not config.headless:
+        ask_once(paths, config)
+    life = Life(solo=solo, ephemeral=ephemeral)
+
+    def started() -> None:
+        earlier = recalled(ctx)
+        if earlier:
+            _say(config, f"Using saved options: {earlier}; `mesh join --reset` forgets them.")
+        if not solo:
+            remember(ctx, paths)
+
+    if code is not None:
+        click.echo(_CODE_IS_VISIBLE, err=True)
+    if _run(config, paths, code, has_code, None if at is None else read_endpoint(at), found, life, started):
+        # The options that describe this node were saved. An invite code or --create must not be repeated.
+        switches = {"--headless": headless, "--solo": solo, "--ephemeral": ephemeral}
+        again = [flag for flag, given in switches.items() if given]
+        processes.run_again(["join", *again, *(("--config", str(config_file)) if config_file else ())])
+
+
+def _only_answers(ctx: click.Context) -> bool:
+    """A running node could not apply any other option."""
+    given = [name for name in ctx.params if ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE]
+    return given == ["allow_unconfined"]
+
+
+def _run(
+    config: NodeConfig,
+    paths: Paths,
+    code: str | None,
+    has_code: bool,
+    at: tuple[str, int] | None,
+    found: bool,
+    life: Life,
+    started: Callable[[], None],
+) -> bool:
+    """Become a member of a mesh, and run the node until it stops. Returns whether it must restart."""
+    with occupied(
+        paths.home, HolderKind.ONE_COMMAND if life.ephemeral and life.solo else HolderKind.NODE
+    ) as tell:
+
+        def ask(question: str) -> str:
+            tell(HolderKind.ASKING)
+            answer = typed_code(question)
+            tell(HolderKind.NODE)
+            return answer
+
+        if not (code or has_code or found or life.solo or paths.identity.exists()):
+            _say(config, "Listening for a mesh on this network.")
+        can_ask = sys.stdin.isatty() and not config.headless
+        if has_code and code is None:
+            code = ask("Invite code") if can_ask else sys.stdin.readline(_LONGEST_LINE).strip()
+        admitted = admit(paths, config, Wanted(code, at, found, life.solo, ask if can_ask else None))
+        if life.solo and life.ephemeral and is_farm_member(paths):
+            life = replace(life, solo=False, leaves=True)
+        return _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)
+
+
+def typed_code(question: str) -> str:
+    """Prompts until the code is valid. Otherwise a code pasted after a mistake would reach the shell and its history."""
+    while True:
+        answer = str(click.prompt(question, hide_input=True))
+        try:
+            parse_code(answer)
+        except BadInviteCode as error:
+            click.echo(str(error), err=True)
+        else:
+            return answer
+
+
+def _serve(
+    config: NodeConfig,
+    paths: Paths,
+    admitted: Admitted,
+    peers: tuple[tuple[str, int], ...],
+    life: Life,
+    started: Callable[[], None],
+) -> bool:
+    def say_ready(address: Address) -> None:
+        if admitted.news:
+            _say(config, admitted.news)
+        _say(config, f"This node is {config.name} at {write_endpoint(address)}.")
+        started()
+        if not config.headless:
+            _say(config, "Watch the mesh with `mesh status`; stop with Ctrl-C.")
+
+    if run_node(config, paths, admitted.identity, peers, life, say_ready):
+        _say(config, f"{config.name} is restarting.")
+        return True
+    if sys.stdout.isatty() and not config.headless:
+        click.echo("\r", nl=False)  # over the ^C that the terminal has written
+    _say(config, f"{config.name} has stopped; `mesh join` starts it again.")
+    return False
+
+
+def _say(config: NodeConfig, sentence: str) -> None:
+    if config.headless:
+        logging.getLogger("mesh").info("%s", sentence)
+    else:
+        click.echo(sentence)
+
+
+def _refuse_second(paths: Paths) -> None:
+    try:
+        with Client.connect(paths) as client:
+            holder = occupant(paths.home)
+            if holder is not None and holder.doing is HolderKind.ONE_COMMAND:
+                raise CommandRendersHere(pid=holder.pid)
+            raise NodeRunsAlready(pid=client.program().pid)
+    except NoNode:
+        return
+
+
+def _check_there(config_file: Path | None) -> None:
+    """A file that was named must be there; the default one need not. Raises BadOption."""
+    if config_file is not None and not config_file.is_file():
+        raise BadOption(field="--config", reason=f"there is no file {config_file}", hint="Check the path.")
+
+
+def _start_logging(config: NodeConfig, paths: Paths) -> None:
+    """Everything into a file that is cut at times; on the terminal only what a person must see.
+
+    The first to write into the data folder. Raises HomeUnwritable.
+    """
+    try:
+        paths.home.mkdir(mode=files.PRIVATE_FOLDER, parents=True, exist_ok=True)
+        make_folder(paths.logs)
+        clear_way(paths.logs / "node.log")
+        file = RotatingFileHandler(
+            paths.logs / "node.log", maxBytes=_LOG_BYTES, backupCount=2, encoding="utf-8"
+        )
+    except OSError as error:
+        raise HomeUnwritable(home=paths.home, reason=error.strerror) from error
+    logging.raiseExceptions = (
+        False  # a full disk has the log go without a line, and not its place taken by tracebacks
+    )
+    terminal = logging.StreamHandler()
+    terminal.setLevel(config.log_level.upper() if config.headless else "WARNING")
+    logging.basicConfig(
+        level=config.log_level.upper(),
+        handlers=[file, terminal],
+        format="%(asctime)s %(levelname)s %(name)s: %(message)s",
+    )

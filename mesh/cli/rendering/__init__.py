@@ -1,0 +1,1 @@
+"""The commands that create work: submit, bake, encode, package and live."""

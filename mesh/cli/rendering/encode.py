@@ -1,0 +1,166 @@
+"""The encode command."""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import click
+
+from mesh.api.errors import RefusedByNode
+from mesh.cli.options.look import check_look, read_look, view_options
+from mesh.cli.options.movies import movie_options, read_movie, report_submitted, wait_for_movie
+from mesh.cli.shared.common import telling
+from mesh.cli.shared.completers import complete_jobs
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.solo import any_node
+from mesh.cli.shared.volume_paths import VolumePath, translate_paths
+from mesh.cli.submitting.storing import storing_progress
+from mesh.config.paths import Paths
+from mesh.control.client import Client
+from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames
+from mesh.jobs.kinds.movie.submitting import submit_movie
+from mesh.jobs.kinds.movie.wish import MovieWish, NoEncoder, check_movie
+from mesh.media.codecs import HOW_TO_INSTALL, codec_version
+from mesh.media.settings import ViewTransform
+from mesh.model.look import Look, View
+from mesh.packages.reading.assets import is_package
+
+_NO_VIEW = (
+    "Note: this job has no known view transform, so its EXR frames are shown as plain sRGB. "
+    "You can choose a view with --view and --exposure."
+)
+
+
+@click.command(cls=MeshCommand)
+@click.argument(
+    "source", metavar="JOB|FOLDER|PACKAGE", callback=translate_paths, shell_complete=complete_jobs
+)
+@click.option(
+    "-o",
+    "--output",
+    required=True,
+    type=VolumePath(path_type=Path),
+    metavar="FILE",
+    help="The movie to write.",
+)
+@click.option(
+    "--frames", default="", metavar="SET", help="Encode only this range, such as 1-48. Default: all."
+)
+@click.option(
+    "--original",
+    "originals",
+    multiple=True,
+    type=VolumePath(path_type=Path),
+    metavar="DIR",
+    help="The original of a supplemental package. Repeat it for a chain of supplements.",
+)
+@click.option(
+    "--playlist", default="", metavar="ID", help="The playlist to encode, if a package has several."
+)
+@movie_options
+@view_options
+@click.option("--overwrite", is_flag=True, help="Replace the movie if it already exists.")
+@click.option(
+    "--detach", is_flag=True, help="Submit the work and exit. This machine's node writes the movie."
+)
+@click.option(
+    "--json", "as_json", is_flag=True, help="Print progress as one JSON object per line, for scripts."
+)
+def encode(
+    source: str,
+    output: Path,
+    frames: str,
+    originals: tuple[Path, ...],
+    playlist: str,
+    detach: bool,
+    as_json: bool,
+    **given: Any,
+) -> None:
+    """Encode a job's frames, a folder of images or a package as a movie.
+
+    The nodes encode the movie in segments, each as soon as its frames exist. If frames of the job are rendered again, the
+    movie is updated. A folder takes precedence over a job of the same name, and is copied to every node that can encode.
+
+    \b
+    Examples:
+      mesh encode still-life -o shot.mp4
+      mesh encode renders -o shot.mov --fps 23.976 --preset prores4444 --sound mix.wav
+      mesh encode film-dcp -o review.mp4
+    """
+    look = read_look(given)
+    wish = read_movie(output, given, look)
+    images = None
+    if is_package(Path(source)):
+        if look != Look():
+            raise click.UsageError(
+                "A package holds display colours, so it takes no options for a view or an exposure."
+            )
+        images, wish = _from_package(Path(source), originals, playlist, frames, wish)
+    elif originals or playlist:
+        raise click.UsageError(
+            f"--original and --playlist need a DCP or an IMF package, but {source} is neither."
+        )
+    elif Path(source).is_dir():
+        images = folder_frames(Path(source), frames)
+        check_movie(images, _with_view(images, wish, given["view"]))
+    with any_node(Paths.locate()) as (client, _temporary):
+        found = images or _from_job(client, source, frames)
+        wish = _with_view(found, wish, given["view"])
+        if found.job and wish.view is not None and given["view"] is None:
+            click.echo(_NO_VIEW, err=True)
+        with storing_progress() as progress:
+            jobs = submit_movie(client, found, wish, progress)
+        if detach:
+            report_submitted(client, jobs, as_json=as_json)
+            return
+        code = wait_for_movie(client, jobs, found.job.hex() if found.job else None, as_json=as_json)
+    sys.exit(code)
+
+
+def _with_view(source: FrameSource, wish: MovieWish, chosen: str | None) -> MovieWish:
+    """Apply --view and --exposure to EXR files that have no view transform. Raises UsageError for other files.
+
+    If no view is `chosen`, a job is shown as plain sRGB, as in its packages and with `mesh submit --movie`."""
+    look, files = wish.look, source.picture.files
+    if files[:1] != ("*.exr",) or source.view != ViewTransform():
+        check_look(look, files)
+        return wish
+    check_look(replace(look, view=Look().view, exposure=0.0, metering=Look().metering), files)
+    view = View.STANDARD if source.job and chosen is None else look.view
+    return replace(wish, view=ViewTransform(view, look.exposure))
+
+
+def _from_job(client: Client, source: str, frames: str) -> FrameSource:
+    try:
+        return job_frames(client, source, frames)
+    except RefusedByNode as error:
+        if error.details["kind"] != "UnknownJob" or not Path(source).is_file():
+            raise
+        reason = "it is a single file. Specify a job, a folder of images, or the folder of a package"
+        raise NoMovieFrames(name=source, reason=reason) from error
+
+
+def _from_package(
+    folder: Path, originals: tuple[Path, ...], playlist: str, frames: str, wish: MovieWish
+) -> tuple[FrameSource, MovieWish]:
+    """Return a package's frames, and the movie with the package's sound unless the user chose another."""
+    if not codec_version():
+        raise NoEncoder(file=wish.output, remedy=HOW_TO_INSTALL)
+    from mesh.jobs.kinds.movie.packaged import PackageSource  # loads PyAV
+
+    package = PackageSource(folder, originals, playlist, frames)
+    check_movie(package.frames, wish)
+    if wish.sound is not None:
+        return package.frames, wish
+    if wish.rate not in (None, package.frames.rate):
+        click.echo(
+            "Note: the package's sound is left out, because --fps changes the movie's length.", err=True
+        )
+        return package.frames, wish
+    scratch = click.get_current_context().with_resource(TemporaryDirectory(prefix="mesh-movie-"))
+    with telling("Reading the package's sound."):
+        return package.frames, replace(wish, sound=package.extract_sound(Path(scratch)))

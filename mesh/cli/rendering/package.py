@@ -1,0 +1,153 @@
+"""The package command."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import shutil
+import sys
+import time
+from dataclasses import asdict, replace
+from typing import Any
+
+import click
+
+from mesh.cli.options.look import check_look, view_options
+from mesh.cli.options.package import SECTIONS, read_request
+from mesh.cli.shared.common import telling
+from mesh.cli.shared.completers import complete_jobs
+from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.solo import any_node
+from mesh.cli.shared.volume_paths import translate_paths
+from mesh.cli.submitting.storing import ERASE, LOG_SECONDS
+from mesh.config.paths import Paths
+from mesh.control.client import Client
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.kinds.package.checking import CheckedPackage, check_package
+from mesh.jobs.kinds.package.making import PackageProgress, PackageReport, build_package
+from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.model import words
+from mesh.model.look import Look
+from mesh.system import processes
+
+
+class _PackageCommand(MeshCommand):
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        listed = {option for options in SECTIONS.values() for option in options}
+        others = [one for one in self.get_params(ctx) if isinstance(one, click.Option) and one not in listed]
+        for title, options in {
+            **SECTIONS,
+            "EXR folders and the built-in renderer": others[:-1],
+            "Help": others[-1:],
+        }.items():
+            with formatter.section(title):
+                formatter.write_dl([row for one in options if (row := one.get_help_record(ctx))])
+
+
+@click.command(cls=_PackageCommand, params=[option for options in SECTIONS.values() for option in options])
+@click.argument("source", metavar="JOB|FOLDER|MOVIE", callback=translate_paths, shell_complete=complete_jobs)
+@view_options
+def package(source: str, **given: Any) -> None:
+    """Make a DCP or an IMF package from a job, a folder of images or a movie.
+
+    All nodes encode the JPEG 2000 frames. This command writes the package, verifies it, and only then gives it its name. If it
+    is interrupted, run it again to continue. A folder or a movie takes precedence over a job of the same name.
+
+    \b
+    Examples:
+      mesh package renders --dcp film_dcp --fps 24 --sound mix.wav --title "My Film"
+      mesh package master.mov --imf film_imf --color ycbcr --bit-rate 150
+      mesh package renders --imf film_v2 --supplement-to film_imf
+    """
+    request = read_request(source, given)
+    printer = _Printer(request, as_json=given["json"])
+    try:
+        checked = _checked(request, None) if os.path.exists(source) else None
+        with processes.interrupt_on_terminate(), any_node(Paths.locate()) as (client, is_temporary):
+            checked = checked or _checked(request, client)
+            printer.planned(checked)
+            try:
+                printer.written(build_package(client, checked, printer.progress))
+            except KeyboardInterrupt:
+                printer.interrupted(is_temporary=is_temporary)
+                sys.exit(ExitCode.INTERRUPTED)
+    except MeshError as error:
+        printer.failed(error)
+        raise
+
+
+def _checked(request: PackageRequest, client: Client | None) -> CheckedPackage:
+    with telling("Checking the frames and the sound."):
+        checked = check_package(request, client)
+    source, look = checked.source, request.look
+    if source.job is None and source.picture.files == ("*.exr",):
+        look = replace(look, view=Look().view, exposure=0.0, metering=Look().metering)
+    check_look(look, (f"*{source.files[0].local.suffix}",) if checked.movie else source.picture.files)
+    return checked
+
+
+class _Printer:
+    def __init__(self, request: PackageRequest, *, as_json: bool) -> None:
+        self._output, self._as_json = request.output, as_json
+        self._is_supplement = request.supplement_to is not None
+        self._last: PackageProgress | None = None
+        self._last_time = -math.inf
+        self._job = ""
+        self._redraws = sys.stdout.isatty() and not as_json
+
+    def planned(self, checked: CheckedPackage) -> None:
+        plan = checked.plan
+        kind, reel = ("IMF", "segment") if plan.format.is_imf else ("DCP", "reel")
+        tracks = [
+            {2: "stereo", 6: "5.1"}.get(one.track.channels, "") for one in checked.sounds if not one.is_silent
+        ]
+        sound = f"{words.listed(tracks)} sound" if tracks else "silent (add --sound for a sound track)"
+        length = f"{words.plural(sum(plan.reels), 'frame')} in {words.plural(len(plan.reels), reel)}"
+        self._print("planned", f"{self._output}: {kind}, {plan.format}, {length}, {sound}.")
+
+    def progress(self, update: PackageProgress) -> None:
+        self._job, last, now = update.job, self._last, time.monotonic()
+        is_milestone = (
+            last is None or update.stage != last.stage or (update.done == update.total != last.done)
+        )
+        if self._redraws:
+            line = words.harmless(f"{self._output}: {update.text}")
+            click.echo(ERASE + line[: shutil.get_terminal_size().columns - 1], nl=False)
+        elif is_milestone or (update != last and now - self._last_time >= LOG_SECONDS):
+            self._last, self._last_time = update, now
+            self._print(update.stage, f"{self._output}: {update.text}", done=update.done, total=update.total)
+
+    def written(self, report: PackageReport) -> None:
+        content = f"{report.packaged_frames} of " * self._is_supplement + words.plural(report.frames, "frame")
+        text = f"The package is verified and written to {self._output}: {content}, {words.size(report.size)}."
+        self._print("written", text, **asdict(report) | {"output": str(report.output)})
+        if self._is_supplement and not report.packaged_frames:
+            click.echo("Note: no frame differs from the original, so the supplement holds none.", err=True)
+        for warning in report.warnings:
+            click.echo(f"Warning: {warning}", err=True)
+
+    def interrupted(self, *, is_temporary: bool) -> None:
+        text = "Interrupted. Run the same command again to continue."
+        if self._job and not is_temporary:
+            text += f" The nodes keep encoding until you run: mesh cancel {self._job[:8]}"
+        self._print("interrupted", text)
+
+    def failed(self, error: MeshError) -> None:
+        if self._as_json:
+            self._print("failed", str(error))
+        elif self._redraws:
+            click.echo(ERASE, nl=False)
+
+    def _print(self, state: str, text: str, **facts: object) -> None:
+        common = {
+            "event": "package",
+            "state": state,
+            "output": str(self._output.absolute()),
+            "job": self._job,
+        }
+        click.echo(
+            json.dumps(common | facts | {"text": text})
+            if self._as_json
+            else ERASE * self._redraws + words.harmless(text)
+        )

@@ -1,0 +1,196 @@
+"""The node as a program: the machines, the network and the control API, from start to stop."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from functools import partial
+
+import trio
+
+from mesh.blocks.errors import DiskFull
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.daemon.node_service import NodeService
+from mesh.identity.identity import Identity
+from mesh.migration.upgrade import upgrade_jobs
+from mesh.net.errors import NoSuchAddress
+from mesh.net.transport.endpoint import Endpoint, open_endpoint
+from mesh.node.errors import HomeFull
+from mesh.node.membership.local_member import check_member
+from mesh.node.network.monitor import POLL_SECONDS
+from mesh.node.runtime import Node
+from mesh.node.storage.data_folder import (
+    close_to_others,
+    next_boot,
+    remember_peers,
+    remembered_peers,
+    writing_in,
+)
+from mesh.node.storage.folder_lock import wait_until_unused
+from mesh.orders.events import ServesOneCommand
+from mesh.server.control_socket import serve_control
+from mesh.services.cloud.pool import CloudPool
+from mesh.services.cloud.temporary import stop_when_idle
+from mesh.services.delivery.direct import DirectWriter
+from mesh.services.watchers import watch_folder
+from mesh.system import pipes, processes, resources
+from mesh.wire.effects import Address
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Life:
+    """How this node lives."""
+
+    solo: bool = False
+    """Talks to nobody."""
+    ephemeral: bool = False
+    """Ends when its standard input closes and no other command uses it, so that it never outlives those it is there for."""
+    leaves: bool = False
+    """An ephemeral node hands back its work and says goodbye first, because other nodes outlive it."""
+
+
+def run_node(
+    config: NodeConfig,
+    paths: Paths,
+    identity: Identity,
+    peers: tuple[Address, ...] = (),
+    life: Life | None = None,
+    ready: Callable[[Address], None] = lambda _address: None,
+) -> bool:
+    """Run a node until it leaves, or SIGINT or SIGTERM makes it leave; a second one ends it at once.
+
+    Returns whether an order asks for a restart.
+
+    `peers` are asked for until somebody is there, and so are those of earlier lives; `ready` is told where this node
+    listens. The caller holds the data folder (`node/storage/folder_lock.py`). Raises
+    RemovedFromMesh, HomeUnwritable, PortInUse, NoSuchAddress, CannotListen, ControlPortInUse, DiskFault.
+    """
+    life = life or Life()
+    resources.keep_heap_small()
+    resources.allow_many_files()
+    if life.solo:
+        listen = replace(config.listen, host="127.0.0.1", port=0, advertise=None)
+        discovery = replace(config.discovery, enabled=False)
+        machine = replace(
+            config.machine, schedule=None, only_when_idle=False
+        )  # its user wants it to render now
+        config = replace(config, listen=listen, discovery=discovery, machine=machine)
+        known: dict[Address, None] = {}
+    else:
+        known = dict.fromkeys((*peers, *remembered_peers(paths.identity)))
+        remember_peers(paths.identity, tuple(known))
+        known.update(dict.fromkeys((*config.seeds, *(link.url for link in config.site.links))))
+    check_member(identity)
+    restarts = trio.run(partial(_run, config, paths, identity, tuple(known), life, ready))
+    check_member(identity)
+    return restarts
+
+
+async def _run(
+    config: NodeConfig,
+    paths: Paths,
+    identity: Identity,
+    known: tuple[Address, ...],
+    life: Life,
+    ready: Callable[[Address], None],
+) -> bool:
+    endpoint = await listening(config)
+    with ExitStack() as resources:
+
+        def make(opened: ExitStack) -> Node:
+            upgrade_jobs(paths, config.cache, identity)
+            node = Node(config, paths, identity, next_boot(paths.home), endpoint, known, opened)
+            close_to_others(paths.home, paths.blocks(config.cache))
+            return node
+
+        node = await _with_room(make, resources, paths, patient=not life.ephemeral)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(_leave_on_signal, node, nursery.cancel_scope)
+            if life.ephemeral:
+                nursery.start_soon(_stop_when_unused, node, paths, life)
+            if life.leaves:
+                node.feed(ServesOneCommand())
+            await nursery.start(node.run)
+            service = NodeService(node, paths.pending)
+            await nursery.start(service.pending.run)
+            await nursery.start(partial(service.previews.run, in_background=not (life.solo or life.leaves)))
+            await nursery.start(service.live.run)
+            nursery.start_soon(service.monitoring.run)
+            if config.site.cloud.start or config.site.cloud.stop:
+                nursery.start_soon(CloudPool(node, service.monitoring.journal, service.administration).run)
+            if config.site.cloud.temporary:
+                nursery.start_soon(stop_when_idle, node, service.machines)
+            nursery.start_soon(service.supplier.run)
+            nursery.start_soon(service.extensions.run)
+            await nursery.start(service.projects.run)
+            await nursery.start(service.web.run)
+            await nursery.start(serve_control, service, paths, config)
+            nursery.start_soon(service.deliveries.run)
+            nursery.start_soon(DirectWriter(node).run)
+            if not (life.solo or life.leaves):  # a temporary node would not stay to write the frames
+                for folder in config.watch:
+                    nursery.start_soon(watch_folder, folder, node.event_log)
+            ready(node.network_monitor.address)
+            await node.stopping.wait()
+            nursery.cancel_scope.cancel()
+    return node.orders.restarts
+
+
+async def listening(config: NodeConfig) -> Endpoint:
+    """The node's port. A service may be started before its machine's network is up, and waits for the address that it is
+    to listen on. Raises what `open_endpoint` raises."""
+    waits = False
+    while True:
+        try:
+            return await open_endpoint(config.listen.host, config.listen.port)
+        except NoSuchAddress as error:
+            if not config.headless:
+                raise
+            if not waits:
+                logger.warning("%s", error)
+            waits = True
+        await trio.sleep(POLL_SECONDS)
+
+
+async def _with_room(
+    make: Callable[[ExitStack], Node], resources: ExitStack, paths: Paths, *, patient: bool
+) -> Node:
+    """A node that starts on a full disk, as machines do that were switched on again, waits until there is room; whoever
+    started one for a single command is told instead. Raises HomeUnwritable, DiskFault."""
+    told = False
+    while True:
+        try:
+            with ExitStack() as opened, writing_in(paths.home):
+                node = make(opened)
+                resources.push(opened.pop_all())
+                return node
+        except (HomeFull, DiskFull) as error:
+            if not patient:
+                raise
+            if not told:
+                logger.warning("%s This node starts once there is free space.", error)
+            told = True
+        await trio.sleep(POLL_SECONDS)
+
+
+async def _leave_on_signal(node: Node, scope: trio.CancelScope) -> None:
+    with trio.open_signal_receiver(*processes.STOP_SIGNALS) as signals:
+        async with trio.open_nursery() as nursery:
+            async for _ in signals:
+                if nursery.child_tasks:
+                    scope.cancel()
+                nursery.start_soon(node.leave)
+
+
+async def _stop_when_unused(node: Node, paths: Paths, life: Life) -> None:
+    await pipes.wait_for_end_of_input()
+    await trio.to_thread.run_sync(wait_until_unused, paths.home, abandon_on_cancel=True)
+    if life.leaves:
+        await node.leave()
+    await node.wind_down()
+    node.stopping.set()

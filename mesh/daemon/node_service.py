@@ -1,0 +1,355 @@
+"""`MeshService` for a real node: what a client may ask, in terms of the node's machines."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncIterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import trio
+
+from mesh import __version__
+from mesh.api.bodies.core import (
+    AttemptList,
+    CheckRequest,
+    FramePage,
+    JobAction,
+    JobDetail,
+    JobPlan,
+    PendingRequest,
+    ResultPage,
+    SubmitReceipt,
+    SubmitRequest,
+)
+from mesh.api.terms import JobChange
+from mesh.config.extension import builds_folder
+from mesh.engines.registry import engine
+from mesh.identity.roles import Right
+from mesh.jobs.submission import choose_build
+from mesh.model.features import SUPPORTED, feature_names
+from mesh.model.frames import format_frames
+from mesh.model.ids import Digest, JobId, NodeId, short
+from mesh.model.manifest import Manifest
+from mesh.model.site_status import SitesCheck, SitesStatus
+from mesh.model.status import ENDED, EventStatus, JobState, JobStatus, MeshStatus
+from mesh.model.words import listed
+from mesh.node.errors import JobHasEnded, JobTooNew, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
+from mesh.node.runtime import Node
+from mesh.node.status.report import failures, frame_statuses, job_status, mesh_status
+from mesh.node.status.site_check import check_sites
+from mesh.node.status.site_report import sites_status
+from mesh.node.storage.disk import at_most
+from mesh.sched import events as sched
+from mesh.sched.view_types import JobView
+from mesh.server.feed.hub import StatusFeed
+from mesh.server.feed.source import NodeSource
+from mesh.services.administration import Administration
+from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.place import check_destination
+from mesh.services.delivery.service import Deliveries
+from mesh.services.extension import ExtensionBuilds
+from mesh.services.jobs.finding import find_job, find_member, find_node
+from mesh.services.jobs.history import attempt_list, result_page
+from mesh.services.jobs.opening import Opening
+from mesh.services.jobs.operations import NodeJobOperations
+from mesh.services.jobs.pending import Host, NotBegun, NothingToFollow, PendingJobs
+from mesh.services.jobs.steering import Steering
+from mesh.services.live.service import NodeLive
+from mesh.services.machines.service import MachineService
+from mesh.services.missing.supplier import Supplier
+from mesh.services.monitoring.service import NodeMonitoring
+from mesh.services.movies.service import NodeMovies
+from mesh.services.payloads import Payloads
+from mesh.services.plain_pixels import plain
+from mesh.services.previews.service import NodePreviews
+from mesh.services.projects.service import ProjectUploads
+from mesh.services.stills.service import NodeStills
+from mesh.services.uploads import Uploads
+from mesh.services.web.host import WebHost
+from mesh.services.web.service import WebService
+from mesh.wire.jobs import EditName
+
+if TYPE_CHECKING:
+    from mesh.services.web.site import WebSite
+
+FRAMES_PAGE = 3000
+"""Frames that are looked at in one go: that takes some 20 ms."""
+_OVER = {
+    JobAction.CANCEL: ENDED,
+    JobAction.PAUSE: ENDED,
+    JobAction.RESUME: (JobState.DONE, JobState.CANCELLED),
+    JobAction.RETRY: (JobState.CANCELLED,),
+}
+"""States in which it is too late for an action."""
+
+
+class NodeService:
+    """`folder` keeps what waits for its files; `pending.run` serves it."""
+
+    def __init__(self, node: Node, folder: Path) -> None:
+        self._node = node
+        self._steering = self._new_steering(reading=True)  # a new job only refers to other jobs and machines
+        self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
+        self.supplier: Supplier = Supplier(node, self._view)
+        self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
+        self._payloads = Payloads(node)
+        self.uploads = Uploads(node.disk)
+        self.permission = node.permission
+        self.machines = MachineService(node)
+        self.monitoring = NodeMonitoring(node, self.find_node, self.status)
+        self.administration = Administration(node)
+        self.pending = PendingJobs(
+            folder,
+            node.config.jobs.keep_days,
+            Host(
+                lambda job: choose_build(job.engine, job.plan.options, job.plan.needs, mesh_status(node)),
+                self.uploads.store,
+                self._opening.check,
+                self._opening.open,
+                lambda kind, sentence, job: node.event_log.say(kind, sentence, job=job),
+                node.revision.bump,
+                partial(node.event_log.warn, "disk-damaged"),
+                node.config,
+            ),
+        )
+        self.movies: NodeMovies = NodeMovies(node, self, self._understood)
+        self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
+        self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
+        self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
+        self.live = NodeLive(node, self._opening, self.previews.decoder)
+        self.feed = StatusFeed(
+            lambda: NodeSource(node, self.pending, self.machines, self._describe, self.live.sessions)
+        )
+        self.projects: ProjectUploads = ProjectUploads(node, self, self.uploads)
+        self.web: WebService = WebService(WebHost.of(node), self._serve_site)
+        self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
+
+    async def _serve_site(self, shared: bool, task_status: trio.TaskStatus[WebSite]) -> None:
+        from mesh.server.web.listener import serve_site  # most nodes never open a web port
+
+        await serve_site(self, shared, task_status)
+
+    # --- looking --------------------------------------------------------------------------------------
+
+    def status(self) -> MeshStatus:
+        status = mesh_status(self._node)
+        jobs = (*self.pending.statuses(), *map(self._describe, status.jobs))
+        jobs = tuple(sorted(jobs, key=lambda job: -job.submitted_ms))
+        return replace(status, jobs=jobs, live=self.live.sessions())
+
+    def _describe(self, status: JobStatus) -> JobStatus:
+        return self.previews.describe(self.deliveries.describe(status))
+
+    def sites(self) -> SitesStatus:
+        return sites_status(self._node)
+
+    async def check_sites(self) -> SitesCheck:
+        return await check_sites(self._node)
+
+    async def wait_status(self, revision: int, seconds: float) -> MeshStatus:
+        """The status as soon as its revision differs from `revision`, or after `seconds`."""
+        with trio.move_on_after(seconds):
+            await self._node.revision.wait_change(revision)
+        return self.status()
+
+    def find_node(self, text: str) -> NodeId:
+        """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
+        return find_node(self._node, text)
+
+    def find_job(self, text: str, *, reading: bool = False) -> JobId:
+        """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
+        return find_job(self._node, self.pending, text, reading=reading)
+
+    def _new_steering(self, *, reading: bool) -> Steering:
+        node = self._node
+        nodes, jobs = partial(find_member, node, reading=reading), partial(self._find_begun, reading=reading)
+        return Steering(node.me, nodes, jobs, node.core.scheduler.views.after)
+
+    def _find_begun(self, text: str, *, reading: bool) -> JobId:
+        """As `find_job`, for a job to come after. Raises NothingToFollow for one that waits for its files, which other
+        nodes know nothing of, and JobHasEnded where it is cancelled."""
+        job = self.find_job(text, reading=reading)
+        try:
+            self.pending.check_begun(job)
+        except NotBegun as error:
+            raise NothingToFollow(name=error.details["name"]) from error
+        return job
+
+    def job(self, job: JobId) -> JobDetail:
+        if self.pending.name(job) is not None:
+            return self.pending.detail(job)
+        view = self._view(job)
+        self._node.feed(sched.Watch(job))
+        done, failed = map(format_frames, self._node.core.scheduler.views.ended_frames(job))
+        status = self._describe(job_status(self._node, view))
+        return JobDetail(status, done, failed, failures(self._node, view), flagged=self.previews.flagged(job))
+
+    def frames(self, job: JobId, after: int) -> FramePage:
+        if self.pending.name(job) is not None:
+            return self.pending.frames(job, after)
+        return FramePage(*frame_statuses(self._node, job, after, FRAMES_PAGE))
+
+    async def plan(self, job: JobId) -> JobPlan:
+        """What the job renders, once its scene is on this node. Raises BlobUnavailable."""
+        return await self._payloads.plan(self._understood(job))
+
+    def results(self, job: JobId, after: int) -> ResultPage:
+        if self.pending.name(job) is not None:
+            return self.pending.page(job)
+        self._node.feed(sched.Watch(job))
+        return result_page(self._node, self._understood(job), after)
+
+    def attempts(self, job: JobId, frame: int | None) -> AttemptList:
+        """All tries at one frame, failed ones first, or every failed try; and those under way. Raises UnknownFrame."""
+        view = self._view(job)
+        if frame is not None:
+            self._check_has(view.manifest, frame)
+        self._node.feed(sched.Watch(job))
+        return attempt_list(self._node, view, frame)
+
+    def _check_has(self, manifest: Manifest, frame: int) -> None:
+        """Raises UnknownFrame."""
+        if frame not in manifest.frames:
+            raise UnknownFrame(frame=frame, name=manifest.name, frames=format_frames(manifest.frames))
+
+    def events(self, after: int) -> tuple[EventStatus, ...]:
+        return self._node.event_log.after(after)
+
+    async def wait_events(self, after: int) -> tuple[EventStatus, ...]:
+        """At least one event newer than number `after`."""
+        return await self._node.event_log.wait_after(after)
+
+    # --- blobs ----------------------------------------------------------------------------------------
+
+    async def known_files(self, marks: tuple[str, ...]) -> tuple[tuple[Digest, int] | None, ...]:
+        """What `put_blob` answered for files with these marks, where all of that is still here."""
+        return await self._node.disk.known_files(marks)
+
+    async def put_blob(self, chunks: AsyncIterator[bytes], name: str, mark: str = "") -> tuple[Digest, int]:
+        """Cut a file's bytes into blocks and store them durably; the format shows in the bytes, so `name`
+        is for people only. Returns (root, bytes). Raises DiskFull."""
+        del name
+        stored = await self._node.disk.put_stream(chunks)
+        if mark:
+            await self._node.disk.remember(mark, stored)
+        return stored
+
+    async def get_blob(self, root: Digest, job: JobId, seconds: float) -> AsyncIterator[bytes]:
+        """The bytes of a result, a log or a file of the scene. Raises BlobUnavailable, LogUnavailable, BlobOnItsWay."""
+        async for chunk in self._payloads.read(root, self._view(job), seconds):
+            yield chunk
+
+    async def pixels(
+        self, root: Digest, job: JobId, planes: tuple[str, ...], seconds: float
+    ) -> AsyncIterator[bytes]:
+        """Some planes of a result, as `plain_pixels` writes them. Raises UnknownPlane, BadPixels, and what `get_blob` does."""
+        view = self._understood(job)
+        picture = view.manifest.picture
+        parts = plain(
+            await at_most(picture.payload_bytes, self._payloads.read(root, view, seconds)), picture, planes
+        )
+        while (part := await trio.to_thread.run_sync(next, parts, None)) is not None:
+            yield part
+
+    async def frame_file(self, job: JobId, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:
+        """A file of a frame as its renderer wrote it; the first where `name` is empty. Raises UnknownFrame, and what
+        `Payloads.file` does."""
+        view = self._understood(job)
+        self._check_has(view.manifest, frame)
+        self._node.feed(sched.Watch(job))
+        async for chunk in self._payloads.file(view, frame, name, seconds):
+            yield chunk
+
+    # --- acting ---------------------------------------------------------------------------------------
+
+    def check(self, request: CheckRequest) -> None:
+        """Raises what `Steering.policy` raises."""
+        self._opening.check(request)
+
+    async def submit(self, request: SubmitRequest) -> SubmitReceipt:
+        """Open a job whose files are stored here. Raises MayNotSubmit, BadTree, DiskFull, and what
+        `Steering.policy` raises."""
+        self._check_may_submit()
+        job = await self._opening.open(request, time.time_ns() // 1_000_000)
+        return SubmitReceipt(job, tuple(map(self._node.directory.node_name, self._view(job).durable_on)))
+
+    async def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
+        """Submit it once all files of its scene are there. Raises MayNotSubmit, NoEngine, and what `Steering.policy` raises."""
+        self._check_may_submit()
+        engine(request.engine)
+        if request.terms.destination is not None:
+            check_destination(request.terms.destination)
+        after = tuple(self.find_job(text, reading=True).hex() for text in request.terms.after)
+        self._steering.policy(replace(request.terms, after=()))
+        kept = replace(request, terms=replace(request.terms, after=after))
+        return SubmitReceipt(await self.pending.add(kept), ())
+
+    async def act(self, job: JobId, action: JobAction) -> None:
+        """Raises NotYourJob, JobHasEnded where it is too late, and NotBegun where it is too early."""
+        if action is JobAction.CANCEL and self.pending.name(job) is not None:
+            self.pending.cancel(job)
+            return
+        view = self._view(job)
+        if action is JobAction.RETRY and view.waits.on_others:
+            self._node.feed(sched.GoOnWithout(job))
+            if not self._node.rights.steers(view.submitter):
+                return
+        self._check_steered(view, action.value)
+        if view.state in _OVER[action]:
+            raise JobHasEnded(name=view.manifest.name, state=view.state, action=action.value)
+        match action:
+            case JobAction.CANCEL:
+                event: object = sched.ActOnJob(job, EditName.CANCELLED, number=1)
+            case JobAction.PAUSE:
+                event = sched.ActOnJob(job, EditName.PAUSED, number=1)
+            case JobAction.RESUME:
+                event = sched.ActOnJob(job, EditName.PAUSED, number=0)
+            case JobAction.RETRY:
+                event = sched.RetryJob(job)
+        self._opening.bakes.feed(event)
+
+    async def change(self, job: JobId, change: JobChange) -> None:
+        """Raises NotYourJob, JobHasEnded where it is too late, and what `Steering.edits` raises."""
+        view = self._view(job)
+        self._check_steered(view, "change")
+        if view.state in (JobState.DONE, JobState.CANCELLED):
+            raise JobHasEnded(name=view.manifest.name, state=view.state, action="change")
+        for event in self._new_steering(reading=False).edits(job, change, view.manifest.frames):
+            self._opening.bakes.feed(event)
+
+    async def leave(self) -> None:
+        """Hand back claimed work, tell the others, and stop the node."""
+        await self._node.leave()
+
+    def _check_may_submit(self) -> None:
+        """Raises MayNotSubmit."""
+        if not self._node.identity.may(Right.SUBMIT):
+            raise MayNotSubmit()
+
+    def _check_steered(self, view: JobView, action: str) -> None:
+        """Raises NotYourJob."""
+        if not self._node.rights.steers(view.submitter):
+            owner = self._node.directory.node_name(view.submitter)
+            raise NotYourJob(name=view.manifest.name, owner=owner, action=action)
+
+    def _understood(self, job: JobId) -> JobView:
+        """The job, for reading its scene or results. Raises JobTooNew if this release might misread them."""
+        view = self._view(job)
+        if missing := view.manifest.features & ~SUPPORTED:
+            raise JobTooNew(
+                name=view.manifest.name,
+                features=listed(feature_names(missing)),
+                release=__version__,
+                submitter=self._node.directory.node_name(view.submitter),
+            )
+        return view
+
+    def _view(self, job: JobId) -> JobView:
+        self.pending.check_begun(job)
+        view = self._node.core.scheduler.views.job(job)
+        if view is None:
+            raise UnknownJob(text=short(job))
+        return view

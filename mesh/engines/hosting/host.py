@@ -1,0 +1,422 @@
+"""The node's end of the session protocol: a renderer process for each job, started when work comes, outlived by none.
+
+Which process has which job is for `open_jobs.py` to say.
+
+A crash, hang or memory overrun of the renderer costs the unit it was rendering, never the node: that is
+answered with EngineFailed carrying the last lines of its log. What waited behind it goes to a fresh process.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from types import MappingProxyType
+
+import trio
+
+from mesh.engines.contract import Build
+from mesh.engines.hosting.events import (
+    EngineDone,
+    EngineEvent,
+    EngineFailed,
+    EnginePreparing,
+    EngineProgress,
+    EngineWarned,
+)
+from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.engines.hosting.open_jobs import OpenJob, OpenJobs
+from mesh.engines.hosting.renderer import Renderer
+from mesh.engines.hosting.starter_client import Starter
+from mesh.engines.hosting.task import Task
+from mesh.engines.protocol import (
+    Compiling,
+    Done,
+    Failed,
+    Opened,
+    OpenRefused,
+    Progress,
+    RenderUnit,
+    Shorten,
+    Stop,
+    Stopped,
+    Warned,
+)
+from mesh.engines.work import SampleWork
+from mesh.model.ids import NodeId
+from mesh.model.manifest import Manifest
+from mesh.model.status import Stage
+from mesh.model.units import Unit
+from mesh.wire.base import Message
+from mesh.wire.codec import BadMessage
+from mesh.wire.effects import Attempt
+
+IDLE_SECONDS = 300.0
+"""After this long without work all of them end, and give their memory back."""
+
+STOP_SECONDS = 5.0
+"""How long a renderer may take to give a unit up before its process is ended, and the scene it has open with it."""
+
+_LOOK_SECONDS = 0.1
+"""Between two looks at a renderer that is to give a unit up."""
+
+
+class EngineHost:
+    """Renders units in child processes. All methods belong to the trio thread and return at once."""
+
+    def __init__(
+        self,
+        spool: Path,
+        threads: int,
+        tell: Callable[[Sequence[EngineEvent]], None],
+        environment: Mapping[str, str] = MappingProxyType({}),
+        builds: Mapping[tuple[str, str], Build] = MappingProxyType({}),
+        lane: int = 0,
+        hosts: Sequence[EngineHost] = (),
+    ) -> None:
+        """`tell` gets what a renderer said at one time, in order. `environment` is what processes have beside ours;
+        `builds` are those of this machine, by their engine's name and their own. `hosts` are all that share it, each with a
+        lane."""
+        self._spool = spool
+        self._tell = tell
+        self._hosts = hosts
+        self._open = OpenJobs(spool, threads, environment, builds, lane, self._held_beside)
+        self._tasks: dict[Attempt, Task] = {}
+        """In the order in which they are rendered: first those that a process has, all of one job."""
+        self._waiting: deque[Task] = deque()
+        """Those that none has; some of them may have been given up."""
+        self._news: list[EngineEvent] = []
+        self._stopped = trio.Event()
+
+    @property
+    def stage(self) -> Stage:
+        """What the renderer is at where it has work and no pixels of it."""
+        first = self._first
+        if first is None:
+            return Stage.READY
+        if first.job is None:
+            return Stage.OPENING
+        if first.job.compiling:
+            return Stage.COMPILING
+        return Stage.READY if first.job.opened else Stage.OPENING
+
+    @property
+    def busy(self) -> bool:
+        """Whether it has units."""
+        return bool(self._tasks)
+
+    @property
+    def pid(self) -> int | None:
+        """Of the process used last."""
+        return self._open.jobs[-1].renderer.pid if self._open.jobs else None
+
+    @property
+    def log(self) -> str:
+        """The end of what it has written, of whatever units."""
+        return self._open.jobs[-1].renderer.log if self._open.jobs else ""
+
+    @property
+    def folders(self) -> set[Path]:
+        """Of scenes that a process may still read."""
+        return {folder for job in self._open.jobs for folder in (job.scene_dir, *job.earlier)}
+
+    # --- what the node asks ---------------------------------------------------------------------------
+
+    def render(
+        self,
+        attempt: Attempt,
+        manifest: Manifest,
+        unit: Unit,
+        scene_dir: Path,
+        pieces: Sequence[Path] = (),
+        submitter: NodeId | None = None,
+        work: SampleWork | None = None,
+    ) -> None:
+        """Queue a unit, which counts buckets unless there is other `work`. The host takes ownership of the files `pieces`.
+
+        The answer is EngineDone or EngineFailed, unless `stop` comes first.
+        """
+        task = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work)
+        self._tasks[attempt] = task
+        self._waiting.append(task)
+        self._hand_out()
+
+    def stop(self, attempt: Attempt, patience: float = STOP_SECONDS) -> None:
+        """Give an attempt up; nothing more will be heard of it. A renderer that is at it still after `patience`
+        seconds is ended: at once where that is 0, so that the machine is free for others."""
+        task = self._tasks.get(attempt)
+        if task is None or task.stopping:
+            return
+        if task.job is None:
+            self._close(task)
+            return
+        task.patience = patience
+        if patience <= 0 and task is self._first:
+            self._open.end(task.job)
+            for given in self._given(task.job.renderer):
+                if given.stopping:
+                    self._close(given)
+            self._hand_out()  # to another process, while this one still ends
+        else:
+            task.job.renderer.say(Stop(attempt))
+            self._stopped.set()
+
+    def shorten(self, attempt: Attempt, stop: int) -> None:
+        task = self._tasks.get(attempt)
+        if task is not None:
+            task.limit = min(task.limit, stop)
+            if task.job is not None:
+                task.job.renderer.say(Shorten(attempt, stop))
+
+    def limit(self, threads: int, memory: int) -> None:
+        self._open.limit(threads, memory)
+
+    def end_unused(self) -> None:
+        """Kill all processes at once, unless a unit is still wanted."""
+        if all(task.stopping for task in self._tasks.values()):
+            self._open.end_all()
+            self._open.end_starters()
+
+    # --- who renders what -----------------------------------------------------------------------------
+
+    @property
+    def _first(self) -> Task | None:
+        """The unit that is being rendered, or about to be."""
+        return next(iter(self._tasks.values()), None)
+
+    def _hand_out(self) -> None:
+        """Gives units to the process of their job, as soon as no other job's are before them."""
+        while self._waiting:
+            task, first = self._waiting[0], self._first
+            if self._tasks.get(task.attempt) is task:
+                job = None if first is None else first.job
+                if job is not None and not job.has(task.manifest, task.scene_dir):
+                    return
+                self._give(task, job or self._open.turn_to(task.manifest, task.scene_dir, task.submitter))
+            self._waiting.popleft()
+
+    def _give(self, task: Task, job: OpenJob) -> None:
+        task.job, renderer = job, job.renderer
+        pieces = tuple(name for name in map(renderer.give, task.pieces) if name is not None)
+        renderer.say(RenderUnit(task.attempt, task.unit, task.target, pieces, task.work))
+        if task.limit < task.unit.stop:
+            renderer.say(Shorten(task.attempt, task.limit))
+
+    def held(self) -> int:
+        """Bytes of memory that its renderers have."""
+        return self._open.held()
+
+    def _held_beside(self) -> int:
+        return sum(host.held() for host in self._hosts if host is not self)
+
+    # --- life -----------------------------------------------------------------------------------------
+
+    async def run(self) -> None:
+        """Serve until cancelled; the renderer processes end with it."""
+        self._spool.mkdir(parents=True, exist_ok=True)
+        async with trio.open_nursery() as starting:
+            try:
+                async with trio.open_nursery() as nursery:
+                    nursery.start_soon(self._rest)
+                    nursery.start_soon(self._end_deaf)
+                    nursery.start_soon(self._look_at_it)
+                    async for each in self._open.new:
+                        if isinstance(each, Starter):
+                            starting.start_soon(each.run)
+                        else:
+                            nursery.start_soon(self._tend, each)
+            finally:
+                self._open.end_starters()
+
+    async def _tend(self, renderer: Renderer) -> None:
+        """One process, from its start to its end."""
+        await renderer.run(lambda messages: self._hear(renderer, messages))
+        self._bury(renderer)
+
+    async def _rest(self) -> None:
+        """Looks every second whether there is work."""
+        idle = 0.0
+        while True:
+            await trio.sleep(1)
+            idle = 0.0 if self._tasks else idle + 1
+            if idle == IDLE_SECONDS:
+                self._open.end_all()
+                self._open.end_starters()
+
+    async def _end_deaf(self) -> None:
+        """Ends a renderer that will not let go of a unit which was given up: a kernel, a scene that is being opened and
+        a compiler cannot be interrupted. Units that wait behind another are answered in their turn."""
+        held: tuple[Attempt, float] | None = None
+        while True:
+            at = self._first
+            if at is None or at.patience is None or at.job is None:
+                held = None
+            elif held is None or held[0] != at.attempt:
+                held = at.attempt, trio.current_time()
+            elif trio.current_time() - held[1] >= at.patience:
+                self._open.end(at.job)
+            if any(task.stopping for task in self._tasks.values()):
+                await trio.sleep(_LOOK_SECONDS)
+            else:
+                self._stopped = trio.Event()
+                await self._stopped.wait()
+
+    async def _look_at_it(self) -> None:
+        """Tells that there will be pixels, as long as the renderer has none and is seen to work."""
+        looked_at, diligence = None, HangDetector(trio.current_time())
+        while True:
+            await trio.sleep(LOOK_SECONDS)
+            at = self._first
+            if at is None or at.job is None or (self.stage is Stage.READY and not at.silent):
+                continue
+            renderer = at.job.renderer
+            if renderer is not looked_at:
+                looked_at, diligence = renderer, HangDetector(trio.current_time() - LOOK_SECONDS)
+            works = diligence.look(trio.current_time(), renderer.worked(), renderer.logged)
+            if works and not at.stopping:
+                self._tell([EnginePreparing(at.attempt)])
+
+    # --- what renderers say ---------------------------------------------------------------------------
+
+    def _hear(self, renderer: Renderer, messages: Sequence[Message]) -> None:
+        job = next((one for one in self._open.jobs if one.renderer is renderer), None)
+        for message in messages:
+            if job is not None and job in self._open.jobs:
+                self._answer(job, message)
+        self._hand_out()
+        self._tell_news()
+
+    def _answer(self, job: OpenJob, message: Message) -> None:
+        if isinstance(message, Progress | Done | OpenRefused):
+            job.compiling = False
+        match message:
+            case Progress(attempt=number, fraction=fraction):
+                task = self._tasks.get(Attempt(number))
+                if task is not None and not task.stopping:
+                    task.fraction = fraction
+                    self._news.append(EngineProgress(task.attempt, fraction))
+            case Done(attempt=number):
+                task = self._tasks.get(Attempt(number))
+                if task is not None:
+                    self._done(task, job, message)
+            case Failed(attempt=number, needs=needs):
+                if needs and self._again_alone(job):
+                    return
+                task = self._tasks.get(Attempt(number))
+                if task is not None:
+                    self._fail(
+                        task, message.reason, message.retryable, unit_needs=needs, missing=message.missing
+                    )
+            case Stopped(attempt=number):
+                task = self._tasks.get(Attempt(number))
+                if task is not None:
+                    self._close(task)
+            case Warned(attempt=number, sentence=sentence):
+                if number in self._tasks:
+                    self._news.append(EngineWarned(Attempt(number), sentence, of_unit=True))
+            case Compiling():
+                job.compiling = True
+            case OpenRefused() if job.earlier:  # which may be to blame: a new process has the last word
+                self._open.end(job)
+                self._take_back(job.renderer)
+            case OpenRefused(reason=reason, needs=needs, retryable=retryable):
+                if needs and self._again_alone(job):
+                    return
+                for task in self._given(job.renderer):
+                    self._fail(task, reason, retryable or needs > 0, scene_needs=needs)
+                self._open.end(job)
+            case Opened(warnings=warnings):
+                job.opened, job.load_seconds = True, time.monotonic() - job.began
+                for task in self._given(job.renderer)[:1]:
+                    self._news.extend(EngineWarned(task.attempt, sentence) for sentence in warnings)
+            case _:
+                raise BadMessage(f"the renderer sent an unexpected {type(message).__name__} message")
+
+    def _done(self, task: Task, job: OpenJob, done: Done) -> None:
+        unit, payload = done.unit, done.payload
+        if not task.accepts(unit):
+            raise BadMessage(f"the renderer was asked for {task.unit} but returned {unit}")
+        result: Path | bytes | None = payload
+        if payload is None:
+            result = job.renderer.take(task.target, self._spool / task.target)
+        if result is None:
+            self._fail(task, "the renderer wrote no pixels", retryable=True)
+            return
+        self._close(task)
+        if not task.stopping:
+            self._news.append(
+                EngineDone(
+                    task.attempt,
+                    unit,
+                    result,
+                    done.seconds,
+                    job.load_seconds,
+                    done.log,
+                    done.phases,
+                    done.lineage,
+                )
+            )
+            job.load_seconds = 0.0
+        elif isinstance(result, Path):
+            result.unlink()
+
+    def _again_alone(self, job: OpenJob) -> bool:
+        """Whether others had some of the memory that was too little for `job`: they end, and it begins anew."""
+        if len(self._open.jobs) == 1:
+            return False
+        self._open.end_all()
+        self._take_back(job.renderer)
+        return True
+
+    def _given(self, renderer: Renderer) -> list[Task]:
+        """The units that a process has."""
+        return [task for task in self._tasks.values() if task.job and task.job.renderer is renderer]
+
+    def _take_back(self, renderer: Renderer) -> None:
+        """What it has goes to the next process of that job."""
+        given = self._given(renderer)
+        for task in given:
+            if task.stopping:
+                self._close(task)
+            task.job = None
+        self._waiting.extendleft(reversed(given))
+
+    def _fail(
+        self,
+        task: Task,
+        reason: str,
+        retryable: bool,
+        *,
+        scene_needs: int = 0,
+        unit_needs: int = 0,
+        missing: tuple[str, ...] = (),
+    ) -> None:
+        self._close(task)
+        if not task.stopping:
+            log = task.job.renderer.log if task.job is not None else ""
+            self._news.append(
+                EngineFailed(task.attempt, reason, log, retryable, scene_needs, unit_needs, missing)
+            )
+
+    def _close(self, task: Task) -> None:
+        """Nobody is to hear of it any more."""
+        del self._tasks[task.attempt]
+        if task.job is not None:
+            task.job.renderer.clear_up([task.target, *(piece.name for piece in task.pieces)])
+        for piece in task.pieces:
+            piece.unlink(missing_ok=True)
+
+    def _tell_news(self) -> None:
+        news, self._news = self._news, []
+        if news:
+            self._tell(news)
+
+    def _bury(self, renderer: Renderer) -> None:
+        """The process is gone. The unit it rendered has failed, and the next process gets the others."""
+        self._open.gone(renderer)
+        for task in self._given(renderer)[:1]:
+            self._fail(task, f"the renderer {renderer.fate}", retryable=True)
+        self._take_back(renderer)
+        self._hand_out()
+        self._tell_news()

@@ -1,0 +1,180 @@
+"""Renders units beside each other where a machine has several lanes for them, such as its graphics cards: a host for each.
+
+Units are begun in the order in which they are asked for. One that wants all of the machine waits until its lanes are empty, and
+what comes after it waits too.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from types import MappingProxyType
+
+import trio
+
+from mesh.engines.contract import Build
+from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed
+from mesh.engines.hosting.host import STOP_SECONDS, EngineHost
+from mesh.engines.work import SampleWork
+from mesh.model.ids import NodeId
+from mesh.model.lanes import places_for
+from mesh.model.manifest import Manifest
+from mesh.model.status import Stage
+from mesh.model.units import Unit
+from mesh.wire.effects import Attempt
+
+
+@dataclass(eq=False, slots=True)
+class _Task:
+    """A unit asked for and not yet answered."""
+
+    manifest: Manifest
+    unit: Unit
+    scene_dir: Path
+    pieces: Sequence[Path]
+    submitter: NodeId | None
+    work: SampleWork | None
+    lanes: int
+    """So many units of its kind are rendered at the same time."""
+    limit: int
+    """The unit's stop, lowered by `shorten` before a host has it."""
+    host: EngineHost | None = None
+
+
+class EngineHosts:
+    """Speaks as one `EngineHost` does, where all is said of these methods."""
+
+    def __init__(
+        self,
+        spool: Path,
+        threads: int,
+        tell: Callable[[Sequence[EngineEvent]], None],
+        environment: Mapping[str, str] = MappingProxyType({}),
+        builds: Mapping[tuple[str, str], Build] = MappingProxyType({}),
+    ) -> None:
+        self._spool, self._threads, self._environment, self._builds = spool, threads, environment, builds
+        self._tell = tell
+        self._memory = 0
+        self._tasks: dict[Attempt, _Task] = {}
+        """First those that a host has, all of one number of lanes."""
+        self._waiting: deque[Attempt] = deque()
+        """Those that none has; some of them may have been given up."""
+        self._hosts: list[EngineHost] = []
+        """By their lanes. The first also has whatever is rendered alone."""
+        self._to_run, self._run = trio.open_memory_channel[EngineHost](1 << 16)
+        self._host_of(0)
+
+    @property
+    def stage(self) -> Stage:
+        stages = [host.stage for host in self._hosts if host.busy] or [Stage.READY]
+        return Stage.READY if Stage.READY in stages else stages[0]
+
+    @property
+    def log(self) -> str:
+        """What renderers have written, those of all lanes."""
+        return "\n".join(filter(None, (host.log for host in self._hosts)))
+
+    @property
+    def folders(self) -> set[Path]:
+        return {folder for host in self._hosts for folder in host.folders}
+
+    async def run(self) -> None:
+        async with trio.open_nursery() as nursery:
+            async for host in self._run:
+                nursery.start_soon(host.run)
+
+    def limit(self, threads: int, memory: int) -> None:
+        """Set the threads and the bytes of memory (0 for all) for the renderers that start from now on."""
+        self._threads, self._memory = threads, memory
+        for host in self._hosts:
+            host.limit(threads, memory)
+
+    def end_unused(self) -> None:
+        for host in self._hosts:
+            host.end_unused()
+
+    def render(
+        self,
+        attempt: Attempt,
+        manifest: Manifest,
+        unit: Unit,
+        scene_dir: Path,
+        pieces: Sequence[Path] = (),
+        submitter: NodeId | None = None,
+        work: SampleWork | None = None,
+    ) -> None:
+        build = self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
+        lanes = max(1, len(places_for(manifest, build.lanes)))
+        self._tasks[attempt] = _Task(manifest, unit, scene_dir, pieces, submitter, work, lanes, unit.stop)
+        self._waiting.append(attempt)
+        self._hand_out()
+
+    def stop(self, attempt: Attempt, patience: float = STOP_SECONDS) -> None:
+        task = self._tasks.pop(attempt, None)
+        if task is None:
+            return
+        if task.host is None:
+            for piece in task.pieces:
+                piece.unlink(missing_ok=True)
+        else:
+            task.host.stop(attempt, patience)
+        self._hand_out()
+
+    def shorten(self, attempt: Attempt, stop: int) -> None:
+        task = self._tasks.get(attempt)
+        if task is not None:
+            task.limit = min(task.limit, stop)
+            if task.host is not None:
+                task.host.shorten(attempt, stop)
+
+    def _hand_out(self) -> None:
+        while self._waiting:
+            attempt = self._waiting[0]
+            task = self._tasks.get(attempt)
+            if task is not None:
+                lane = self._lane_for(task)
+                if lane is None:
+                    return
+                task.host = host = self._host_of(lane)
+                host.render(
+                    attempt, task.manifest, task.unit, task.scene_dir, task.pieces, task.submitter, task.work
+                )
+                if task.limit < task.unit.stop:
+                    host.shorten(attempt, task.limit)
+            self._waiting.popleft()
+
+    def _lane_for(self, task: _Task) -> int | None:
+        """None while it has to wait. What is rendered alone queues in its host, which has its renderer begin the next at once."""
+        first = next(iter(self._tasks.values()))
+        if first.host is not None and first.lanes != task.lanes:
+            return None
+        if task.lanes == 1:
+            return 0
+        taken = [one.host for one in self._tasks.values()]
+        return next((lane for lane in range(task.lanes) if self._host_of(lane) not in taken), None)
+
+    def _host_of(self, lane: int) -> EngineHost:
+        while lane >= len(self._hosts):
+            number = len(self._hosts)
+            host = EngineHost(
+                self._spool / f"lane-{number}" if number else self._spool,
+                self._threads,
+                self._hear,
+                self._environment,
+                self._builds,
+                lane=number,
+                hosts=self._hosts,
+            )
+            host.limit(self._threads, self._memory)
+            self._hosts.append(host)
+            self._to_run.send_nowait(host)
+        return self._hosts[lane]
+
+    def _hear(self, news: Sequence[EngineEvent]) -> None:
+        for one in news:
+            if isinstance(one, EngineDone | EngineFailed):
+                self._tasks.pop(one.attempt, None)
+        self._tell(news)
+        self._hand_out()

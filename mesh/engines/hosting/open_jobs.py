@@ -1,0 +1,177 @@
+"""The renderer processes of one host: which has a job's scene open, which ends for another, and how much memory each may have.
+
+Jobs take turns: one process renders, another may stand by with its scene open, for jobs that change places often. All are forks
+of a process that has loaded their engine.
+"""
+
+from __future__ import annotations
+
+import math
+import sys
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import trio
+
+from mesh.engines.contract import Build
+from mesh.engines.hosting.renderer import Renderer
+from mesh.engines.hosting.series import series_folder
+from mesh.engines.hosting.starter_client import Starter
+from mesh.engines.protocol import Open
+from mesh.engines.sandbox.launch import with_gpu_access
+from mesh.model.ids import NodeId
+from mesh.model.lanes import places_for
+from mesh.model.manifest import Manifest
+from mesh.system import resources
+
+OPEN_JOBS = 2
+"""Processes that have a scene open at once; the one not used for longest ends for another."""
+SERIES_SCENES = 8
+"""Versions of a scene that one process goes on from. Each stays unpacked until it ends, since it may still read any of them."""
+
+
+@dataclass(eq=False, slots=True)
+class OpenJob:
+    """A job, and the process that has its scene open or is opening it."""
+
+    manifest: Manifest
+    scene_dir: Path
+    renderer: Renderer
+    place: tuple[str, bool]
+    """Its build with the devices that it renders on, and whether its sandbox is that of a GPU job."""
+    earlier: set[Path] = field(default_factory=set)
+    """The folders of the jobs that this process had before."""
+    opened: bool = False
+    compiling: bool = False
+    began: float = field(default_factory=time.monotonic)
+    load_seconds: float = 0.0
+    """How long it took to open, until a finished unit has reported that."""
+
+    def has(self, manifest: Manifest, scene_dir: Path) -> bool:
+        return self.manifest == manifest and self.scene_dir == scene_dir
+
+    def leads_to(self, manifest: Manifest, scene_dir: Path, place: tuple[str, bool]) -> bool:
+        """Whether its process may go on with that job. Never with an older one: two that take turns would open their scenes at
+        each turn."""
+        series = series_folder(manifest, scene_dir)
+        return (
+            series is not None
+            and series == series_folder(self.manifest, self.scene_dir)
+            and len(self.earlier) < SERIES_SCENES
+            and place == self.place
+            and manifest.submitted_ms > self.manifest.submitted_ms
+        )
+
+
+class OpenJobs:
+    def __init__(
+        self,
+        spool: Path,
+        threads: int,
+        environment: Mapping[str, str],
+        builds: Mapping[tuple[str, str], Build],
+        lane: int,
+        held_beside: Callable[[], int],
+    ) -> None:
+        """As `EngineHost`. `held_beside` tells the bytes of memory that renderers of other lanes have."""
+        self._spool, self._threads, self._environment = spool, threads, environment
+        self._builds, self._lane, self._held_beside = builds, lane, held_beside
+        self.jobs: list[OpenJob] = []
+        """That used last comes last."""
+        self._starters: dict[str, Starter] = {}
+        """By their engines."""
+        self._to_run, self.new = trio.open_memory_channel[Renderer | Starter](math.inf)
+        """What comes out of `new` is for the host to run."""
+        self._started = 0
+        self._memory_limit = 0
+
+    def limit(self, threads: int, memory: int) -> None:
+        """Set the threads and the bytes of memory (0 for all) for the processes that start from now on."""
+        self._threads, self._memory_limit = threads, memory
+
+    def _memory(self) -> int:
+        return min(resources.machine_memory(), self._memory_limit or sys.maxsize)
+
+    def turn_to(self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None) -> OpenJob:
+        """While none has units: the process that has the scene open, or an earlier one of its series, or else a new one. It may
+        have the memory that others leave, and these have half at most."""
+        if self.jobs and self.jobs[-1].has(manifest, scene_dir):
+            return self.jobs[-1]  # as after most units: to look at memory, all processes are gone through
+        job = next((one for one in self.jobs if one.has(manifest, scene_dir)), None)
+        opening = self._opening(manifest, scene_dir, submitter)
+        place = opening.place, opening.gpu
+        before = (one for one in self.jobs[::-1] if one.leads_to(manifest, scene_dir, place))
+        job = job or next(before, None)
+        if job is not None:
+            self.jobs.remove(job)
+        for old in self.jobs[: len(self.jobs) + 1 - OPEN_JOBS]:
+            self.end(old)
+        if self._hold_much():
+            self.end_all()
+        if job is None or not job.has(manifest, scene_dir):
+            renderer = job.renderer if job else self._renderer_for(manifest.engine)
+            renderer.say(opening)
+            earlier = {*job.earlier, job.scene_dir} if job else set()
+            job = OpenJob(manifest, scene_dir, renderer, place, earlier)
+        self.jobs.append(job)
+        self._share_memory()
+        return job
+
+    def _opening(self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None) -> Open:
+        build = self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
+        places = places_for(manifest, build.lanes) or (build.place,)
+        threads = max(1, self._threads // len(places))
+        series = series_folder(manifest, scene_dir)
+        reads = build.reads if series is None else (*build.reads, str(series))
+        opening = Open(manifest, str(scene_dir), places[min(self._lane, len(places) - 1)], reads, threads)
+        return with_gpu_access(opening, build, submitter)
+
+    def held(self) -> int:
+        """Bytes of memory that they have."""
+        return sum(one.renderer.held() for one in self.jobs)
+
+    def gone(self, renderer: Renderer) -> None:
+        self.jobs = [job for job in self.jobs if job.renderer is not renderer]
+        self._share_memory()
+
+    def _hold_much(self) -> bool:
+        return self.held() + self._held_beside() > self._memory() / 2
+
+    def _share_memory(self) -> None:
+        if self.jobs:
+            *others, job = self.jobs
+            held = self._held_beside() + sum(one.renderer.held() for one in others)
+            job.renderer.may_have(self._memory() - held)
+
+    def _renderer_for(self, engine: str) -> Renderer:
+        """A process that has read nothing of anybody's job."""
+        starter = self._starters.get(engine)
+        if starter is None or not starter.usable:
+            if starter is not None:
+                starter.end()
+            starter = self._starters[engine] = Starter(engine, self._folder("starter"), self._environment)
+            self._to_run.send_nowait(starter)
+        renderer = Renderer(self._folder("renderer"), starter, self._memory_limit)
+        self._to_run.send_nowait(renderer)
+        return renderer
+
+    def _folder(self, of: str) -> Path:
+        self._started += 1
+        return self._spool / f"{of}-{self._started}"
+
+    def end(self, job: OpenJob) -> None:
+        """Its host hears of it when the process is gone."""
+        if job in self.jobs:
+            self.jobs.remove(job)
+        job.renderer.end()
+
+    def end_all(self) -> None:
+        for job in tuple(self.jobs):
+            self.end(job)
+
+    def end_starters(self) -> None:
+        for starter in self._starters.values():
+            starter.end()
+        self._starters.clear()

@@ -1,0 +1,194 @@
+"""One renderer process, for one job or series: what is said to it, what it answers, and its last words; killed at the latest with its node."""
+
+from __future__ import annotations
+
+import stat
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import TypeVar
+
+import psutil
+import trio
+
+from mesh.engines.hosting.starter_client import Forked, Starter
+from mesh.engines.protocol import Unframer, frame
+from mesh.engines.support.exit_status import describe_exit
+from mesh.system import files, processes, resources
+from mesh.wire.base import Message
+from mesh.wire.codec import BadMessage
+
+_LAST_SECONDS = 0.5
+"""Within these a process that says no more is to end by itself, and tell how."""
+
+LOG_BYTES = 32 << 10
+
+Answer = TypeVar("Answer")
+
+
+class Renderer:
+    """All methods belong to the trio thread."""
+
+    def __init__(self, folder: Path, starter: Starter, memory_limit: int = 0) -> None:
+        """It works in `folder`, which is removed with it. It takes a `memory_limit` other than 0 for the machine's memory."""
+        self._memory_limit = memory_limit
+        self._folder = folder
+        self._starter = starter
+        self._outgoing: deque[bytes] = deque()
+        self._wake = trio.Event()
+        self._ending = trio.CancelScope()
+        self._memory = resources.machine_memory()
+        self._log = bytearray()
+        self.logged = 0
+        """Bytes that it has written to its log."""
+        self._process: Forked | None = None
+        self.fate = "could not be started"
+        """How it ended, as the end of a sentence."""
+
+    @property
+    def pid(self) -> int | None:
+        """None unless it runs."""
+        return None if self._process is None else self._process.pid
+
+    @property
+    def log(self) -> str:
+        """The end of what it wrote to its standard error."""
+        return self._log.decode("utf-8", "replace")
+
+    def worked(self) -> float:
+        """Seconds of processors that it has used, with the processes that it started; and before it began, its starter."""
+        # The first four: its own, and those of its children that have ended.
+        return self._starter.worked() + sum(self._of_family(lambda one: sum(one.cpu_times()[:4])))
+
+    def held(self) -> int:
+        """Bytes of memory that it has, with the processes that it started."""
+        return sum(self._of_family(lambda one: one.memory_info().rss))
+
+    def may_have(self, memory: int) -> None:
+        """Allocations beyond so many bytes fail from now on."""
+        self._memory = memory
+        self._of_family(lambda one: resources.limit_memory(memory, one.pid))
+
+    def _of_family(self, ask: Callable[[psutil.Process], Answer]) -> list[Answer]:
+        """Asks it, and each process that it started; any of them may end meanwhile, and is then left out."""
+        family, answers = [], []
+        if self._process is not None:
+            with suppress(psutil.Error, OSError):
+                family = [psutil.Process(self._process.pid)]
+                family += family[0].children(recursive=True)
+        for one in family:
+            with suppress(psutil.Error, OSError):
+                answers.append(ask(one))
+        return answers
+
+    def say(self, message: Message) -> None:
+        """Sent as soon as the pipe takes it; lost where the process ends before."""
+        self._outgoing.append(frame(message))
+        self._wake.set()
+
+    async def run(self, hear: Callable[[Sequence[Message]], None]) -> None:
+        """From its start to its end: it may end by itself, by `end`, or because `hear` raises BadMessage. `hear` is told what it
+        answers, those that come together together."""
+        try:
+            with self._ending:
+                self._folder.mkdir(parents=True, exist_ok=True)
+                self._process = await self._starter.start(self._folder)
+                if self._memory_limit:
+                    self._of_family(lambda one: resources.cap_memory(self._memory_limit, one.pid))
+                self.may_have(self._memory)
+                await self._serve(self._process, hear)
+        except OSError as error:
+            self.fate = f"could not be started: {error.strerror or error}"
+        finally:
+            self._process = None
+            with trio.CancelScope(shield=True):
+                await trio.to_thread.run_sync(files.remove_tree, self._folder)
+
+    def end(self) -> None:
+        """Kill it, and what it started."""
+        self._ending.cancel()
+
+    async def _serve(self, process: Forked, hear: Callable[[Sequence[Message]], None]) -> None:
+        async with process.stdin, process.stdout, process.stderr:
+            try:
+                async with trio.open_nursery() as nursery:
+                    nursery.start_soon(self._keep_log, process.stderr)
+                    nursery.start_soon(self._write, process.stdin)
+                    await self._read(process.stdout, hear)
+                    with trio.move_on_after(_LAST_SECONDS):
+                        await process.ended.wait()
+                    nursery.cancel_scope.cancel()
+            finally:
+                with suppress(ProcessLookupError):
+                    processes.kill_group(process.pid)
+                with trio.CancelScope(shield=True):
+                    await process.ended.wait()
+                    with trio.move_on_after(1):
+                        await self._keep_log(process.stderr)
+                self.fate = describe_exit(process.returncode or 0)
+
+    # --- files ----------------------------------------------------------------------------------------
+    # It may have put anything in their places: a link would have the node read, or write, what the renderer may not.
+
+    def give(self, file: Path) -> str | None:
+        """Has it find a file in its folder, under the name that is returned; None where it left something else there."""
+        try:
+            self._folder.mkdir(parents=True, exist_ok=True)  # before its process has begun
+            (self._folder / file.name).hardlink_to(file)
+        except OSError:
+            return None
+        return file.name
+
+    def take(self, name: str, target: Path) -> Path | None:
+        """Moves a file that it has written out of its reach; None where there is none, or something else."""
+        try:
+            (self._folder / name).rename(target)
+            if stat.S_ISREG(target.lstat().st_mode):
+                return target
+        except OSError:
+            return None
+        _remove(target)
+        return None
+
+    def clear_up(self, names: Iterable[str]) -> None:
+        """Removes files from its folder."""
+        for name in names:
+            _remove(self._folder / name)
+
+    async def _read(self, stream: trio.abc.ReceiveStream, hear: Callable[[Sequence[Message]], None]) -> None:
+        unframer = Unframer()
+        try:
+            async for data in stream:
+                hear(unframer.feed(bytes(data)))
+        except (trio.BrokenResourceError, BadMessage):
+            return
+
+    async def _write(self, stream: trio.abc.SendStream) -> None:
+        while True:
+            while not self._outgoing:
+                self._wake = trio.Event()
+                await self._wake.wait()
+            data = b"".join(self._outgoing)
+            self._outgoing.clear()
+            try:
+                await stream.send_all(data)
+            except trio.BrokenResourceError:
+                return
+
+    async def _keep_log(self, stream: trio.abc.ReceiveStream) -> None:
+        try:
+            async for data in stream:
+                self._log += data
+                self.logged += len(data)
+                del self._log[:-LOG_BYTES]
+        except (trio.BrokenResourceError, trio.ClosedResourceError):
+            return
+
+
+def _remove(path: Path) -> None:
+    """Whatever is there, and no more than that."""
+    try:
+        path.unlink(missing_ok=True)
+    except OSError:  # a folder
+        files.remove_tree(path)

@@ -1,0 +1,62 @@
+"""What a host knows of a unit while it waits for a renderer, or for its answer."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.engines.hosting.open_jobs import OpenJob
+from mesh.engines.work import SampleWork
+from mesh.model.ids import NodeId
+from mesh.model.manifest import Manifest
+from mesh.model.units import Unit
+from mesh.wire.effects import Attempt
+
+
+@dataclass(eq=False, slots=True)
+class Task:
+    """A unit asked for and not yet answered."""
+
+    attempt: Attempt
+    unit: Unit
+    manifest: Manifest
+    scene_dir: Path
+    limit: int
+    """The unit's stop, lowered by Shorten."""
+    pieces: Sequence[Path]
+    """Of a frame's last step alone: the files that it is made of. They go with the task."""
+    submitter: NodeId | None = None
+    """The node that signed the job."""
+    work: SampleWork | None = None
+    job: OpenJob | None = None
+    """Whose process has it; None while it waits for one."""
+    fraction: float | None = None
+    """So far it is; None where it has not told."""
+    patience: float | None = None
+    """Given up: the seconds that the renderer has for letting go of it."""
+
+    @property
+    def silent(self) -> bool:
+        """Whether the renderer may report no progress for a long time, as in an uncut frame, a sample or post-processing."""
+        if self.work is not None:
+            return True
+        picture = self.manifest.picture
+        done = self.unit.start + round((self.fraction or 0.0) * self.unit.size)
+        if picture.has_last_step and done >= picture.grid.count:
+            return True
+        return not picture.bucket and self.fraction is None
+
+    def accepts(self, done: Unit) -> bool:
+        """Whether a result may cover `done`, which must be the beginning of the unit."""
+        same_start = (done.frame, done.start) == (self.unit.frame, self.unit.start)
+        return same_start and self.unit.start < done.stop <= self.unit.stop
+
+    @property
+    def stopping(self) -> bool:
+        return self.patience is not None
+
+    @property
+    def target(self) -> str:
+        """The name of the file with what was rendered."""
+        return f"{self.attempt}.pixels"

@@ -1,0 +1,218 @@
+"""Finished files as the payload of a unit: what a renderer wrote travels as it is, under names that stay inside a folder.
+
+A payload begins with a mark and a table, the length of each file's name, its size and the name; then the files follow.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import struct
+from collections.abc import Generator, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path, PurePosixPath
+from typing import BinaryIO
+
+from mesh.blocks.errors import BadTree
+from mesh.blocks.tree import check_path
+from mesh.engines.contract import File
+from mesh.engines.payloads.complete import is_complete
+from mesh.engines.protocol import MOST_FILES, Existing
+from mesh.errors import MeshError
+from mesh.system import files as system_files
+from mesh.system import paths
+
+MARK = b"MFF1"
+_COUNT = struct.Struct("<4sI")
+_ROW = struct.Struct("<HQ")
+_NAME_MAX, _FILE_NAME_MAX = 1024, 255
+_PICTURE = re.compile(
+    r"\.(png|exr|jpe?g|tiff?|tga|bmp|gif|webp|avif|hdr|dpx|cin|jp2|j2c|rgb|sgi|psd|mov|mp4|mkv|avi|webm|mpg|ogv)",
+    re.IGNORECASE,
+)
+"""Endings of what renderers write beside a frame."""
+_NOTES = (".txt", ".log", ".json", ".csv")
+
+
+class BadFiles(MeshError):
+    """The files of a rendered frame are damaged: {reason}. They must be rendered again."""
+
+    kind = "BadFiles"
+
+
+class FileNameRefused(BadFiles):
+    """{name!r} cannot be written in {folder}: {reason}. Collect this job on another machine, or rename that output and render again."""
+
+    kind = "BadFiles"
+
+
+class FileInTheWay(MeshError):
+    """{file} already exists, and frame {frame} would write a file with the same name."""
+
+    kind = "FileInTheWay"
+
+
+@dataclass(frozen=True, slots=True)
+class Packed:
+    """One file in a payload."""
+
+    name: str
+    start: int
+    size: int
+
+
+def pack(files: Sequence[File]) -> Iterator[bytes]:
+    """The payload, piece by piece; the files are gone afterwards. Raises BadTree for a name that could leave its folder,
+    OSError."""
+    sizes = [_size(file) for file in files]
+    table = [_COUNT.pack(MARK, len(files))]
+    for file, size in zip(files, sizes, strict=True):
+        _check_name(file.name)
+        name = file.name.encode()
+        table.append(_ROW.pack(len(name), size) + name)
+    yield b"".join(table)
+    for file, size in zip(files, sizes, strict=True):
+        if isinstance(file.content, bytes):
+            yield file.content
+            continue
+        with file.content.open("rb") as source:
+            while chunk := source.read(1 << 20):
+                yield chunk
+            if source.tell() != size:
+                raise OSError(None, f"{file.name} changed while it was read", str(file.content))
+        file.content.unlink()
+
+
+def _size(file: File) -> int:
+    return len(file.content) if isinstance(file.content, bytes) else file.content.stat().st_size
+
+
+def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
+    """What is in a payload of `total` bytes from anywhere: yields how many bytes it wants next, and is sent them. Raises
+    BadFiles."""
+    mark, count = _COUNT.unpack((yield _COUNT.size))
+    if mark != MARK or not 0 < count <= MOST_FILES:
+        raise BadFiles(reason="its header is not in a format that this version supports")
+    rows = []
+    for _ in range(count):
+        length, size = _ROW.unpack((yield _ROW.size))
+        if not 0 < length <= _NAME_MAX:
+            raise BadFiles(reason=f"a name of {length} bytes")
+        rows.append(((yield length), size))
+    at = _COUNT.size + sum(_ROW.size + len(raw) for raw, _ in rows)
+    found = []
+    for raw, size in rows:
+        try:
+            name = raw.decode()
+            _check_name(name)
+        except (UnicodeDecodeError, MeshError) as error:
+            raise BadFiles(reason=f"{error}") from error
+        found.append(Packed(name, at, size))
+        at += size
+    if at != total:
+        raise BadFiles(reason=f"{total} bytes instead of {at}")
+    return tuple(found)
+
+
+def read_table(payload: BinaryIO) -> tuple[Packed, ...]:
+    """What is in a payload on disk. Raises BadFiles."""
+    table = parse_table(os.fstat(payload.fileno()).st_size)
+    wanted = next(table)
+    while True:
+        try:
+            wanted = table.send(_read(payload, wanted))
+        except StopIteration as end:
+            found: tuple[Packed, ...] = end.value
+            return found
+
+
+def unpack(
+    payloads: Sequence[Path], frame: Path, existing: Existing, promised: Sequence[str] = ()
+) -> dict[Path, bool]:
+    """Put the files of a frame where they belong: all of them, or none where one cannot be written. `frame` is what the user
+    calls it, a path without an ending; `promised` are the files that the job says each frame has.
+
+    Gives each file, and whether it was written: one that is there already may be skipped. Those that were promised
+    are never refused, for the user was asked about them. Raises BadFiles, FileInTheWay, OSError.
+    """
+    files: list[Path] = []
+    ready: dict[Path, Path] = {}
+    for payload in payloads:
+        with payload.open("rb") as source:
+            for number, file in enumerate(read_table(source)):
+                target = place_of(harmless_name(file.name, promised), frame)
+                _check_place(target, frame.parent)
+                files.append(target)
+                if existing is Existing.SKIP and is_complete(target):
+                    continue
+                if existing is Existing.REFUSE and file.name not in promised and target.exists():
+                    raise FileInTheWay(file=target, frame=frame.name)
+                ready[target] = payload.with_name(f"{payload.name}-{number}{target.suffix}")
+                source.seek(file.start)
+                with ready[target].open("wb") as copy:
+                    copy_bytes(source, copy, file.size)
+                    system_files.sync_file(copy)
+    if not {folder for file in files for folder in file.parents}.isdisjoint(files):
+        raise BadFiles(reason="a file and a folder have the same name")
+    for target, written in ready.items():
+        target.parent.mkdir(parents=True, exist_ok=True)
+        shutil.move(written, target)
+    return {file: file in ready for file in files}
+
+
+def _check_place(target: Path, folder: Path) -> None:
+    """Raises BadFiles where no file can be: that is to hold up this frame alone."""
+    if any(len(os.fsencode(part)) > _FILE_NAME_MAX for part in target.parts):
+        raise BadFiles(reason=f"a name in {str(target)[:200]!r} is too long")
+    name = target.relative_to(folder).as_posix()
+    if reason := paths.problem(folder.absolute(), name):
+        raise FileNameRefused(name=name, folder=folder, reason=reason)
+    if target.is_dir() or any(parent.is_file() for parent in target.parents):
+        raise BadFiles(reason=f"{target} uses a file as a folder, or a folder as a file")
+
+
+def copy_bytes(source: BinaryIO, target: BinaryIO, size: int) -> None:
+    """Copy the next `size` bytes of a payload. Raises BadFiles if it ends early."""
+    while size > 0:
+        chunk = _read(source, min(size, 1 << 20))
+        target.write(chunk)
+        size -= len(chunk)
+
+
+def harmless_name(name: str, promised: Sequence[str]) -> str:
+    """Any member may have chosen the name. It does not run into the frame's number, where it would be another frame's; and what is
+    neither a picture, a note nor of a kind that the job promised gets an ending by which nothing runs it."""
+    name = re.sub(r"^\*(?=\d)", "*.", name)
+    ending = PurePosixPath(name).suffix
+    known = ending in _NOTES or any(PurePosixPath(one).suffix == ending for one in promised)
+    return name if (ending and known) or _PICTURE.fullmatch(ending) else f"{name}.data"
+
+
+def place_of(name: str, frame: Path) -> Path:
+    """Where the file `name` belongs beside `frame`."""
+    if name.startswith("*"):
+        return frame.parent / (frame.name + name[1:])
+    return frame.parent / PurePosixPath(name)
+
+
+def _check_name(name: str) -> None:
+    """Raises BadTree for a name that could leave its folder. What is not called after the frame is a picture, and nothing that
+    a program of the user's would run or read because of where it lies."""
+    check_path(_example(name))
+    beside = not name.startswith("*")
+    if any(part.startswith(".") for part in PurePosixPath(_example(name)).parts) or (
+        beside and _PICTURE.fullmatch(PurePosixPath(name).suffix) is None
+    ):
+        raise BadTree(reason=f"{name[:80]!r} is not a valid image name")
+
+
+def _example(name: str) -> str:
+    return f"frame{name[1:]}" if name.startswith("*") else name
+
+
+def _read(payload: BinaryIO, size: int) -> bytes:
+    data = payload.read(size)
+    if len(data) != size:
+        raise BadFiles(reason="it is truncated")
+    return data

@@ -1,0 +1,21 @@
+"""The part of the engine contract that describes how frames are shown."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from fractions import Fraction
+
+from mesh.media.settings import ViewTransform
+from mesh.model.look import Look
+
+
+@dataclass(frozen=True, slots=True)
+class Playback:
+    """How a job's frames are shown in a movie or a preview."""
+
+    rate: Fraction | None = None
+    """Frames per second, or None if the user has to specify them."""
+    view: ViewTransform = field(default_factory=ViewTransform)
+    """For files that hold linear light."""
+    look: Look = field(default_factory=Look)
+    """For results that are pixels: the look that the submitter chose."""

@@ -1,0 +1,119 @@
+"""Runs a program for a unit: what an engine does whose renderer is not ours.
+
+The program is never given to a shell. It ends when its unit is given up, and at the latest with this process, whose group
+it stays in.
+"""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+import threading
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import psutil
+
+from mesh.engines.contract import Control, FailedHere, GivenUp
+from mesh.engines.support.exit_status import describe_exit
+from mesh.model.units import Unit
+from mesh.system import commands, processes
+
+_LOOK_SECONDS = 0.1
+"""Between two looks whether the unit is still wanted."""
+_LAST_WORDS_SECONDS = 5.0
+"""After its end: something that it left running, such as a licence daemon, may hold its output open for good."""
+_LINE_ENDS = re.compile(rb"[\r\n]+")
+_LONGEST = 4096
+"""Bytes of a line; what is longer is cut into several."""
+
+
+class ProgramMissing(FailedHere):
+    """{program} cannot be started: {reason}. The node offers a program that it cannot run."""
+
+    kind = "ProgramMissing"
+
+
+class ProgramFailed(FailedHere):
+    """{program} {how}{words}."""
+
+    kind = "ProgramFailed"
+
+
+def run(
+    command: Sequence[str], folder: Path, unit: Unit, control: Control, heard: Callable[[str], None]
+) -> None:
+    """Run `command` in `folder` until it ends. `heard` gets each line that it writes, which go to the log as well.
+
+    Raises GivenUp, ProgramMissing, and ProgramFailed where it says that it failed.
+    """
+    name = Path(command[0]).name
+    try:
+        process = processes.start(
+            commands.runnable(command),
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        )
+    except OSError as error:
+        raise ProgramMissing(program=name, reason=error.strerror or error) from error
+    said: list[str] = [""]
+
+    def hear(line: str) -> None:
+        said[0] = line.strip() or said[0]
+        heard(line)
+
+    reader = threading.Thread(target=_read, args=(process, hear), name=name, daemon=True)
+    reader.start()
+    try:
+        while process.poll() is None:
+            if control.limit() <= unit.start:
+                raise GivenUp
+            try:
+                process.wait(_LOOK_SECONDS)
+            except subprocess.TimeoutExpired:
+                continue
+    finally:
+        _end(process)
+        reader.join(_LAST_WORDS_SECONDS)
+    status = process.returncode
+    if status:
+        words = f": {said[0].rstrip('.')}" if said[0] else ""
+        raise ProgramFailed(program=name, how=describe_exit(status), words=words)
+
+
+def _end(process: subprocess.Popen[bytes]) -> None:
+    """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
+    started; then all of them end with it, and the next unit gets a new one."""
+    if process.poll() is None:
+        try:
+            family = [*psutil.Process(process.pid).children(recursive=True), psutil.Process(process.pid)]
+        except psutil.NoSuchProcess:
+            family = []
+        except PermissionError:
+            processes.kill_own_group()
+        for one in family:
+            try:
+                one.kill()
+            except psutil.NoSuchProcess:
+                continue
+        process.wait()
+
+
+def _read(process: subprocess.Popen[bytes], heard: Callable[[str], None]) -> None:
+    """Lines end with a carriage return too: so programs tell how far they are."""
+    assert process.stdout is not None
+    rest = b""
+    with process.stdout:
+        while data := process.stdout.read1(_LONGEST):  # type: ignore[attr-defined]
+            sys.stderr.buffer.write(data)
+            sys.stderr.buffer.flush()
+            *lines, rest = _LINE_ENDS.split(rest + data)
+            if len(rest) > _LONGEST:
+                lines, rest = [*lines, rest], b""
+            for line in lines:
+                heard(line.decode("utf-8", "replace"))
+    if rest:
+        heard(rest.decode("utf-8", "replace"))

@@ -1,0 +1,270 @@
+"""The renderer process of one job or series, a fork of its starter. Speaks the session protocol on its pipes.
+
+It waits for its job, and confines itself to that. Only then are there threads: one reads requests, so that
+a unit can be stopped while it renders; the main thread renders; a third sends the answers, those of many short units together.
+"""
+
+from __future__ import annotations
+
+import os
+import queue
+import sys
+import threading
+import time
+import traceback
+from collections import deque
+from collections.abc import Iterable
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, BinaryIO, NoReturn
+
+from mesh.engines.contract import FailedHere, Files, GivenUp, Session
+from mesh.engines.file_map import FilesNotUploaded
+from mesh.engines.payloads.finished import pack
+from mesh.engines.payloads.inputs import input_frames
+from mesh.engines.payloads.pieces import finish
+from mesh.engines.protocol import (
+    MAX_FRAME_LOG,
+    PAYLOAD_MAX,
+    Compiling,
+    Done,
+    Failed,
+    Open,
+    Opened,
+    OpenRefused,
+    Progress,
+    RenderUnit,
+    Shorten,
+    Stop,
+    Stopped,
+    Warned,
+    answers_out,
+    frame,
+    read_message,
+)
+from mesh.engines.sandbox.launch import confine_to
+from mesh.engines.support.memory import SceneTooLarge
+from mesh.engines.worker.scene import scene_of
+from mesh.errors import MeshError
+from mesh.model.units import Unit
+from mesh.system import processes, resources
+from mesh.wire.base import Message
+
+if TYPE_CHECKING:  # these load numpy
+    from mesh.engines.worker.sample_worker import SampleWorker
+    from mesh.render.pixels import Payload
+
+PROGRESS_SECONDS = 0.2
+"""The least time between two reports of progress."""
+
+GATHER_SECONDS = 0.002
+"""The least time between two writes of answers."""
+
+
+class NotWritten(FailedHere):
+    """the result could not be written to {target}: {reason}"""
+
+    kind = "NotWritten"
+
+
+class Attempt:
+    """One unit in this process, waiting or running: how the reader thread steers it."""
+
+    def __init__(self, request: RenderUnit, child: Child) -> None:
+        self.request = request
+        self._child = child
+        self._limit = request.unit.stop
+        self._reported = time.monotonic()
+
+    def progress(self, fraction: float) -> None:
+        now = time.monotonic()
+        if now - self._reported >= PROGRESS_SECONDS:
+            self._reported = now
+            self._child.say(Progress(self.request.attempt, min(1.0, max(0.0, fraction))))
+
+    def limit(self) -> int:
+        return self._limit
+
+    def warn(self, sentence: str) -> None:
+        self._child.say(Warned(self.request.attempt, sentence))
+
+    def steer(self, said: Stop | Shorten) -> None:
+        self._limit = min(self._limit, said.stop if isinstance(said, Shorten) else 0)
+
+
+class Child:
+    def __init__(self, job: Open, requests: BinaryIO, answers: BinaryIO) -> None:
+        self._job = job
+        self._requests = requests
+        self._answers = answers
+        self._to_say: deque[bytes] = deque()
+        self._news = threading.Event()
+        self._writing = threading.Lock()
+        self._todo: queue.SimpleQueue[Attempt | Open] = queue.SimpleQueue()
+        self._attempts: dict[int, Attempt] = {}
+        self._worker: SampleWorker | None = None
+
+    def say(self, message: Message) -> None:
+        self._to_say.append(frame(message))
+        self._news.set()
+
+    def flush(self) -> None:
+        """Write what was said."""
+        with self._writing:
+            data = b"".join(self._to_say.popleft() for _ in range(len(self._to_say)))
+            self._answers.write(data)
+            self._answers.flush()
+
+    def _write(self) -> None:
+        try:
+            while True:
+                self._news.wait()
+                self._news.clear()
+                self.flush()
+                time.sleep(GATHER_SECONDS)
+        except BrokenPipeError:
+            end_all()
+
+    def run(self) -> None:
+        """Serves until the node is gone; returns where the scene cannot be opened."""
+        threading.Thread(target=self._read, name="requests", daemon=True).start()
+        threading.Thread(target=self._write, name="answers", daemon=True).start()
+        session = self.open()
+        while session is not None:
+            asked = self._todo.get()
+            if isinstance(asked, Open):
+                self._job, self._worker = asked, None
+                session = self.open(session)
+            else:
+                self.render(session, asked)
+                self._attempts.pop(asked.request.attempt, None)
+        self.flush()
+
+    def _read(self) -> None:
+        """Queues units in order, and steers what is under way at once."""
+        while (message := read_message(self._requests)) is not None:
+            if isinstance(message, RenderUnit):
+                attempt = self._attempts[message.attempt] = Attempt(message, self)
+                self._todo.put(attempt)
+            elif isinstance(message, Open):
+                self._todo.put(message)
+            elif isinstance(message, Stop | Shorten):
+                running = self._attempts.get(message.attempt)
+                if running is not None:
+                    running.steer(message)
+        end_all()
+
+    def open(self, session: Session | None = None) -> Session | None:
+        """Opens the scene, in the `session` of the job before if there is one, or says why it cannot be."""
+        work = Path.cwd() / "work"
+        try:
+            work.mkdir(exist_ok=True)
+            renderer, scene = scene_of(self._job, work, lambda: self.say(Compiling()))
+            if session is None:
+                session = renderer.open(scene)
+            else:
+                session.turn_to(scene)
+        except SceneTooLarge as error:
+            self.say(OpenRefused(str(error), error.least))
+        except MeshError as error:
+            self.say(OpenRefused(str(error), retryable=isinstance(error, FailedHere)))
+        except MemoryError:
+            found = SceneTooLarge.found(self._job.manifest.entry)
+            self.say(OpenRefused(str(found), found.least))
+        else:
+            self.say(Opened(session.warnings[:256]))
+            return session
+        return None
+
+    def render(self, session: Session, attempt: Attempt) -> None:
+        request = attempt.request
+        number = request.attempt
+        if attempt.limit() <= request.unit.start:
+            self.say(Stopped(number))
+            return
+        began = time.perf_counter()
+        try:
+            made, payload = self._result(session, attempt)
+        except GivenUp:
+            self.say(Stopped(number))
+        except FilesNotUploaded as error:
+            self.say(Failed(number, str(error), retryable=False, missing=error.paths))
+        except MeshError as error:
+            self.say(Failed(number, str(error), retryable=isinstance(error, FailedHere)))
+        except MemoryError:
+            found = SceneTooLarge.found(f"Frame {request.unit.frame} of {self._job.manifest.entry}")
+            self.say(Failed(number, str(found), needs=found.least))
+        else:
+            end = made.log.encode(errors="replace")[-MAX_FRAME_LOG:]
+            self.say(
+                Done(number, made.unit, time.perf_counter() - began, payload, end, made.phases, made.lineage)
+            )
+
+    def _result(self, session: Session, attempt: Attempt) -> tuple[Files, bytes | None]:
+        """Return a description of what was rendered, and its payload. A long payload is written to the requested file
+        instead. Raises NotWritten and the session's errors."""
+        request, picture = attempt.request, self._job.manifest.picture
+        if request.work is not None:
+            from mesh.engines.worker.sample_worker import SampleWorker
+
+            self._worker = self._worker or SampleWorker(session, self._job.manifest)
+            return _packed(*self._worker.answer(request.work, request.unit, request.pieces, attempt), request)
+        if (inputs := self._job.manifest.inputs) is not None:
+            frames = input_frames(inputs, request.unit.frame, request.pieces)
+            return _packed(request.unit, session.process(request.unit, frames, attempt), request)
+        if picture.has_last_step and request.unit.start == picture.grid.count:
+            finished = finish(session, picture, request.unit, request.pieces, attempt)
+            return _packed(request.unit, finished, request)
+        result = session.render(request.unit, attempt)
+        return _packed(result.unit, result, request)
+
+
+def _packed(unit: Unit, result: bytes | Payload | Files, request: RenderUnit) -> tuple[Files, bytes | None]:
+    if isinstance(result, Files):
+        return replace(result, unit=unit), _kept(pack(result.files), request)
+    from mesh.render.pixels import encode  # already loaded by the engine
+
+    return Files(unit, ()), _kept([result if isinstance(result, bytes) else encode(result)], request)
+
+
+def end_all() -> None:
+    """The node is gone: nobody wants the pixels, and a kernel in flight cannot be interrupted, nor does a program that an
+    engine started know of it. This process leads a group of them."""
+    processes.kill_own_group()
+
+
+def _kept(payload: Iterable[bytes], request: RenderUnit) -> bytes | None:
+    """Writes a payload to where it was asked for, unless it is short. Raises NotWritten."""
+    chunks = iter(payload)
+    begin = b""
+    while len(begin) <= PAYLOAD_MAX:
+        chunk = next(chunks, None)
+        if chunk is None:
+            return begin
+        begin += chunk
+    try:
+        with open(request.target, "wb") as target:
+            target.write(begin)
+            target.writelines(chunks)
+    except OSError as error:
+        raise NotWritten(target=request.target, reason=error.strerror or error) from error
+    return None
+
+
+def render() -> NoReturn:
+    """What this process does from its beginning to its end."""
+    resources.die_first()
+    answers = answers_out()
+    job = read_message(sys.stdin.buffer)
+    if not isinstance(job, Open):
+        os._exit(0)  # the node has ended, or had no need of this process
+    confine_to(job)
+    child = Child(job, sys.stdin.buffer, answers)
+    try:
+        child.run()
+    except BaseException:  # noqa: BLE001 - the process ends; an orderly end would wait for the reader
+        traceback.print_exc()
+        sys.stderr.flush()
+        child.flush()
+        os._exit(1)
+    os._exit(0)

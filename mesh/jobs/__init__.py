@@ -1,0 +1,11 @@
+"""Turns requests into jobs, and results into files. This code runs in the caller's process, and uses the control API.
+
+**Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
+
+    inputs                            archives and checkouts
+    kinds                             bakes, movies and packages
+    results                           fetches results, and writes them to their destinations
+    submission                        inspects a scene, uploads its files and submits its job
+    files                             which files a job may include, and how they reach the node
+    progressive | behind_bake         checks a progressive still | whether the farm can render behind a bake
+"""

@@ -1,0 +1,66 @@
+"""Subversion. See `VersionControl`."""
+
+from __future__ import annotations
+
+import shutil
+from functools import partial
+from pathlib import Path
+from urllib.parse import unquote
+from xml.etree import ElementTree as ET
+
+from mesh.jobs.inputs.checkouts.repository import Repository, parse_repository
+from mesh.jobs.inputs.checkouts.tool import CheckoutFailed, UnknownRevision, UserCopy, can_prompt, run_tool
+
+_NO_SUCH_REVISION = "E160006"
+_UNCHANGED = ("normal", "external", "ignored", "none")
+
+
+def find_copy(folder: Path, revision: str | None) -> UserCopy | None:
+    if shutil.which("svn") is None:
+        return None
+    try:
+        root = Path(run_tool(("svn", "info", "--show-item", "wc-root"), folder))
+    except CheckoutFailed:
+        return None
+    url = run_tool(("svn", "info", "--show-item", "url"), root)
+    status = ET.fromstring(run_tool(("svn", "status", "--verbose", "--xml", "--ignore-externals"), root))
+    entries = [(entry.attrib["path"], entry[0].attrib) for entry in status.iter("entry")]
+    # A commit raises the revision of the committed files only, so the root's own may be older.
+    newest = max(int(state.get("revision", 0)) for _, state in entries)
+    changes = tuple(path for path, state in entries if state["item"] not in _UNCHANGED)
+    return UserCopy(root, parse_repository("svn", url, root), revision or str(newest), changes)
+
+
+def resolve(repository: Repository, revision: str, folder: Path, lock: int) -> str:
+    pinned = f"{repository.url}@{revision}"
+    try:
+        return _svn(repository, folder, lock, "info", "--show-item", "revision", "--", pinned).strip()
+    except CheckoutFailed as error:
+        if _NO_SUCH_REVISION in str(error):
+            raise UnknownRevision(url=repository.url, revision=revision) from error
+        raise
+
+
+def update(repository: Repository, exact: str, folder: Path, lock: int) -> None:
+    svn = partial(_svn, repository, folder, lock)
+    pinned = f"{repository.url}@{exact}"
+    if not (folder / ".svn").exists():
+        svn("checkout", "--quiet", "--force", "--", pinned, ".")
+        return
+    svn("cleanup", "--include-externals")
+    svn("revert", "--quiet", "--recursive", ".")
+    svn("cleanup", "--quiet", "--include-externals", "--remove-unversioned", "--remove-ignored")
+    svn("switch", "--quiet", "--force", "--ignore-ancestry", "--accept", "theirs-full", "--", pinned, ".")
+
+
+def remove_locks(folder: Path) -> None:
+    """`update` always begins with `svn cleanup`, which does that."""
+
+
+def _svn(repository: Repository, folder: Path, lock: int, *words: str) -> str:
+    user, _, password = map(unquote, repository.login.partition(":"))
+    options = [f"--username={user}"] if user else []
+    if password:
+        options += ["--password-from-stdin", "--no-auth-cache"]
+    options.append("--force-interactive" if can_prompt() and not password else "--non-interactive")
+    return run_tool(("svn", *options, *words), folder, repository, lock=lock, stdin=f"{password}\n".encode())

@@ -1,0 +1,1 @@
+"""The kinds of job besides a render: bakes, movies and packages."""

@@ -1,0 +1,83 @@
+"""Fetches the caches of finished bake jobs, and attaches them to a copy of the scene."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from mesh.api.bodies.core import ResultEntry
+from mesh.api.client import ApiClient
+from mesh.engines.bakes import BAKE_PICTURE, CACHE_FILE
+from mesh.engines.payloads.inputs import BadInput, StoredFrame
+from mesh.errors import MeshError
+from mesh.jobs.kinds.bake.submitting import baking_of
+from mesh.jobs.submission import Prepared
+from mesh.model.ids import Digest, JobId, short
+
+
+class BakeUnusable(MeshError):
+    """{reason} Bake it again with `mesh rerender {job} --frames all`, then repeat this command."""
+
+    kind = "BakeUnusable"
+
+
+def fetch_caches(client: ApiClient, prepared: Prepared, jobs: Sequence[JobId], folder: Path) -> None:
+    """Write the cache files of the jobs that `submit_bake` returned to a folder. Raises BakeUnusable and OSError."""
+    baking = baking_of(prepared)
+    folder.mkdir(parents=True, exist_ok=True)
+    for job, planned in zip(jobs, baking.jobs, strict=True):
+        with tempfile.TemporaryDirectory(dir=folder) as work:
+            try:
+                baking.unpack(planned, _frame_files(client, job, planned.frames, Path(work)), folder)
+            except MeshError as error:
+                if error.kind != "BadCache":
+                    raise
+                raise BakeUnusable(reason=error, job=short(job)) from error
+
+
+def write_baked_scene(
+    client: ApiClient, prepared: Prepared, jobs: Sequence[JobId], output: Path, scene: Path | None = None
+) -> None:
+    """Save the scene, or another version of it, as `output` with the caches beside it. Raises as `fetch_caches` does."""
+    with tempfile.TemporaryDirectory(prefix=".mesh-bake-", dir=output.parent) as caches:
+        fetch_caches(client, prepared, jobs, Path(caches))
+        baking_of(prepared).attach(Path(caches), scene or prepared.files[0].local, output)
+
+
+@contextmanager
+def as_submitted(client: ApiClient, prepared: Prepared, job: JobId) -> Iterator[Path]:
+    """Yield a temporary copy of the scene file that a job has. It is beside the original, so that relative paths work."""
+    plan, original = client.plan(job.hex()), prepared.files[0].local
+    blob = next(file.blob for file in plan.files if file.path == plan.entry)
+    with tempfile.NamedTemporaryFile(
+        prefix=".mesh-bake-", suffix=original.suffix, dir=original.parent
+    ) as copy:
+        copy.writelines(client.get_blob(blob, job.hex()))
+        copy.flush()
+        yield Path(copy.name)
+
+
+def _frame_files(client: ApiClient, job: JobId, frames: Sequence[int], work: Path) -> Iterator[Path]:
+    """Yield each frame's file, which is deleted when the next one is requested."""
+    results, payload = _current_results(client, job), work / "payload"
+    (work / "work").mkdir()
+    for frame in frames:
+        if frame not in results:
+            raise BadInput(frame=frame, job=short(job), reason="no node has it")
+        with payload.open("wb") as target:
+            target.writelines(client.get_blob(results[frame], job.hex()))
+        file = StoredFrame(job, BAKE_PICTURE, frame, [payload]).file(CACHE_FILE)
+        yield file
+        file.unlink()
+
+
+def _current_results(client: ApiClient, job: JobId) -> dict[int, Digest]:
+    entries: list[ResultEntry] = []
+    cursor = 0
+    while (page := client.results(job.hex(), cursor)).entries:
+        entries += page.entries
+        cursor = page.cursor
+    usable = (one for one in entries if one.pixels not in (*page.false, *page.lost))
+    return {one.frame: one.pixels for one in sorted(usable, key=lambda one: one.epoch)}

@@ -1,0 +1,8 @@
+"""Plans and submits the jobs that make a movie.
+
+wish         what the user asks for, and the checks that come before any work
+sources      the frames of a job or of a folder
+packaged     the frames and the sound of a DCP or an IMF package
+planning     the two jobs: one encodes the segments, and one joins them and is delivered
+submitting   submits them
+"""

@@ -1,0 +1,68 @@
+"""The frames and the sound of a DCP or an IMF package, as the source of a movie."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from mesh.engines.movie_options import PackagedFrames, package_folder
+from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames
+from mesh.jobs.results.collection import select_frames
+from mesh.media.bare_streams import write_flac
+from mesh.model.frames import MAX_FRAMES
+from mesh.model.traits import Picture
+from mesh.packages.decoding import viewable_picture
+from mesh.packages.reading.package import read_package
+from mesh.scenes.pack import SceneFile as LocalFile
+
+
+class PackageSource:
+    """Frames are numbered from 1. Everything here raises UnreadablePackage."""
+
+    def __init__(self, folder: Path, originals: Sequence[Path], playlist: str, frames: str) -> None:
+        """`playlist` is the start of an ID, and `frames` a frame set. Both may be empty. Raises NoMovieFrames."""
+        self._package = package = read_package(folder, originals)
+        self._playlist = chosen = package.playlist(playlist)
+        name = folder.resolve().name
+        if not 0 < chosen.duration <= MAX_FRAMES:
+            raise NoMovieFrames(
+                name=name, reason=f"it has {chosen.duration} frames, and the limit is {MAX_FRAMES}"
+            )
+        tracks = {one.file: package.track_file(one.file) for one in chosen.pictures}
+        sizes = {(one.width, one.height) for one in map(viewable_picture, tracks.values())}
+        if len(sizes) > 1:
+            raise NoMovieFrames(
+                name=name, reason="its frames have different sizes. Check it with `mesh verify`"
+            )
+        every = range(1, chosen.duration + 1)
+        self.frames = FrameSource(
+            name,
+            select_frames(name, every, frames) if frames else every,
+            Picture(*sizes.pop()),
+            chosen.rate,
+            files=self._files({one.path for one in tracks.values()}),
+            package=PackagedFrames(len(package.folders), str(chosen.id)),
+        )
+
+    def _files(self, pictures: set[Path]) -> tuple[LocalFile, ...]:
+        """Return what the nodes need to read the frames: the XML files and the picture track files."""
+        files = []
+        for index, one in enumerate(self._package.folders):
+            root = one.asset_map.path.parent
+            own = pictures.intersection(asset.path for asset in one.asset_map.assets.values())
+            for path in sorted(own.union(one.documents)):
+                name = f"{package_folder(index)}/{path.relative_to(root).as_posix()}"
+                files.append(LocalFile(name, path, path.stat().st_size))
+        return tuple(files)
+
+    def extract_sound(self, folder: Path) -> Path | None:
+        """Write the first sound track of the chosen frames into `folder`, if the package has one."""
+        sound = self._package.sound_format(self._playlist)
+        if sound is None:
+            return None
+        frames, per_frame = self.frames.frames, sound.sample_rate / self._playlist.rate
+        start, stop = round((frames[0] - 1) * per_frame), round(frames[-1] * per_frame)
+        target = folder / "sound.flac"
+        samples, width = self._package.samples(self._playlist, 0, start, stop), sound.block // sound.channels
+        write_flac(samples, target, stored_channels=sound.channels, width=width, rate=sound.sample_rate)
+        return target

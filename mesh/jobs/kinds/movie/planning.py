@@ -1,0 +1,76 @@
+"""Builds the requests for the two jobs of a movie, for a command or for the node itself."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from mesh.api.bodies.core import SubmitRequest
+from mesh.engines.movie_options import ENGINE, MovieOptions
+from mesh.engines.options import pack
+from mesh.jobs.files.sending import StoredScene
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import MovieWish, check_movie
+from mesh.jobs.submission import submitter
+from mesh.model.delivery import Destination
+from mesh.model.ids import JobId
+from mesh.model.inputs import Inputs
+from mesh.model.traits import MAX_PIECES, Picture
+
+ENTRY, ENTRY_TEXT = "movie.txt", b"movie\n"
+"""Every job needs a scene of at least one file."""
+SOUND = "sound"
+_MAX_NAME = 90
+
+
+@dataclass(frozen=True, slots=True)
+class MoviePlan:
+    source: FrameSource
+    wish: MovieWish
+    options: MovieOptions
+
+    @classmethod
+    def of(cls, source: FrameSource, wish: MovieWish) -> MoviePlan:
+        """Raises the errors of `check_movie`."""
+        settings, count = check_movie(source, wish), len(source.frames)
+        options = MovieOptions(
+            settings,
+            source.frames[0],
+            count,
+            max(wish.segment, -(-count // MAX_PIECES)),  # the join reads all segments at once
+            view=wish.view or source.view,
+            look=wish.look,
+            burn_in=wish.burn_in,
+            extension=source.picture.files[0][1:] if source.files and not source.package else "",
+            package=source.package,
+        )
+        return cls(source, wish, options)
+
+    def encoding(self, build: str, scene: StoredScene) -> SubmitRequest:
+        """`scene` holds the entry, the source's files and those of the view transform."""
+        source, request = self.source, self._request(build, scene)
+        group = self.options.segment
+        inputs = None if source.job is None else Inputs(source.job, source.frames, source.picture, group)
+        terms = replace(source.terms, unlisted=True)
+        return replace(request, name=f"{request.name} segments", terms=terms, inputs=inputs)
+
+    def joining(self, build: str, scene: StoredScene, segments: JobId) -> SubmitRequest:
+        """`scene` holds the entry and the sound."""
+        wish, request = self.wish, self._request(build, scene)
+        destination = Destination(str(wish.output.absolute()), overwrite=wish.overwrite, within=wish.within)
+        return replace(
+            request,
+            frames=(1,),
+            options=pack(replace(self.options, joins=True, sound=SOUND if wish.sound else "")),
+            terms=replace(self.source.terms, destination=destination if wish.deliver else None),
+            inputs=Inputs(segments, request.frames, request.picture, len(request.frames)),
+        )
+
+    def _request(self, build: str, scene: StoredScene) -> SubmitRequest:
+        options, size = self.options, self.source.picture
+        files, root = ((), scene) if isinstance(scene, bytes) else (scene, None)
+        units = tuple(range(1, 1 + -(-options.count // options.segment)))
+        picture = Picture(size.width, size.height, files=(f"*{options.settings.extension}",))
+        name = self.wish.output.name[-_MAX_NAME:]
+        return SubmitRequest(
+            name, submitter(), files, ENTRY, units, picture, ENGINE, build, pack(options), scene=root
+        )

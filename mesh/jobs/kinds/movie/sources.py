@@ -1,0 +1,140 @@
+"""Finds the frames that a movie is made of, in a job or in a folder."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from fractions import Fraction
+from itertools import pairwise
+from pathlib import Path
+
+from mesh.api.bodies.core import JobDetail, JobPlan
+from mesh.api.client import ApiClient
+from mesh.api.terms import JobTerms
+from mesh.engines.movie_options import PackagedFrames, frame_name
+from mesh.engines.options import unpack
+from mesh.engines.registry import engine
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.collection import select_frames
+from mesh.media.settings import ViewTransform
+from mesh.model.frames import frames_in_words, parse_frames
+from mesh.model.ids import Digest, JobId
+from mesh.model.status import JobState
+from mesh.model.traits import Picture
+from mesh.model.words import listed
+from mesh.scenes.pack import SceneFile as LocalFile
+
+_IMAGES = (".png", ".exr", ".jpg", ".jpeg", ".tif", ".tiff", ".tga", ".bmp", ".webp", ".dpx", ".hdr")
+_NUMBERED = re.compile(r"(.*?)((?:(?<=\.)-)?[0-9]{1,7})(\.\w+)")
+"""A minus sign belongs to the number only after a dot: `shot.-0005.png`, but `shot-0005.png`."""
+
+
+class NoMovieFrames(MeshError):
+    """No movie can be made of {name}: {reason}."""
+
+    kind = "NoMovieFrames"
+    exit_code = ExitCode.USAGE
+
+
+@dataclass(frozen=True, slots=True)
+class FrameSource:
+    name: str
+    frames: Sequence[int]
+    picture: Picture
+    rate: Fraction | None = None
+    view: ViewTransform = field(default_factory=ViewTransform)
+    terms: JobTerms = field(default_factory=JobTerms)
+    job: JobId | None = None
+    files: tuple[LocalFile, ...] = ()
+    """The images of a folder, or the files of a package."""
+    package: PackagedFrames | None = None
+
+    def check(self) -> None:
+        """Raises NoMovieFrames."""
+        frames, files = self.frames, self.picture.files
+        if len(frames) != frames[-1] - frames[0] + 1:
+            gap = next(a + 1 for a, b in pairwise(frames) if b != a + 1)
+            reason = f"frame {gap} is missing. Render it, or choose a range without gaps with --frames"
+            raise NoMovieFrames(name=self.name, reason=reason)
+        if files and Path(files[0]).suffix.lower() not in _IMAGES:
+            reason = f"its frames are {files[0]} files. Render them as images, such as PNG or EXR"
+            raise NoMovieFrames(name=self.name, reason=reason)
+
+
+def job_frames(client: ApiClient, job: str, frames: str = "") -> FrameSource:
+    """Return the frames of a job, which need not be rendered yet. Raises NoMovieFrames and the node's errors."""
+    detail = client.job(job)
+    key = detail.status.job
+    return planned_frames(detail, client.plan(key), frames, lambda blob: b"".join(client.get_blob(blob, key)))
+
+
+def planned_frames(
+    detail: JobDetail, plan: JobPlan, frames: str, read_blob: Callable[[Digest], bytes]
+) -> FrameSource:
+    """Like `job_frames`, for a caller that has no client."""
+    status, manifest = detail.status, plan.manifest
+    chosen = select_frames(status.name, manifest.frames, frames) if frames else manifest.frames
+    lacking = set(chosen).difference(parse_frames(detail.done) if detail.done else ())
+    if lacking and status.state in (JobState.FAILED, JobState.CANCELLED):
+        command = "retry" if status.state is JobState.FAILED else "resubmit"
+        reason = (
+            f"it has ended without {frames_in_words(lacking)}. Choose other frames with --frames, "
+            f"or first run: mesh {command} {status.short}"
+        )
+        raise NoMovieFrames(name=status.name, reason=reason)
+
+    def read(name: str) -> bytes | None:
+        blob = next((file.blob for file in plan.all_files if file.path == name), None)
+        return None if blob is None else read_blob(blob)
+
+    renderer = engine(manifest.engine)
+    playback = renderer.playback(unpack(renderer.options, manifest.options, renderer.name), read)
+    terms = JobTerms(priority=status.priority, category=status.category, site=status.site)
+    return FrameSource(status.name, chosen, manifest.picture, playback.rate, playback.view, terms, plan.job)
+
+
+def folder_frames(folder: Path, frames: str = "") -> FrameSource:
+    """Return the numbered images in a folder. If it has them in several formats, PNG is preferred, then EXR.
+    Raises NoMovieFrames and UnreadableFrame."""
+    from mesh.media.frames import image_size
+
+    found, name = _sequence(folder), folder.resolve().name
+    chosen = select_frames(name, sorted(found), frames) if frames else sorted(found)
+    first = found[chosen[0]]
+    size, extension = image_size(first), first.suffix.lower()
+    for frame in chosen:
+        if (other := image_size(found[frame])) != size:
+            reason = (
+                f"{found[frame].name} is {other[0]}x{other[1]}, but {first.name} is {size[0]}x{size[1]}. "
+                "Render all frames at one size, or choose a range with --frames"
+            )
+            raise NoMovieFrames(name=folder, reason=reason)
+    files = tuple(
+        LocalFile(frame_name(index, extension), found[frame], found[frame].stat().st_size)
+        for index, frame in enumerate(chosen)
+    )
+    return FrameSource(name, chosen, Picture(*size, files=(f"*{extension}",)), files=files)
+
+
+def _sequence(folder: Path) -> dict[int, Path]:
+    sequences: dict[tuple[int, str], dict[int, Path]] = {}
+    try:
+        paths = sorted(folder.iterdir())
+    except OSError as error:
+        raise NoMovieFrames(name=folder, reason=f"it cannot be read ({error.strerror})") from error
+    for path in paths:
+        match = _NUMBERED.fullmatch(path.name)
+        if match and match[3].lower() in _IMAGES and not path.name.startswith("."):
+            numbered = sequences.setdefault((_IMAGES.index(match[3].lower()), match[1]), {})
+            if (other := numbered.setdefault(int(match[2]), path)) != path:
+                reason = f"{other.name} and {path.name} are the same frame. Remove one of them"
+                raise NoMovieFrames(name=folder, reason=reason)
+    if not sequences:
+        raise NoMovieFrames(name=folder, reason="it has no numbered images, such as shot.0001.png")
+    if len(stems := sorted({stem for _, stem in sequences})) > 1:
+        names = listed(f"{stem}####" for stem in stems[:5])
+        raise NoMovieFrames(
+            name=folder, reason=f"it has the sequences {names}. Move one to a folder of its own"
+        )
+    return sequences[min(sequences)]

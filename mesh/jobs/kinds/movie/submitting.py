@@ -1,0 +1,48 @@
+"""Submits the two jobs of a movie. The node delivers the second one like a frame, so the file appears only when it is whole."""
+
+from __future__ import annotations
+
+import tempfile
+from pathlib import Path
+
+from mesh.api.bodies.movies import MovieJobs
+from mesh.api.client import ApiClient
+from mesh.engines.movie_options import ENGINE
+from mesh.engines.registry import engine
+from mesh.jobs.files.sending import Progress, store_scene
+from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, SOUND, MoviePlan
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.submission import find_build
+from mesh.scenes.pack import SceneFile as LocalFile
+
+
+def submit_movie(
+    client: ApiClient, source: FrameSource, wish: MovieWish, progress: Progress = lambda _transfer: None
+) -> MovieJobs:
+    """Raises the errors of `check_movie`, NoBuild, and the node's errors."""
+    plan = MoviePlan.of(source, wish)
+    build, _ = find_build(engine(ENGINE), plan.options, (), client)
+    with tempfile.TemporaryDirectory() as folder:
+        entry = written_file(Path(folder), ENTRY, ENTRY_TEXT)
+        tables = view_files(client, source, Path(folder))
+        sounds = [LocalFile(SOUND, wish.sound, wish.sound.stat().st_size)] if wish.sound else []
+        images = store_scene(client, (entry, *source.files, *tables), lambda _size: None, progress)
+        sound = store_scene(client, (entry, *sounds), lambda _size: None, progress)
+    segments = client.submit(plan.encoding(build, images)).job
+    return MovieJobs(segments, client.submit(plan.joining(build, sound, segments)).job)
+
+
+def view_files(client: ApiClient, source: FrameSource, folder: Path) -> tuple[LocalFile, ...]:
+    """Copy the files of the source's view transform out of its scene."""
+    if source.job is None or not source.view.files:
+        return ()
+    job = source.job.hex()
+    needed = [file for file in client.plan(job).all_files if file.path in source.view.files]
+    return tuple(
+        written_file(folder, file.path, b"".join(client.get_blob(file.blob, job))) for file in needed
+    )
+
+
+def written_file(folder: Path, name: str, content: bytes) -> LocalFile:
+    return LocalFile(name, folder / name, (folder / name).write_bytes(content))

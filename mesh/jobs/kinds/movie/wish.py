@@ -1,0 +1,86 @@
+"""A user's request for a movie, and the checks that come before any work starts."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from fractions import Fraction
+from pathlib import Path
+
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.results.outputs import OutputPattern, work_folder
+from mesh.media.codecs import HOW_TO_INSTALL, codec_version
+from mesh.media.settings import MovieSettings, ViewTransform, check_size, settings_for
+from mesh.model.look import Look
+
+
+class BadMovie(MeshError):
+    """The movie {file} cannot be made: {reason}."""
+
+    kind = "BadMovie"
+    exit_code = ExitCode.USAGE
+
+
+class NoEncoder(MeshError):
+    """The movie {file} cannot be made, because this machine has no PyAV. {remedy}"""
+
+    kind = "NoEncoder"
+
+
+@dataclass(frozen=True, slots=True)
+class MovieWish:
+    output: Path
+    preset: str | None = None
+    rate: Fraction | None = None
+    """None selects the frame rate of the source."""
+    sound: Path | None = None
+    burn_in: bool = False
+    overwrite: bool = False
+    deliver: bool = True
+    """If not, the movie stays on the farm, and `output` only names it."""
+    segment: int = 24
+    settings: MovieSettings | None = None
+    """Replaces `preset` and `rate`."""
+    view: ViewTransform | None = None
+    """For a source that has no view transform of its own."""
+    look: Look = field(default_factory=Look)
+    """For frames of the built-in renderer."""
+    within: str = ""
+    """See `Destination.within`."""
+
+
+def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
+    """Return the settings of the movie. Raises every validation error together, and otherwise NoEncoder."""
+    mistakes, rate = Mistakes(), wish.rate or source.rate
+    with mistakes:
+        source.check()
+    if wish.deliver:
+        with mistakes:
+            _check_output(wish)
+    if wish.look.ocio is not None and not wish.look.ocio.config.startswith("ocio://"):
+        reason = "other nodes cannot read the --ocio file. Write the frames as PNG, and encode their folder"
+        mistakes.add(BadMovie(file=wish.output, reason=reason))
+    if rate is None and wish.settings is None:
+        reason = f"the frame rate of {source.name} is not known. Specify it with --fps"
+        mistakes.add(BadMovie(file=wish.output, reason=reason))
+    with mistakes:
+        settings = wish.settings or settings_for(wish.output, wish.preset, rate or Fraction(24))
+        check_size(settings, source.picture.width, source.picture.height)
+    mistakes.tell()
+    if not codec_version():
+        raise NoEncoder(file=wish.output, remedy=HOW_TO_INSTALL)
+    if wish.sound is not None:
+        from mesh.media.sound import check_sound
+
+        check_sound(wish.sound, len(source.frames), settings)
+    return settings
+
+
+def _check_output(wish: MovieWish) -> None:
+    file = wish.output
+    if "#" in file.name or file.is_dir():
+        raise BadMovie(file=file, reason="its name must not be a folder or contain #. Choose another")
+    if file.exists() and not wish.overwrite:
+        raise BadMovie(file=file, reason="it already exists. Add --overwrite to replace it")
+    with work_folder(OutputPattern(file.parent, file.stem, (file.suffix,))):
+        pass

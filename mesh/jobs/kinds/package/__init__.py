@@ -1,0 +1,10 @@
+"""Makes a DCP or an IMF package on the farm. This runs in the client, and uses the ordinary routes for jobs.
+
+request.py    what the user asks for
+checking.py   the checks that come before any work, and the plan that results from them
+sounds.py     the sound tracks of that plan
+encoding.py   submits the job that encodes the frames, or finds it again
+results.py    reads that job's frames in order
+staging.py    the hidden folder in which the package grows
+making.py     the whole process
+"""

@@ -1,0 +1,211 @@
+"""Checks a request for a package before any work starts, and makes every choice that it leaves open."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import astuple, dataclass, replace
+from fractions import Fraction
+from itertools import accumulate, pairwise
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from mesh.api.client import ApiClient
+from mesh.engines.jpeg2000_options import MOVIE_FILE
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames
+from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.jobs.kinds.package.sounds import SoundSource, plan_sounds, require_pyav
+from mesh.jobs.kinds.package.staging import check_output
+from mesh.jobs.results.collection import select_frames
+from mesh.media.settings import ViewTransform
+from mesh.model.frames import MAX_FRAMES
+from mesh.model.traits import Picture
+from mesh.packages.errors import BadPackageRequest
+from mesh.packages.frame_format import FrameFormat
+from mesh.packages.reading.package import read_package
+from mesh.packages.standards import SAMPLE_RATE
+from mesh.packages.writing.original import Original
+from mesh.packages.writing.package import PackagePlan
+from mesh.scenes.pack import SceneFile as LocalFile
+
+if TYPE_CHECKING:
+    from mesh.media.movie_frames import MovieTimeline
+
+_MAX_REELS = 500
+
+
+class NoPackageFrames(MeshError):
+    """No package can be made of {name}: {reason}."""
+
+    kind = "NoPackageFrames"
+    exit_code = ExitCode.USAGE
+
+
+@dataclass(frozen=True, slots=True)
+class CheckedPackage:
+    request: PackageRequest
+    source: FrameSource
+    movie: MovieTimeline | None
+    original: Original | None
+    plan: PackagePlan
+    sounds: tuple[SoundSource, ...]
+
+
+def check_package(request: PackageRequest, client: ApiClient | None) -> CheckedPackage:
+    """`client` is needed only if the source is a job. Raises as many validation errors together as it can."""
+    mistakes = Mistakes()
+    with mistakes:
+        check_output(request)
+    with mistakes:
+        request.metadata.check(is_imf=request.is_imf)
+    with mistakes, _reworded():
+        source, movie = _find_source(request, client)
+        source.check()
+        original = _read_original(request)
+        frames = _frame_format(request, source, original)
+        reels = _reels(request, source.frames, frames, original)
+        sounds = plan_sounds(request, source, movie, frames, original)
+        if frames.is_imf and sounds:
+            _check_whole_samples(reels, frames.rate)
+    mistakes.tell()
+    metadata = original.inherited(request.metadata) if original else request.metadata
+    name = "".join(letter if letter.isprintable() else "_" for letter in source.name)
+    plan = PackagePlan(
+        frames, replace(metadata, title=metadata.title or name), reels, tuple(one.track for one in sounds)
+    )
+    return CheckedPackage(request, source, movie, original, plan, sounds)
+
+
+@contextmanager
+def _reworded() -> Iterator[None]:
+    """The checks of a movie's frames apply to a package too, but their messages name a movie."""
+    try:
+        yield
+    except NoMovieFrames as error:
+        raise NoPackageFrames(**error.details) from error
+
+
+def _find_source(
+    request: PackageRequest, client: ApiClient | None
+) -> tuple[FrameSource, MovieTimeline | None]:
+    path, look = Path(request.source), request.look
+    if look.ocio is not None and not look.ocio.config.startswith("ocio://"):
+        reason = "other nodes cannot read the --ocio file. Write the frames as PNG, and package their folder"
+        raise BadPackageRequest(reason=reason)
+    if path.is_dir():
+        images = folder_frames(path, request.frames)
+        is_linear = images.picture.files == ("*.exr",)
+        return replace(images, view=ViewTransform(look.view, look.exposure)) if is_linear else images, None
+    if path.is_file():
+        return _movie_frames(path, request.frames)
+    if client is None or isinstance(request.source, Path):
+        raise BadPackageRequest(reason=f"{path} is neither a folder nor a movie. Check its name")
+    return job_frames(client, request.source, request.frames), None
+
+
+def _movie_frames(path: Path, frames: str) -> tuple[FrameSource, MovieTimeline]:
+    """A movie's frames are numbered from 1."""
+    require_pyav(path)
+    from mesh.media.movie_frames import read_timeline
+
+    movie = read_timeline(path)
+    if movie.frames > MAX_FRAMES:
+        raise BadPackageRequest(
+            reason=f"{path} has more than {MAX_FRAMES} frames. Split it into shorter movies"
+        )
+    every = range(1, movie.frames + 1)
+    chosen = select_frames(path.name, every, frames) if frames else every
+    file = LocalFile(MOVIE_FILE, path, path.stat().st_size)
+    return FrameSource(path.stem, chosen, Picture(*movie.size), movie.rate, files=(file,)), movie
+
+
+def _read_original(request: PackageRequest) -> Original | None:
+    if request.supplement_to is None:
+        if request.originals:
+            raise BadPackageRequest(
+                reason="--original needs --supplement-to. Name the latest version with that option"
+            )
+        return None
+    original = Original(read_package(request.supplement_to, request.originals))
+    if original.format.is_imf != request.is_imf:
+        kind, flag = ("an IMF package", "--imf") if original.format.is_imf else ("a DCP", "--dcp")
+        raise BadPackageRequest(reason=f"{request.supplement_to} is {kind}. Write its supplement with {flag}")
+    return original
+
+
+def _frame_format(request: PackageRequest, source: FrameSource, original: Original | None) -> FrameFormat:
+    size = source.picture.width, source.picture.height
+    if original is None:
+        if (rate := request.rate or source.rate) is None:
+            raise BadPackageRequest(
+                reason=f"the frame rate of {source.name} is not known. Specify it with --fps"
+            )
+        return request.settings.frame_format(size, Fraction(rate))
+    frames = original.format
+    same = request.settings.of(frames)
+    choices = zip((request.rate, *astuple(request.settings)), (frames.rate, *astuple(same)), strict=True)
+    if (
+        any(given not in (None, kept) for given, kept in choices)
+        or same.frame_format(size, frames.rate) != frames
+    ):
+        raise BadPackageRequest(
+            reason=f"a supplement must have the picture format of its original ({original.format}). "
+            "Leave out --fps and the options for the picture, or write a complete package"
+        )
+    return frames
+
+
+def _reels(
+    request: PackageRequest, numbers: Sequence[int], frames: FrameFormat, original: Original | None
+) -> tuple[int, ...]:
+    """Return the length of each reel or segment."""
+    count, shortest = len(numbers), 1 if frames.is_imf else math.ceil(frames.rate)
+    if count < shortest:
+        reason = f"a DCP must last at least a second, which is {shortest} frames, and there are {count}. Add frames"
+        raise BadPackageRequest(reason=reason)
+    starts = _reel_starts(request, numbers, original)
+    if not request.reel_starts:  # a remainder that is too short joins the reel before it
+        starts = [start for start in starts if start <= count - shortest]
+    lengths = tuple(stop - start for start, stop in pairwise([0, *starts, count]))
+    if min(lengths) < shortest:
+        reason = f"a reel would have {min(lengths)} frames, but each must last at least a second. Choose longer reels"
+        raise BadPackageRequest(reason=reason)
+    if len(lengths) > _MAX_REELS:
+        raise BadPackageRequest(
+            reason=f"it would have more than {_MAX_REELS} reels or segments. Choose longer ones"
+        )
+    return lengths
+
+
+def _reel_starts(request: PackageRequest, numbers: Sequence[int], original: Original | None) -> Sequence[int]:
+    """Return the index of the first frame of every reel but the first."""
+    length, starts = request.reel_length, request.reel_starts
+    if original is not None:
+        if length is not None or starts:
+            raise BadPackageRequest(
+                reason="a supplement has the reels of its original. Leave out the options for reels"
+            )
+        return list(accumulate(original.reels))[:-1]
+    if length is not None:
+        if length < 1 or starts:
+            raise BadPackageRequest(
+                reason="--reel-length must be at least 1, and cannot be combined with --reel-starts"
+            )
+        return range(length, len(numbers), length)
+    if outside := [start for start in starts if not numbers[0] <= start <= numbers[-1]]:
+        reason = (
+            f"a reel cannot start at frame {outside[0]}. Choose frames from {numbers[0]} to {numbers[-1]}"
+        )
+        raise BadPackageRequest(reason=reason)
+    return sorted({start - numbers[0] for start in starts} - {0})
+
+
+def _check_whole_samples(segments: Sequence[int], rate: Fraction) -> None:
+    step = (SAMPLE_RATE / rate).denominator
+    if odd := [length for length in segments if length % step]:
+        raise BadPackageRequest(
+            reason=f"at {float(rate):.5g} fps, a segment with sound must have a multiple of {step} frames, and one has "
+            f"{odd[0]}. Change that with --frames, --segment-length or --segment-starts"
+        )

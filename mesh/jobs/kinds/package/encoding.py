@@ -1,0 +1,97 @@
+"""Submits the job that encodes a package's frames. If an interrupted command left that job behind, it is used again."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from blake3 import blake3
+
+from mesh.api.bodies.core import JobAction, SubmitRequest
+from mesh.api.client import ApiClient
+from mesh.engines.jpeg2000_options import (
+    ENGINE,
+    FINGERPRINTS_FILE,
+    MAX_GROUP,
+    READS_MOVIES,
+    Jpeg2000Options,
+    MovieExcerpt,
+)
+from mesh.engines.options import pack
+from mesh.engines.registry import engine
+from mesh.jobs.files.sending import Progress, store_scene
+from mesh.jobs.kinds.movie.submitting import view_files, written_file
+from mesh.jobs.kinds.package.checking import CheckedPackage
+from mesh.jobs.submission import find_build, submitter
+from mesh.model.inputs import Inputs
+from mesh.model.status import JobState
+from mesh.model.traits import Picture
+
+_MIN_UNITS = 500
+"""A film is cut into at least this many units if it can be, so that it occupies a large farm."""
+
+
+def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
+    source, movie, count = checked.source, checked.movie, len(checked.source.frames)
+    excerpt = None
+    if movie is not None:
+        excerpt = MovieExcerpt(
+            source.frames[0] - 1, movie.rate.as_integer_ratio(), movie.start.as_integer_ratio()
+        )
+    return Jpeg2000Options(
+        checked.plan.format,
+        count,
+        group=min(MAX_GROUP, max(1, count // _MIN_UNITS)),
+        view=source.view,
+        look=checked.request.look,
+        extension=source.picture.files[0][1:] if source.files and not movie else "",
+        movie=excerpt,
+    )
+
+
+def submit_encoding(client: ApiClient, checked: CheckedPackage, work: Path, progress: Progress) -> str:
+    """Return the job's ID. `work` is a folder for temporary files. Raises NoBuild and the node's errors."""
+    source, options = checked.source, encoding_options(checked)
+    needs = (READS_MOVIES,) if checked.movie else ()
+    build, _ = find_build(engine(ENGINE), options, needs, client)
+    known = written_file(
+        work, FINGERPRINTS_FILE, checked.original.fingerprints.data if checked.original else b""
+    )
+    stored = store_scene(
+        client, (known, *source.files, *view_files(client, source, work)), lambda _size: None, progress
+    )
+    listed, root = ((), stored) if isinstance(stored, bytes) else (stored, None)
+    output = checked.request.output.absolute()
+    content = repr((str(output), stored, options, source.job, source.frames[0]))
+    name = (
+        "".join(filter(str.isprintable, output.name))[:60].strip()
+        + f" frames {blake3(content.encode()).hexdigest(4)}"
+    )
+    for job in client.jobs():
+        if (job.engine, job.name, job.submitter) == (
+            ENGINE,
+            name,
+            submitter(),
+        ) and job.state is not JobState.CANCELLED:
+            if job.frames_failed:
+                client.act(job.job, JobAction.RETRY)
+            return job.job
+    picture = Picture(source.picture.width, source.picture.height, files=("*.j2c",))
+    request = SubmitRequest(
+        name,
+        submitter(),
+        listed,
+        FINGERPRINTS_FILE,
+        tuple(options.units),
+        picture,
+        ENGINE,
+        build,
+        pack(options),
+        needs=needs,
+        terms=replace(source.terms, unlisted=True),
+        scene=root,
+        inputs=None
+        if source.job is None
+        else Inputs(source.job, source.frames, source.picture, options.group),
+    )
+    return client.submit(request).job.hex()

@@ -1,0 +1,123 @@
+"""Makes a package: the nodes encode its frames, and this process writes, verifies and names it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from mesh.api.client import ApiClient
+from mesh.api.errors import RefusedByNode
+from mesh.errors import MeshError
+from mesh.jobs.kinds.package.checking import CheckedPackage
+from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
+from mesh.jobs.kinds.package.results import FramesReplaced, OrderedFrames
+from mesh.jobs.kinds.package.staging import Staging, check_output, staging
+from mesh.model.status import JobStatus
+from mesh.model.transfer import TransferStatus
+from mesh.model.words import duration
+from mesh.packages.verifying import verify
+from mesh.packages.writing.package import WrittenPackage, write_package
+
+
+class PackageInvalid(MeshError):
+    """The package failed its verification, and was discarded: {findings} Check the disk, and run the command again."""
+
+    kind = "PackageInvalid"
+
+
+@dataclass(frozen=True, slots=True)
+class PackageProgress:
+    stage: Literal["storing", "encoding", "verifying"]
+    done: int
+    total: int
+    """Frames while encoding, and bytes otherwise."""
+    text: str
+    job: str = ""
+    """The ID of the job that encodes the frames, once there is one."""
+    written: int = 0
+    """While encoding, the frames that are already in the package."""
+
+
+@dataclass(frozen=True, slots=True)
+class PackageReport:
+    output: Path
+    playlist: str
+    """The UUID of its composition playlist."""
+    frames: int
+    packaged_frames: int
+    """Those in its own track files. A supplement refers to its original for the others."""
+    size: int
+    """In bytes."""
+    nodes: tuple[str, ...]
+    """The nodes that encoded its frames."""
+    warnings: tuple[str, ...]
+    """What the verification noted."""
+
+
+Reporter = Callable[[PackageProgress], None]
+
+
+def build_package(client: ApiClient, checked: CheckedPackage, progress: Reporter) -> PackageReport:
+    request, job = checked.request, ""
+
+    def storing(transfer: TransferStatus) -> None:
+        progress(
+            PackageProgress(
+                "storing", transfer.done_bytes, transfer.total_bytes, f"storing the source: {transfer.text}"
+            )
+        )
+
+    def verifying(done: int, total: int) -> None:
+        progress(PackageProgress("verifying", done, total, f"verifying, {100 * done // max(total, 1)}%", job))
+
+    with staging(request.output) as stage:
+        stage.clear()
+        job = submit_encoding(client, checked, stage.downloads, storing)
+        written, status = _write(client, checked, job, stage, progress)
+        verification = verify(stage.package, request.earlier_packages, verifying)
+        if verification.passed:
+            check_output(request)  # hours may have passed
+            stage.publish()
+    # The encoded frames are as large as the package, and two nodes hold each of them.
+    with suppress(RefusedByNode):
+        client.delete_jobs(job)
+    if not verification.passed:
+        raise PackageInvalid(findings=" ".join(map(str, verification.errors[:3])))
+    return PackageReport(
+        stage.output,
+        str(written.playlist),
+        sum(checked.plan.reels),
+        written.frames,
+        written.size,
+        tuple(share.name for share in status.shares),
+        tuple(map(str, verification.warnings)),
+    )
+
+
+def _write(
+    client: ApiClient, checked: CheckedPackage, job: str, stage: Staging, progress: Reporter
+) -> tuple[WrittenPackage, JobStatus]:
+    """Write the package, and start again whenever a frame that it already has is rendered again."""
+    options = encoding_options(checked)
+
+    def encoding(status: JobStatus, written: int, waiting: str) -> None:
+        done = min(status.frames_done * options.group, options.count)
+        text = f"{done} of {options.count} frames encoded, {written} written"
+        if waiting:
+            text += f"; waiting: {waiting}"
+        elif status.eta_seconds:
+            text += f", {duration(status.eta_seconds)} left"
+        progress(PackageProgress("encoding", done, options.count, text, job, written))
+
+    while True:
+        stage.clear()
+        frames = OrderedFrames(client, job, checked.source, options, stage.downloads, encoding)
+        with suppress(FramesReplaced):
+            sounds = [one.samples() for one in checked.sounds]
+            written = write_package(stage.package, checked.plan, frames, sounds, checked.original)
+            status = frames.check_current()
+            encoding(status, options.count, "")
+            return written, status

@@ -1,0 +1,48 @@
+"""A user's request for a package."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from fractions import Fraction
+from pathlib import Path
+
+from mesh.model.look import Look
+from mesh.packages.settings import DcpSettings, ImfSettings, PackageMetadata
+
+
+@dataclass(frozen=True, slots=True)
+class PackageRequest:
+    """The fields correspond to the options of `mesh package`."""
+
+    source: str | Path
+    """A folder of images, a movie, or else the name or ID of a job."""
+    output: Path
+    settings: DcpSettings | ImfSettings
+    metadata: PackageMetadata = field(default_factory=PackageMetadata)
+    frames: str = ""
+    """A range such as `1-48`. Empty means all frames."""
+    rate: Fraction | int | None = None
+    sounds: tuple[Path, ...] = ()
+    """One file for each sound track."""
+    languages: tuple[str, ...] = ()
+    """One for each sound track, or one for all."""
+    channels: int | None = None
+    """2 for stereo, or 6 for 5.1."""
+    reel_length: int | None = None
+    """The frames in each reel or segment."""
+    reel_starts: tuple[int, ...] = ()
+    """The numbers of the frames that start a new reel or segment."""
+    supplement_to: Path | None = None
+    originals: tuple[Path, ...] = ()
+    """The packages that `supplement_to` refers to, if it is a supplement itself."""
+    look: Look = field(default_factory=Look)
+    """For frames of the built-in renderer, and for a folder of EXRs."""
+    overwrite: bool = False
+
+    @property
+    def is_imf(self) -> bool:
+        return isinstance(self.settings, ImfSettings)
+
+    @property
+    def earlier_packages(self) -> tuple[Path, ...]:
+        return (self.supplement_to, *self.originals) if self.supplement_to else ()

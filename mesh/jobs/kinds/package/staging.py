@@ -1,0 +1,110 @@
+"""The hidden folder in which a package is written and verified. One rename then gives the package its name."""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.errors import MeshError
+from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.packages.errors import BadPackageRequest
+from mesh.system import files, locks
+
+
+class PackageNotWritten(MeshError):
+    """The package {folder} cannot be written: {reason}. Check the folder and the free space on its disk, and try again."""
+
+    kind = "PackageNotWritten"
+
+
+def check_output(request: PackageRequest) -> None:
+    """Raise an error unless the output is free, or is a package that may be replaced."""
+    with _disk_errors(request.output):
+        output = Path(os.path.realpath(request.output))
+        content = list(output.iterdir()) if output.is_dir() else []
+        parent = next(one for one in (*output.parents, output) if one.exists())
+        needed = [
+            Path(os.path.realpath(one)) for one in (request.source, *request.sounds) if os.path.exists(one)
+        ]
+        if any(output.is_relative_to(os.path.realpath(one)) for one in request.earlier_packages):
+            problem = "is a package that the supplement needs, or is inside one. Choose another folder"
+        elif any(one.is_relative_to(output) for one in needed):
+            problem = "contains its own source. Choose another folder"
+        elif output.exists() and not output.is_dir():
+            problem = "is a file. Choose another name"
+        elif os.path.ismount(output):
+            problem = "is the root of a disk. Choose a folder inside it"
+        elif content and not _is_package(content):
+            problem = "contains other files than a package. Choose a new or empty folder"
+        elif content and not request.overwrite:
+            problem = "already exists. Add --overwrite to replace it"
+        elif not (parent.is_dir() and os.access(parent, os.W_OK | os.X_OK)):
+            problem = f"cannot be created in {parent}. Choose a folder that you can write to"
+        else:
+            return
+    raise BadPackageRequest(reason=f"{request.output} {problem}")
+
+
+def _is_package(content: list[Path]) -> bool:
+    has_map = any(one.name == "ASSETMAP.xml" for one in content)
+    return has_map and all(one.is_file() and one.suffix in (".xml", ".mxf") for one in content)
+
+
+@dataclass(frozen=True, slots=True)
+class Staging:
+    root: Path
+    output: Path
+
+    @property
+    def package(self) -> Path:
+        return self.root / "package"
+
+    @property
+    def downloads(self) -> Path:
+        return self.root / "downloads"
+
+    def clear(self) -> None:
+        """Discard everything that was written, also by a command that was killed."""
+        for folder in (self.package, self.downloads, self.root / "replaced"):
+            shutil.rmtree(folder, ignore_errors=True)
+        self.downloads.mkdir()
+
+    def publish(self) -> None:
+        for path in (*self.package.iterdir(), self.package):
+            files.sync(path)
+        if self.output.exists():
+            self.output.rename(self.root / "replaced")
+        self.package.rename(self.output)
+        files.sync(self.output.parent)
+
+
+@contextmanager
+def staging(output: Path) -> Iterator[Staging]:
+    """Reserve the hidden folder beside `output`, and delete it at the end. Disk errors become PackageNotWritten."""
+    with _disk_errors(output):
+        target = Path(os.path.realpath(output))
+        root = target.with_name(f".{target.name}.part")
+        root.mkdir(parents=True, exist_ok=True)
+        with open(locks.open_lock(root / "lock"), "rb") as lock:
+            if not locks.try_acquire(lock.fileno()):
+                raise BadPackageRequest(
+                    reason=f"another command is writing {output}. Wait for it, or stop it"
+                )
+            try:
+                yield Staging(root, target)
+            finally:
+                shutil.rmtree(root, ignore_errors=True)
+
+
+@contextmanager
+def _disk_errors(output: Path) -> Iterator[None]:
+    try:
+        yield
+    except BrokenPipeError:  # from reporting progress
+        raise
+    except OSError as error:
+        raise PackageNotWritten(folder=output, reason=(error.strerror or str(error)).lower()) from error

@@ -1,0 +1,355 @@
+"""Fetches a job's results as they come in, and writes each frame once all of it is there.
+
+A waiting command uses `Collector.run`. The node's own deliveries use the steps that it is made of. A writer process assembles
+and encodes the pixels, so this module handles payloads only as files.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Protocol
+
+from mesh.api.bodies.core import ResultEntry, ResultPage
+from mesh.api.client import ApiClient
+from mesh.api.errors import DownloadBroken, RefusedByNode
+from mesh.engines.output.writer_client import PayloadUseless
+from mesh.engines.protocol import Existing, WriteFrame, Written
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.download import downloaded
+from mesh.jobs.results.outputs import OutputPattern, disk_error
+from mesh.jobs.results.outstanding import Outstanding
+from mesh.model import units
+from mesh.model.frames import FrameSet, format_frames, parse_frames
+from mesh.model.ids import Digest
+from mesh.model.look import Look, Remark
+from mesh.model.rerenders import Rerender, Rerenders
+from mesh.model.status import ENDED, JobStatus, MeshStatus
+from mesh.model.traits import Picture
+
+_SOFTWARE = "render-mesh 0.1.0"
+"""Names the release that defined the layout of our EXR files, so that a job collects to the same bytes in every release."""
+_PAUSE = 0.1
+"""Seconds between two looks at the node at least."""
+_LARGE = 256 << 20
+"""Bytes of payloads from which on people are told that a frame is being written: minutes would pass in silence."""
+_WAIT = 1.0
+"""Seconds to wait for a change at most, so that ages and estimates stay fresh."""
+
+
+class Writer(Protocol):
+    """What turns payload files into frames: `mesh.engines.output.writer_client.WriterClient`, or a test's fake."""
+
+    def write(self, request: WriteFrame) -> Written: ...
+
+
+class PayloadsLost(MeshError):
+    """{count} of {name} could not be fetched for {seconds:.0f} s. {reason}"""
+
+    kind = "PayloadsLost"
+
+
+class NoneOfItsFrames(MeshError):
+    """{name} has none of the frames {text}. Its frames are {frames}."""
+
+    kind = "NoneOfItsFrames"
+    exit_code = ExitCode.USAGE
+
+
+@dataclass(frozen=True, slots=True)
+class FrameWritten:
+    """A frame is on disk: its files, each with its SHA-256 in hex, and who rendered it."""
+
+    frame: int
+    files: tuple[tuple[str, str], ...]
+    nodes: tuple[str, ...]
+    remark: Remark | None = None
+    """What people should be told of the picture."""
+    suits: float | None = None
+    """Stops of exposure that suit the job; None where nobody knows."""
+    kept: tuple[str, ...] = ()
+    """Those of `files` that were there already, and are left as they were."""
+
+
+@dataclass(frozen=True, slots=True)
+class Writing:
+    """All of a frame is rendered, so many bytes of it that fetching and writing it will take a while."""
+
+    frame: int
+    size: int
+
+
+@dataclass(frozen=True, slots=True)
+class Looked:
+    """How the job and the mesh stand, after each look; `written` counts frames on disk."""
+
+    job: JobStatus
+    mesh: MeshStatus
+    written: int
+    held_up: str = ""
+    """Which frames are rendered and cannot be written yet, why, and for how long that is tried; empty where there is none."""
+
+
+Update = FrameWritten | Writing | Looked
+
+
+def select_frames(name: str, frames: Sequence[int], text: str) -> FrameSet:
+    """Those `frames` of the job `name` that are in the frame set `text`. Raises BadFrameSet, NoneOfItsFrames."""
+    own = FrameSet.of(frames)
+    chosen = FrameSet.of(frame for frame in parse_frames(text) if frame in own)
+    if not chosen:
+        raise NoneOfItsFrames(name=name, text=text, frames=format_frames(own))
+    return chosen
+
+
+def cover(entries: Sequence[ResultEntry], count: int) -> tuple[ResultEntry, ...] | None:
+    """Few of one frame's results that together hold buckets 0 to `count`, or the newest that is the finished frame by
+    itself; None where some are lacking."""
+    finished = [entry for entry in entries if entry.finished]
+    if finished:
+        return (finished[-1],)
+    found = units.cover([(entry.start, entry.stop) for entry in entries], count)
+    return None if found is None else tuple(entries[index] for index in found)
+
+
+@dataclass(slots=True)
+class Collector:
+    """Collects `frames` of one job into `pattern`; `work` is a folder for payloads on their way."""
+
+    client: ApiClient
+    writer: Writer
+    job: str
+    """Full id in hex; one that waits for its files has another once it has begun."""
+    frames: Iterable[int]
+    pattern: OutputPattern
+    work: Path
+    look: Look = field(default_factory=Look)
+    patience: float = 60.0
+    """Seconds to wait, once the job has ended, for payloads that nobody has at the moment."""
+    existing: Existing = Existing.REFUSE
+    until_job_ends: bool = True
+    """If not, `run` returns as soon as `frames` are written."""
+    name: str = ""
+    """The job's, once the node has told it."""
+    written: int = 0
+    _cursor: int = 0
+    _missing: set[int] = field(init=False)
+    _entries: dict[int, list[ResultEntry]] = field(default_factory=dict)
+    _ready: dict[int, tuple[ResultEntry, ...]] = field(default_factory=dict)
+    _lost: frozenset[Digest] = frozenset()
+    """What no node has at the moment."""
+    _used: dict[int, frozenset[Digest]] = field(default_factory=dict)
+    """What each frame on disk was made of."""
+    outstanding: Outstanding = field(default_factory=Outstanding)
+    _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
+    """Of what frames cannot be made: it is not tried again."""
+    _rerenders: tuple[Rerender, ...] = ()
+    _epochs: dict[int, int] = field(default_factory=dict)
+    """The epoch of each frame on disk."""
+    _picture: Picture | None = None
+    _own: dict[int, list[str]] = field(default_factory=dict)
+    """The files that were written of each frame. Where it is found false they make way, whatever else is kept."""
+
+    def __post_init__(self) -> None:
+        self._missing = set(self.frames)
+
+    @property
+    def frames_written(self) -> tuple[int, ...]:
+        return tuple(self._own)
+
+    @property
+    def frames_current(self) -> Iterable[int]:
+        """The written frames, without those that have to be written again."""
+        return self._used.keys()
+
+    def run(self) -> Iterator[Update]:
+        """Until the job has ended and what there is of it is written; run again after an interruption, it
+        goes on with what is missing. Raises PayloadsLost, the writer's errors, and those about a disk;
+        whole frames written before stay."""
+        self._entries.clear()
+        self._ready.clear()
+        self._lost = frozenset()
+        self.outstanding = Outstanding()
+        snapshot = self.client.status()
+        self._cursor = 0
+        began = fruitful = time.monotonic()
+        while True:
+            looked = time.monotonic()
+            page = self.poll()
+            ended = page.status.state in ENDED
+            left = self.patience - (time.monotonic() - fruitful) if ended else None
+            yield Looked(page.status, snapshot, self.written, self.outstanding.words(left))
+            written = self.written
+            yield from self._write_ready()
+            if self.written > written or self.outstanding.expected:
+                fruitful = time.monotonic()
+            if page.entries:
+                continue
+            if (ended and not self._ready) or not (self._missing or self.until_job_ends):
+                yield Looked(page.status, self.client.status(), self.written)
+                return
+            if ended and time.monotonic() - fruitful > self.patience:
+                raise self._give_up(page.status)
+            soon = _PAUSE if self.outstanding.coming else _WAIT
+            snapshot = self.client.wait_status(snapshot.revision, soon)
+            # Each look takes from a machine that renders, and who has waited long does not miss half a second.
+            pause = min(_PAUSE + (looked - began) / 25, _WAIT / 2)
+            time.sleep(max(0.0, pause - (time.monotonic() - looked)))
+
+    def poll(self) -> ResultPage:
+        """Reads the next page of results. It has no entries once all are known."""
+        page = self.client.results(self.job, self._cursor)
+        self._cursor = page.cursor
+        self._remember(page)
+        return page
+
+    def turns(self) -> Iterator[int]:
+        """The rendered frames that are worth an attempt now, in order."""
+        for frame in self.outstanding.turns(self._ready):
+            if self._useless.get(frame) != _made_of(self._ready[frame]):
+                yield frame
+
+    def attempt(self, frame: int, existing: Existing) -> FrameWritten | None:
+        """Writes a frame, or records in `outstanding` why its payloads cannot be had. Raises the errors of the writer and
+        the disk."""
+        try:
+            return self._write(frame, existing)
+        except (DownloadBroken, RefusedByNode) as error:
+            self.outstanding.note(frame, error)
+        except PayloadUseless as error:
+            self._useless[frame] = _made_of(self._ready[frame])
+            self.outstanding.note(frame, error)
+        return None
+
+    def adopt(
+        self, frame: int, pixels: Digest | None, files: tuple[tuple[str, str], ...]
+    ) -> FrameWritten | None:
+        """Count a frame whose `files` another node has written, if it made them from the frame's current result."""
+        if _made_of(self._ready[frame]) != {pixels}:
+            return None
+        return self._count_written(frame, Written(files))
+
+    def _remember(self, page: ResultPage) -> None:
+        """Note results, and which frames they complete."""
+        self.name, self.job = page.status.name, page.status.job
+        self._picture = page.picture
+        if page.false:
+            self._forget(frozenset(page.false))
+        if page.rerenders != self._rerenders:
+            self._rerenders = page.rerenders
+            self._forget_replaced(Rerenders(page.rerenders))
+        count = page.status.buckets_total // max(1, page.status.frames_total)
+        changed: dict[int, None] = {}
+        lost = frozenset(page.lost)
+        if lost != self._lost:
+            self._lost = lost
+            changed.update(dict.fromkeys(self._entries))
+        for entry in page.entries:
+            if entry.frame in self._missing:
+                self._entries.setdefault(entry.frame, []).append(entry)
+                changed[entry.frame] = None
+        for frame in changed:
+            whole = cover([entry for entry in self._entries[frame] if entry.pixels not in self._lost], count)
+            if whole is not None:
+                self._ready[frame] = whole
+            else:
+                self._ready.pop(frame, None)
+                self.outstanding.forget(frame)
+
+    def _forget(self, false: frozenset[Digest]) -> None:
+        """Payloads were found false: frames made of them are missing again, and replaced when they come."""
+        for frame, used in list(self._used.items()):
+            if used & false:
+                del self._used[frame]
+                self._missing.add(frame)
+                self.written -= 1
+        for frame in [*self._entries]:
+            entries = [entry for entry in self._entries[frame] if entry.pixels not in false]
+            if len(entries) != len(self._entries[frame]):
+                self._entries[frame] = entries
+                self._ready.pop(frame, None)
+
+    def _forget_replaced(self, rerenders: Rerenders) -> None:
+        """Frames that are being rendered again are missing again, and their files are replaced when they come."""
+        for frame in [frame for frame in self._used if self._epochs[frame] < rerenders.epoch(frame)]:
+            del self._used[frame]
+            self._missing.add(frame)
+            self.written -= 1
+        for frame, entries in self._entries.items():
+            current = [entry for entry in entries if entry.epoch >= rerenders.epoch(frame)]
+            if len(current) != len(entries):
+                self._entries[frame] = current
+                self._ready.pop(frame, None)
+                self.outstanding.forget(frame)
+
+    def _write_ready(self) -> Iterator[Update]:
+        """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
+        began = time.monotonic()
+        for frame in self.turns():
+            if self.outstanding.expected and time.monotonic() - began > _WAIT:
+                return
+            size = sum(entry.size for entry in self._ready[frame])
+            if size >= _LARGE and frame not in self.outstanding.coming | self.outstanding.off_hours:
+                yield Writing(frame, size)
+            if written := self.attempt(frame, self.existing):
+                yield written
+
+    def _write(self, frame: int, existing: Existing) -> FrameWritten:
+        """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
+        payload cannot be had for now, PayloadUseless where they are no frame."""
+        entries = self._ready[frame]
+        assert self._picture is not None, "a job that has results has begun"
+        try:
+            with downloaded(self.client, self.job, self._picture, entries, self.work) as payloads:
+                for false in self._own.pop(frame, ()):
+                    Path(false).unlink(missing_ok=True)
+                written = self.writer.write(self._request(frame, self._picture, payloads, existing))
+        except OSError as error:
+            raise disk_error(error, self.pattern.folder) from error
+        return self._count_written(frame, written)
+
+    def _count_written(self, frame: int, written: Written) -> FrameWritten:
+        entries = self._ready[frame]
+        # A finished frame is one result, of the node that took the last step over the pieces of all.
+        pieces = [one for one in self._entries[frame] if entries[0].finished and not one.finished]
+        nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
+        del self._ready[frame], self._entries[frame]
+        self.outstanding.forget(frame)
+        self._missing.discard(frame)
+        self._used[frame] = _made_of(entries)
+        self._epochs[frame] = min(entry.epoch for entry in entries)
+        self._own[frame] = [file for file, _ in written.files if file not in written.kept]
+        self.written += 1
+        return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)
+
+    def _request(
+        self, frame: int, picture: Picture, payloads: Sequence[Path], existing: Existing
+    ) -> WriteFrame:
+        """What is noted in the file beside what the engine says depends on the job's name alone, so that equal pixels are
+        equal files, whoever rendered them and when."""
+        return WriteFrame(
+            frame,
+            picture,
+            tuple(map(str, payloads)),
+            tuple(map(str, self.pattern.files(frame))),
+            frame_metadata(self.name),
+            self.look,
+            str(self.pattern.name(frame)),
+            existing,
+        )
+
+    def _give_up(self, job: JobStatus) -> PayloadsLost:
+        count = "A frame" if len(self._ready) == 1 else f"{len(self._ready)} frames"
+        reason = next(iter(self.outstanding.held.values()))
+        return PayloadsLost(count=count, name=job.name, seconds=self.patience, reason=reason)
+
+
+def frame_metadata(job_name: str) -> tuple[tuple[str, str], ...]:
+    """Return the attributes that are written into an EXR file."""
+    return ("Software", _SOFTWARE), ("mesh:job", job_name)
+
+
+def _made_of(entries: Sequence[ResultEntry]) -> frozenset[Digest]:
+    return frozenset(entry.pixels for entry in entries)

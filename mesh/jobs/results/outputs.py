@@ -1,0 +1,239 @@
+"""Where frames are written on the user's disk: `-o` patterns, what is there already, and a place to work.
+
+Everything that could go wrong with the folder is found before anything is rendered.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import re
+import shutil
+import tempfile
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from enum import StrEnum
+from pathlib import Path
+
+from mesh.engines.payloads.complete import is_complete
+from mesh.engines.protocol import Existing
+from mesh.errors import ExitCode, MeshError
+from mesh.model.traits import FRAME_IN_MEMORY
+from mesh.model.words import listed
+from mesh.system import paths
+
+DEFAULT_FOLDER = "renders"
+
+_FOREIGN = frozenset(
+    (
+        *(".jpg", ".jpeg", ".tif", ".tiff", ".tga", ".bmp", ".gif", ".webp", ".hdr", ".dpx", ".exr", ".png"),
+        *(".mov", ".mp4", ".mkv", ".avi"),
+    )
+)
+"""Endings of pictures and movies: who gives one means no folder of that name."""
+_OWN_FORMATS = " (`mesh submit SCENE --help` lists the renderer's own options, such as a file format)"
+
+
+class BadOutput(MeshError):
+    """The output {text!r} is not valid: {reason}. Give a folder, or a file name pattern such as renders/shot.####."""
+
+    kind = "BadOutput"
+    exit_code = ExitCode.USAGE
+
+
+class FormatHasNoEffect(BadOutput):
+    """The renderer writes {endings} itself, so --format has no effect. Leave that option out{hint}."""
+
+    kind = "BadOutput"
+
+
+class OutputExists(MeshError):
+    """{names} in {folder} would be overwritten. Add --overwrite to replace them, or --skip-existing to keep them."""
+
+    kind = "OutputExists"
+
+
+class UnwritableFolder(MeshError):
+    """The folder {folder} cannot be written to: {reason}. Choose another with -o."""
+
+    kind = "UnwritableFolder"
+
+
+class OutputDiskFull(MeshError):
+    """The disk of {folder} is full."""
+
+    kind = "OutputDiskFull"
+
+
+class FolderLost(MeshError):
+    """Frames can no longer be written to {folder}: {reason}."""
+
+    kind = "FolderLost"
+
+
+class NoRoomForFrame(MeshError):
+    """Assembling a frame takes {need:.1f} GB on the disk of {folder}, which has {free:.1f} GB free. Free some space,
+    choose another disk with -o, or use a smaller --resolution or fewer layers."""
+
+    kind = "NoRoomForFrame"
+
+
+class Format(StrEnum):
+    EXR = "exr"
+    PNG = "png"
+
+
+@dataclass(frozen=True, slots=True)
+class OutputPattern:
+    """`stem` holds one run of hashes, which the frame number replaces, or none for a single frame."""
+
+    folder: Path
+    stem: str
+    endings: tuple[str, ...]
+    """Of the files that every frame has: `.exr`."""
+
+    def name(self, frame: int) -> Path:
+        """Return a frame's path without an extension. As in Blender, a minus sign precedes the padding: `-0005`."""
+        sign = "-" if frame < 0 else ""
+        return self.folder / re.sub("#+", lambda hashes: f"{sign}{abs(frame):0{len(hashes[0])}d}", self.stem)
+
+    def files(self, frame: int) -> tuple[Path, ...]:
+        """One file per ending."""
+        name = self.name(frame)
+        return tuple(name.with_name(name.name + ending) for ending in self.endings)
+
+    def exists(self, frame: int) -> bool:
+        """Return whether all files of a frame are on disk. Empty and truncated files do not count."""
+        return all(map(is_complete, self.files(frame)))
+
+    def listed(self, frames: Sequence[int]) -> Sequence[int]:
+        """Those that may have a file, by one look at the folder: asking for each of a million takes minutes."""
+        parts = re.split("#+", self.stem)
+        if len(parts) == 1:
+            return frames
+        try:
+            names = os.listdir(self.folder)
+        except FileNotFoundError:
+            return ()
+        except OSError:
+            return frames
+        numbered = re.compile(r"(-?\d+)".join(map(re.escape, parts)), re.IGNORECASE)
+        numbers = {int(found[1]) for found in map(numbered.match, names) if found}
+        return [frame for frame in frames if frame in numbers]
+
+    def beside(self, file: str) -> OutputPattern:
+        """That of other files of its frames, as in `Plan.beside`."""
+        path = self.folder / file
+        return OutputPattern(path.parent, path.stem, (path.suffix,))
+
+    def __str__(self) -> str:
+        if len(self.endings) == 1:
+            return f"{self.folder / self.stem}{self.endings[0]}"
+        return f"{self.folder / self.stem}.{{{','.join(ending[1:] for ending in self.endings)}}}"
+
+
+def parse_output(
+    text: str | None, name: str, formats: Sequence[Format], frames: int, finished: Sequence[str] = ()
+) -> OutputPattern:
+    """The pattern that `-o text` means for `frames` frames of a job called `name`.
+
+    The last part is a pattern if it has hashes or an image extension. Otherwise it is a folder, in which frames are named
+    after the job. Hashes in a folder's name are kept: a trailing slash marks such a folder, unless it exists already.
+    The extension chooses the format, unless `formats` does. If the renderer writes files itself, `finished` lists those of
+    every frame, as in `Picture.files`. Raises BadOutput.
+    """
+    path = Path(text or DEFAULT_FOLDER)
+    if reason := paths.problem(path.anchor, "/".join(path.parts[bool(path.anchor) :])):
+        raise BadOutput(text=text, reason=reason)
+    ending = path.suffix.lower()
+    own = tuple(file[1:] for file in finished)
+    if own and formats:
+        raise FormatHasNoEffect(endings=" and ".join(own), hint=_OWN_FORMATS)
+    chosen = own or tuple(f".{form.value}" for form in formats or Format)
+    is_image = ending in (own or [f".{form.value}" for form in Format])
+    if ending in _FOREIGN and not is_image:
+        written = listed(own) if own else "EXR and PNG"
+        raise BadOutput(
+            text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
+        )
+    is_folder = "#" not in path.name or (text or "").endswith(("/", os.sep)) or os.path.isdir(path)
+    if is_folder and not is_image:
+        return OutputPattern(path, f"{_file_name(name)}.####", chosen)
+    stem = path.name[: -len(path.suffix)] if is_image else path.name
+    if len(re.findall("#+", stem)) > 1:
+        raise BadOutput(text=text, reason="it has frame padding (####) in more than one place")
+    if "#" not in stem and frames > 1:
+        raise BadOutput(text=text, reason=f"{frames} frames need frame padding (####) in the file name")
+    if is_image and ending not in chosen:
+        raise BadOutput(text=text, reason=f"it ends in {ending}, which is not among the formats of --format")
+    return OutputPattern(path.parent, stem, (ending,) if is_image and not (own or formats) else chosen)
+
+
+def _file_name(name: str) -> str:
+    """A job's name as part of a file's name, everywhere."""
+    plain = re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
+    return f"_{plain}" if paths.problem("", plain) else plain
+
+
+def frames_to_write(
+    pattern: OutputPattern, frames: Iterable[int], existing: Existing, beside: Sequence[str] = ()
+) -> tuple[int, ...]:
+    """The frames to render or fetch; `beside` are their other files, as in `Plan.beside`. Raises OutputExists where some are
+    there and nothing allows that."""
+    wanted, patterns = tuple(frames), (pattern, *map(pattern.beside, beside))
+    if existing is Existing.SKIP:
+        whole = set.intersection(*(set(filter(one.exists, one.listed(wanted))) for one in patterns))
+        return tuple(frame for frame in wanted if frame not in whole)
+    if existing is Existing.REFUSE:
+        likely = (file for one in patterns for frame in one.listed(wanted) for file in one.files(frame))
+        there = [str(file.relative_to(pattern.folder)) for file in likely if file.exists()]
+        if there:
+            names = ", ".join(there[:3]) + (f" and {len(there) - 3} more files" if len(there) > 3 else "")
+            raise OutputExists(names=names, folder=pattern.folder)
+    return wanted
+
+
+@contextmanager
+def work_folder(pattern: OutputPattern) -> Iterator[Path]:
+    """A hidden folder inside the output's, for what is not a whole frame yet; gone at the end.
+
+    Making it proves that the output can be written. Raises UnwritableFolder.
+    """
+    missing = [folder for folder in (pattern.folder, *pattern.folder.parents) if not folder.exists()]
+    try:
+        pattern.folder.mkdir(parents=True, exist_ok=True)
+        work = Path(tempfile.mkdtemp(prefix=".mesh-", dir=pattern.folder))
+    except OSError as error:
+        _remove_empty(missing)
+        reason = "it is a file" if isinstance(error, FileExistsError) else error.strerror
+        raise UnwritableFolder(folder=pattern.folder, reason=reason) from error
+    try:
+        yield work
+    finally:
+        shutil.rmtree(work, ignore_errors=True)
+        _remove_empty(missing)
+
+
+def check_room(folder: Path, frame_bytes: int) -> None:
+    """Raises NoRoomForFrame where a frame is so large that it is put together on disk, and would not fit there: to be
+    known before anything is rendered."""
+    free = shutil.disk_usage(folder).free
+    if free < frame_bytes and frame_bytes > FRAME_IN_MEMORY:
+        raise NoRoomForFrame(need=frame_bytes / 1e9, folder=folder, free=free / 1e9)
+
+
+def _remove_empty(folders: Iterable[Path]) -> None:
+    """Folders made for frames that never came, the innermost first, go again."""
+    for folder in folders:
+        try:
+            folder.rmdir()
+        except OSError:
+            return
+
+
+def disk_error(error: OSError, folder: Path) -> MeshError:
+    """The sentence for an `error` met while writing into `folder`."""
+    if error.errno in (errno.ENOSPC, errno.EDQUOT):
+        return OutputDiskFull(folder=folder)
+    return FolderLost(folder=folder, reason=error.strerror)

@@ -1,0 +1,212 @@
+"""What the control API does for each request: it has the service do it, and puts the answer into its form.
+
+A handler takes a `Call` and answers a dataclass, or an iterator of bytes. It raises MeshErrors. `routes.py` says which
+requests are for which.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import AsyncIterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+import mesh
+from mesh.api.bodies.core import (
+    AttemptList,
+    FramePage,
+    InviteCode,
+    InviteList,
+    JobAction,
+    JobDetail,
+    JobList,
+    JobPlan,
+    KnownBlobs,
+    MeshLog,
+    Named,
+    NodeList,
+    Nothing,
+    ProgramInfo,
+    Removed,
+    ResultPage,
+    RotatedKey,
+    StoredBlob,
+    SubmitReceipt,
+    Withdrawn,
+)
+from mesh.api.choosing import JobChoice, choose
+from mesh.config.extension import runtime_name
+from mesh.model.ids import Digest, JobId
+from mesh.model.site_status import SitesCheck, SitesStatus
+from mesh.model.status import JobStatus, MeshStatus, NodeStatus
+from mesh.server.legacy_answers import with_frames, with_settings
+from mesh.server.service import MeshService
+from mesh.services.web.visitor import Visitor
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """One request, already checked against its route."""
+
+    service: MeshService
+    path: dict[str, str]
+    query: dict[str, Any]
+    body: Any
+    """The route's body type, or the chunks of a streamed one."""
+    visitor: Visitor | None = None
+    """The sender, if the request came through a port of the web page."""
+    headers: Mapping[str, str] = field(default_factory=dict)
+    reading: bool = False
+    """Whether the request changes nothing."""
+
+    def job(self) -> JobId:
+        """Return the job that the path or the query names. Raises UnknownJob, AmbiguousJob."""
+        return self.service.find_job(self.path.get("id") or self.query["job"], reading=self.reading)
+
+
+async def program(_call: Call) -> ProgramInfo:
+    return ProgramInfo(mesh.__version__, os.getpid(), runtime_name())
+
+
+async def status(call: Call) -> MeshStatus:
+    if call.query["wait"] > 0:
+        return await call.service.wait_status(call.query["after"], call.query["wait"])
+    return call.service.status()
+
+
+async def nodes(call: Call) -> NodeList:
+    return NodeList(call.service.status().nodes)
+
+
+async def node(call: Call) -> NodeStatus:
+    wanted = call.service.find_node(call.path["id"]).hex()
+    return next(node for node in call.service.status().nodes if node.node == wanted)
+
+
+async def sites(call: Call) -> SitesStatus:
+    return call.service.sites()
+
+
+async def check_sites(call: Call) -> SitesCheck:
+    return await call.service.check_sites()
+
+
+async def jobs(call: Call) -> JobList:
+    choice = JobChoice(call.query["state"], call.query["user"], call.query["last"])
+    return JobList(choose(call.service.status().jobs, choice))
+
+
+async def job(call: Call) -> JobDetail:
+    found = call.service.find_job(call.path["id"], reading=not call.query["changing"])
+    return await with_frames(call.service, found)
+
+
+async def frames(call: Call) -> FramePage:
+    return call.service.frames(call.job(), call.query["after"])
+
+
+async def plan(call: Call) -> JobPlan:
+    return with_settings(await call.service.plan(call.job()))
+
+
+async def results(call: Call) -> ResultPage:
+    return call.service.results(call.job(), call.query["after"])
+
+
+async def attempts(call: Call) -> AttemptList:
+    frame = call.query["frame"]
+    return call.service.attempts(call.job(), None if frame < 0 else frame)
+
+
+async def frame_attempts(call: Call) -> AttemptList:
+    return call.service.attempts(call.job(), int(call.path["frame"]))
+
+
+async def put_blob(call: Call) -> StoredBlob:
+    blob, size = await call.service.put_blob(call.body, call.query["name"], call.query["mark"])
+    return StoredBlob(blob, size)
+
+
+async def known_blobs(call: Call) -> KnownBlobs:
+    found = await call.service.known_files(call.body.marks)
+    return KnownBlobs(tuple(None if stored is None else StoredBlob(*stored) for stored in found))
+
+
+async def get_blob(call: Call) -> AsyncIterator[bytes]:
+    job = call.job()
+    return call.service.get_blob(Digest(bytes.fromhex(call.path["digest"])), job, call.query["wait"])
+
+
+async def pixels(call: Call) -> AsyncIterator[bytes]:
+    job, planes = call.job(), tuple(call.query["planes"].split(","))
+    root = Digest(bytes.fromhex(call.path["digest"]))
+    return call.service.pixels(root, job, planes, call.query["wait"])
+
+
+async def frame_file(call: Call) -> AsyncIterator[bytes]:
+    job = call.job()
+    return call.service.frame_file(job, int(call.path["frame"]), call.query["name"], call.query["wait"])
+
+
+async def check(call: Call) -> Nothing:
+    call.service.check(call.body)
+    return Nothing()
+
+
+async def submit(call: Call) -> SubmitReceipt:
+    return await call.service.submit(call.body)
+
+
+async def submit_pending(call: Call) -> SubmitReceipt:
+    return await call.service.submit_pending(call.body)
+
+
+async def act(call: Call) -> JobStatus:
+    job = call.job()
+    await call.service.act(job, JobAction(call.path["action"]))
+    return call.service.job(job).status
+
+
+async def change(call: Call) -> JobStatus:
+    job = call.job()
+    await call.service.change(job, call.body)
+    return call.service.job(job).status
+
+
+async def invite(call: Call) -> InviteCode:
+    asked = call.body
+    return InviteCode(call.service.administration.invite(asked.role, asked.uses, asked.hours))
+
+
+async def invites(call: Call) -> InviteList:
+    return InviteList(call.service.administration.invites())
+
+
+async def withdraw(call: Call) -> Withdrawn:
+    return Withdrawn(call.service.administration.withdraw(call.body.invite))
+
+
+async def remove(call: Call) -> Removed:
+    node, with_root_key = call.path["id"], call.body.with_root_key
+    return call.service.administration.remove(node, with_root_key=with_root_key)
+
+
+async def grant(call: Call) -> Named:
+    return Named(call.service.administration.grant(call.path["id"]))
+
+
+async def revoke(call: Call) -> Named:
+    return Named(call.service.administration.revoke(call.path["id"]))
+
+
+async def log(call: Call) -> MeshLog:
+    return MeshLog(call.service.administration.log())
+
+
+async def rotate_key(call: Call) -> RotatedKey:
+    return call.service.administration.rotate_key()
+
+
+async def leave(call: Call) -> Nothing:
+    await call.service.leave()
+    return Nothing()

@@ -1,0 +1,62 @@
+"""The delivery endpoints of the control API."""
+
+from __future__ import annotations
+
+from mesh.api.bodies.core import Nothing
+from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
+from mesh.config.web import WebPermission
+from mesh.model.delivery import Destination
+from mesh.model.status import JobStatus
+from mesh.server.checks import needs
+from mesh.server.handlers import Call
+from mesh.server.route import Query, Route, Web
+
+
+async def delivery(call: Call) -> DeliveryDetail:
+    return call.service.deliveries.detail(call.job(), call.query["after"])
+
+
+async def deliver(call: Call) -> JobStatus:
+    job = call.job()
+    await call.service.deliveries.deliver(job, call.body)
+    return call.service.job(job).status
+
+
+async def report_written(call: Call) -> Nothing:
+    await call.service.deliveries.note_written(call.job(), call.body)
+    return Nothing()
+
+
+DELIVERY_ROUTES = (
+    Route(
+        "delivery",
+        "GET",
+        "/v1/jobs/{id}/delivery",
+        "Get a job's destination on this machine, and the frames that were written there.",
+        delivery,
+        DeliveryDetail,
+        query=(Query("after", int, 0, "The value of `cursor` in the previous response."),),
+        web=Web.VIEWER,
+    ),
+    Route(
+        "deliver",
+        "POST",
+        "/v1/jobs/{id}/delivery",
+        "Have this node write the frames of a job that it submitted. Frames that are missing there are written again.",
+        deliver,
+        JobStatus,
+        body=Destination,
+        web=Web.ARTIST,
+        web_check=needs(WebPermission.FOLDERS),
+    ),
+    Route(
+        "report_written",
+        "POST",
+        "/v1/jobs/{id}/delivery/written",
+        "Report frames that you have written yourself. They count as delivered if this node submitted the job.",
+        report_written,
+        Nothing,
+        body=WrittenFrames,
+        web=Web.NEVER,
+    ),
+)

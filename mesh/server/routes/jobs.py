@@ -1,0 +1,68 @@
+"""The endpoints that resubmit, rerender and delete jobs."""
+
+from __future__ import annotations
+
+from mesh.api.bodies.jobs import (
+    DeletedJobs,
+    DeleteRequest,
+    RerenderReceipt,
+    RerenderRequest,
+    Resubmission,
+    ResubmitRequest,
+)
+from mesh.errors import Mistakes
+from mesh.server.checks import check_deletion
+from mesh.server.handlers import Call
+from mesh.server.route import Route, Web
+
+
+async def resubmit(call: Call) -> Resubmission:
+    return await call.service.job_operations.resubmit(call.job(), call.body)
+
+
+async def rerender(call: Call) -> RerenderReceipt:
+    return await call.service.job_operations.rerender(call.job(), call.body)
+
+
+async def delete_jobs(call: Call) -> DeletedJobs:
+    mistakes, jobs = Mistakes(), []
+    for text in call.body.jobs:
+        with mistakes:
+            jobs.append(call.service.find_job(text))
+    mistakes.tell()
+    return await call.service.job_operations.delete(tuple(dict.fromkeys(jobs)))
+
+
+JOB_ROUTES: tuple[Route, ...] = (
+    Route(
+        "resubmit",
+        "POST",
+        "/v1/jobs/{id}/resubmit",
+        "Submit a job again with the current build of its renderer. The new job takes over its dependents.",
+        resubmit,
+        Resubmission,
+        body=ResubmitRequest,
+        web=Web.ARTIST,
+    ),
+    Route(
+        "rerender",
+        "POST",
+        "/v1/jobs/{id}/rerender",
+        "Render frames of a job again. The new results replace the old ones.",
+        rerender,
+        RerenderReceipt,
+        body=RerenderRequest,
+        web=Web.ARTIST,
+    ),
+    Route(
+        "delete_jobs",
+        "POST",
+        "/v1/jobs/delete",
+        "Remove jobs from every node. Files that were delivered or collected stay.",
+        delete_jobs,
+        DeletedJobs,
+        body=DeleteRequest,
+        web=Web.ARTIST,
+        web_check=check_deletion,
+    ),
+)

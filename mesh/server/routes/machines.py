@@ -1,0 +1,87 @@
+"""The endpoints that manage machines."""
+
+from __future__ import annotations
+
+from mesh.api.bodies.machines import (
+    BusyRequest,
+    MachineList,
+    MachineRequest,
+    OrderResult,
+    OrderResults,
+    SetMachinesRequest,
+)
+from mesh.server.checks import check_order
+from mesh.server.handlers import Call
+from mesh.server.route import Route, Web
+from mesh.wire.orders import OrderKind
+
+
+async def _list(call: Call) -> MachineList:
+    return MachineList(call.service.machines.entries())
+
+
+async def _busy(call: Call) -> OrderResult:
+    return call.service.machines.busy(call.body)
+
+
+async def _free(call: Call) -> OrderResult:
+    return call.service.machines.free()
+
+
+def _order(kind: OrderKind, about: str, body: type = MachineRequest) -> Route:
+    async def handler(call: Call) -> OrderResults:
+        return OrderResults(await call.service.machines.order(kind, call.body))
+
+    handler.__name__ = f"{kind}_machines"
+    return Route(
+        handler.__name__,
+        "POST",
+        f"/v1/machines/{kind}",
+        about,
+        handler,
+        OrderResults,
+        body=body,
+        web=Web.WORKER,
+        web_check=check_order,
+    )
+
+
+MACHINE_ROUTES = (
+    Route(
+        "machines",
+        "GET",
+        "/v1/machines",
+        "List all machines, including those that are off.",
+        _list,
+        MachineList,
+        web=Web.VIEWER,
+    ),
+    _order(OrderKind.DRAIN, "Order machines to render nothing until they are resumed."),
+    _order(
+        OrderKind.RESUME,
+        "Let drained machines render again, and cancel a stop or restart that has not happened yet.",
+    ),
+    _order(OrderKind.STOP, "Order machines to stop their nodes."),
+    _order(OrderKind.RESTART, "Order machines to restart their nodes."),
+    _order(OrderKind.WAKE, "Have a node on each machine's network send it a Wake-on-LAN packet."),
+    _order(OrderKind.SET, "Change the settings of machines.", SetMachinesRequest),
+    Route(
+        "busy",
+        "POST",
+        "/v1/busy",
+        "Stop rendering on this machine.",
+        _busy,
+        OrderResult,
+        body=BusyRequest,
+        web=Web.WORKER,
+    ),
+    Route(
+        "free",
+        "POST",
+        "/v1/free",
+        "Let this machine render again after `busy`.",
+        _free,
+        OrderResult,
+        web=Web.WORKER,
+    ),
+)

@@ -1,0 +1,221 @@
+"""What the control API needs of a node. `mesh.daemon` provides it; tests provide fakes.
+
+All methods run in the node's trio thread. They take and return the types in `mesh/api/bodies`. Errors are MeshErrors; the API turns
+them into HTTP statuses with the sentence in the body, and the client turns them back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Collection
+from typing import TYPE_CHECKING, Protocol
+
+from mesh.api.bodies.core import (
+    AttemptList,
+    FramePage,
+    InviteEntry,
+    JobAction,
+    LogEntry,
+    PendingRequest,
+    Removed,
+    ResultPage,
+    RotatedKey,
+    SubmitReceipt,
+)
+from mesh.api.bodies.jobs import (
+    DeletedJobs,
+    RerenderReceipt,
+    RerenderRequest,
+    Resubmission,
+    ResubmitRequest,
+)
+from mesh.api.bodies.live import LiveControl
+from mesh.api.bodies.missing import FileDecision, FilesDecided, MissingList
+from mesh.api.bodies.uploads import UploadService
+from mesh.api.terms import JobChange
+from mesh.identity.roles import Role
+from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.site_status import SitesCheck, SitesStatus
+from mesh.model.status import EventStatus
+from mesh.server.feed.hub import StatusFeed
+from mesh.services.extension import ExtensionBuilds
+from mesh.services.farm import Farm
+from mesh.services.machines.protocol import MachineControl
+from mesh.services.monitoring.interface import Monitoring
+from mesh.services.movies.interface import Movies
+from mesh.services.previews.interface import Previews
+from mesh.services.stills.interface import Stills
+
+if TYPE_CHECKING:
+    from mesh.node.rendering.permission import OwnersPermission
+    from mesh.services.projects.service import ProjectUploads
+    from mesh.services.web.service import WebService
+
+
+class Administration(Protocol):
+    """What admins do to the mesh. All of it raises NotIssuer where this machine is no admin's."""
+
+    def invite(self, role: Role, uses: int, hours: float) -> str:
+        """A code that lets `uses` machines join within `hours`. Raises RootKeyAway for admins."""
+        ...
+
+    def invites(self) -> tuple[InviteEntry, ...]:
+        """Those that still let somebody in, oldest first."""
+        ...
+
+    def withdraw(self, text: str) -> int:
+        """Takes back the invite that `text` begins, or all where it is empty; how many. Raises UnknownInvite."""
+        ...
+
+    def remove(self, text: str, *, with_root_key: bool = False) -> Removed:
+        """Puts a node out of the mesh for good. Raises UnknownNode, RemovesItself, and TakesRootKey unless it may
+        go `with_root_key`."""
+        ...
+
+    def grant(self, text: str) -> str:
+        """Makes a node's machine an admin's; its name. Raises UnknownNode, IsAdmin, RootKeyAway."""
+        ...
+
+    def revoke(self, text: str) -> str:
+        """Takes an admin's right from a node, which stays a member; its name. Raises IsNoAdmin, LastAdmin."""
+        ...
+
+    def log(self) -> tuple[LogEntry, ...]:
+        """What admins did to the mesh, and everybody to jobs, oldest first."""
+        ...
+
+    def rotate_key(self) -> RotatedKey:
+        """Replaces the key that seals gossip."""
+        ...
+
+
+class FileSupplier(Protocol):
+    """Deals with files that frames wait for because they were not uploaded."""
+
+    def missing(self, job: JobId) -> MissingList: ...
+
+    async def decide(self, job: JobId, decision: FileDecision) -> FilesDecided:
+        """Raises NotYourJob, NotWaitedFor, BadDecision, UploadOutside or CannotUpload."""
+        ...
+
+
+class JobOperations(Protocol):
+    """Replaces, repeats and removes jobs."""
+
+    async def resubmit(self, job: JobId, request: ResubmitRequest) -> Resubmission:
+        """Raises BadFrameSet, NoBuild, and the errors of `plan` and `submit`."""
+        ...
+
+    async def rerender(self, job: JobId, request: RerenderRequest) -> RerenderReceipt:
+        """Raises NotYourJob, JobHasEnded if the job is cancelled, and errors about the frames or nodes."""
+        ...
+
+    async def delete(self, jobs: Collection[JobId]) -> DeletedJobs:
+        """Deletes all of the jobs or none. Raises NotYourJob or JobIsNeeded."""
+        ...
+
+
+class MeshService(Farm, Protocol):
+    @property
+    def previews(self) -> Previews: ...
+
+    @property
+    def stills(self) -> Stills: ...
+
+    @property
+    def extensions(self) -> ExtensionBuilds: ...
+
+    @property
+    def live(self) -> LiveControl: ...
+
+    @property
+    def movies(self) -> Movies: ...
+
+    def sites(self) -> SitesStatus: ...
+
+    async def check_sites(self) -> SitesCheck:
+        """Finds out, by trying, whether this node and those of other sites reach each other."""
+        ...
+
+    def find_node(self, text: str) -> NodeId:
+        """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
+        ...
+
+    def find_job(self, text: str, *, reading: bool = False) -> JobId:
+        """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob.
+
+        If the request is only `reading`, a name wins over the start of another job's id.
+        """
+        ...
+
+    def frames(self, job: JobId, after: int) -> FramePage:
+        """Of a million frames not all at once: the node has other things to do meanwhile."""
+        ...
+
+    def results(self, job: JobId, after: int) -> ResultPage: ...
+
+    def attempts(self, job: JobId, frame: int | None) -> AttemptList:
+        """All tries at one frame, failed ones first, or every failed try; and those under way. Raises UnknownFrame."""
+        ...
+
+    async def known_files(self, marks: tuple[str, ...]) -> tuple[tuple[Digest, int] | None, ...]:
+        """What `put_blob` answered when it was given files with these marks, where all of that is still here."""
+        ...
+
+    def pixels(
+        self, root: Digest, job: JobId, planes: tuple[str, ...], seconds: float
+    ) -> AsyncIterator[bytes]:
+        """Some planes of a result, as `plain_pixels` writes them. Raises UnknownPlane, BadPixels, and what `get_blob` does."""
+        ...
+
+    def frame_file(self, job: JobId, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:
+        """A file of a frame as its renderer wrote it, such as `*.png`; the first where `name` is empty. Raises UnknownFrame,
+        FrameNotRendered, FramesArePixels, UnknownFile, and what `get_blob` does."""
+        ...
+
+    async def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
+        """Submit it once all files of its scene are there."""
+        ...
+
+    async def act(self, job: JobId, action: JobAction) -> None: ...
+
+    async def change(self, job: JobId, change: JobChange) -> None: ...
+
+    def events(self, after: int) -> tuple[EventStatus, ...]: ...
+
+    async def wait_events(self, after: int) -> tuple[EventStatus, ...]:
+        """At least one event newer than number `after`."""
+        ...
+
+    @property
+    def feed(self) -> StatusFeed: ...
+
+    @property
+    def administration(self) -> Administration: ...
+
+    @property
+    def permission(self) -> OwnersPermission: ...
+
+    @property
+    def monitoring(self) -> Monitoring: ...
+
+    @property
+    def supplier(self) -> FileSupplier: ...
+
+    @property
+    def job_operations(self) -> JobOperations: ...
+
+    @property
+    def uploads(self) -> UploadService: ...
+
+    @property
+    def projects(self) -> ProjectUploads: ...
+
+    @property
+    def web(self) -> WebService: ...
+
+    @property
+    def machines(self) -> MachineControl: ...
+
+    async def leave(self) -> None:
+        """Hand back claimed work, tell the others, and stop the node."""
+        ...

@@ -1,0 +1,13 @@
+"""What a node does for its users besides rendering. `mesh/server` calls these services, and `mesh/daemon` runs them.
+
+**Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
+
+    cloud | live | projects | previews   cloud machines | live views | uploaded projects | thumbnails and downloads
+    machines | movies | web           orders to machines | finished movies | login links and sessions
+    administration                    invites, removals and admin rights
+    jobs                              opens, finds, changes and replaces jobs
+    farm                              what a service needs of the node in order to submit jobs
+    delivery | missing | stills       writes frames | supplies missing files | finishes and continues stills
+    monitoring | watchers | extension   history and metrics | watched folders | builds of the Blender extension
+    uploads, payloads, frame_files, plain_pixels, shelf   reading and storing files, results and records
+"""

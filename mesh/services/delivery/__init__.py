@@ -1,0 +1,15 @@
+"""Writes the frames of jobs to their destinations on this machine, with no command waiting.
+
+    service.py    the deliveries of this node: what the control API asks of them, and when each one runs
+    deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
+    record.py     what is stored of a delivery, and the rules for which frames are due
+    place.py      the destination on the disk: its file names, its mount and its work folder
+    sharing.py    invites rendering nodes to write to a destination on a shared volume
+    direct.py     their side: writes the frames that this node renders
+    receipts.py   the files on the volume by which the two agree
+    writers.py    the writer processes that all deliveries share
+    host.py       what they need of the node
+    interface.py  what the routes need of them
+
+A destination comes only from the local control API. docs/design/delivery.md has the reasons for the design.
+"""

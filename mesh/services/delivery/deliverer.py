@@ -1,0 +1,311 @@
+"""One job's delivery: writes the frames that are rendered and due, and reports the progress to the other nodes.
+
+A deliverer collects like any client, through the control API. All of that happens in threads, so a slow disk never stalls the
+node. Its state changes only in the node's own thread.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TypeVar
+
+import trio
+
+from mesh.api.client import ApiClient
+from mesh.config.volumes import Volume
+from mesh.engines.output.writer_client import NameTaken
+from mesh.engines.protocol import Existing
+from mesh.errors import MeshError
+from mesh.jobs.results.collection import Collector, FrameWritten, Writer
+from mesh.jobs.results.outputs import disk_error
+from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.frames import few_ranges
+from mesh.model.ids import JobId, short
+from mesh.model.status import ENDED
+from mesh.node.errors import HomeUnwritable
+from mesh.sched.events import ActOnJob
+from mesh.sched.ledger.delivery import delivery_words
+from mesh.sched.views import Views
+from mesh.services.delivery.record import DeliveryRecord, frames_in
+from mesh.services.delivery.sharing import SharedWriting
+from mesh.services.shelf import Shelf
+from mesh.wire.jobs import EditName
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+_TURN_SECONDS = 1.0
+"""How long frames are written before the progress is saved and other jobs get a turn."""
+_REPORT_SECONDS = 5.0
+"""The minimum time between two reports in which only the number of frames differs."""
+_FIRST_RETRY, _USUAL_RETRY, _LAST_RETRY = 1.0, 15.0, 300.0
+"""The pause after a failure doubles up to the usual one, or further if the attempts themselves take long."""
+
+
+@dataclass(frozen=True, slots=True)
+class Depot:
+    """What the deliverers of one node share."""
+
+    views: Views
+    feed: Callable[[object], None]
+    """Passes an event to the scheduler."""
+    connect: Callable[[], ApiClient]
+    writer: Writer
+    shelf: Shelf[DeliveryRecord]
+    arrived: Callable[[JobId, FrameWritten], None]
+    volumes: Sequence[Volume] = ()
+    threads: trio.CapacityLimiter = field(default_factory=lambda: trio.CapacityLimiter(4))
+    saving: trio.Lock = field(default_factory=trio.Lock)
+
+
+class Deliverer:
+    def __init__(
+        self, depot: Depot, record: DeliveryRecord, frames: Sequence[int], *, saved: bool = False
+    ) -> None:
+        """`frames` are all frames of the job. `saved` means that the record was read from the disk."""
+        self._depot = depot
+        self.frames = frames
+        self.record = record
+        self.due = record.due(frames)
+        self.problem = ""
+        """Why the destination cannot be written, and what to do about it."""
+        self.waiting = ""
+        """Why rendered frames cannot be fetched at the moment."""
+        self.wake_at = 0.0
+        """When `serve` has to be called even if the job does not change."""
+        self.is_serving = False
+        self._saved = record if saved else None
+        self._collector: Collector | None = None
+        self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
+        self._pause = 0.0
+        self._retry_at = 0.0
+        self._reported_at = -math.inf
+
+    def change(self, record: DeliveryRecord) -> None:
+        """Replaces the record from outside. A turn in progress stops after its current frame."""
+        self._set(record)
+        self._collector = self._saved = None
+        self.problem, self.waiting = "", ""
+        self._pause = self._retry_at = self.wake_at = 0.0
+
+    async def serve(self) -> None:
+        """Does the next piece of work, if there is any, and sets `wake_at`."""
+        self.wake_at = math.inf
+        self.follow_results()
+        if trio.current_time() >= self._retry_at:
+            await self._try()
+        if self._depot.volumes:
+            await self._shared.announce(self.record, is_under_way=self._state() in UNDER_WAY)
+        if self._retry_at > trio.current_time():
+            self._wake(self._retry_at)
+        await self.try_to_save()
+        self.report()
+
+    async def save(self) -> None:
+        """Raises HomeUnwritable."""
+        async with self._depot.saving:
+            record = self.record
+            if record != self._saved:
+                await trio.to_thread.run_sync(self._depot.shelf.keep, record)
+                self._saved = record
+
+    async def try_to_save(self) -> None:
+        """A full data folder must not stop the frames. After a restart they would only be written again."""
+        try:
+            await self.save()
+        except HomeUnwritable:
+            self._wake(trio.current_time() + _USUAL_RETRY)
+
+    def follow_results(self) -> None:
+        """Takes account of frames that are rendered again, on request or because their results were incorrect."""
+        views, record = self._depot.views, self.record
+        requests = [one for one in views.rerenders(record.job) if one.epoch not in record.rerenders]
+        false = [pixels for pixels in views.false_results(record.job) if pixels not in record.corrected]
+        if not requests and not false:
+            return
+        named = {frame for one in requests for part in few_ranges(one.frames) for frame in part}
+        named.update(result.unit.frame for one in false if (result := views.result_of(record.job, one)))
+        # A frame that is due may be on its way to the disk right now.
+        record = record.with_outdated(named & self.due.union(frames_in(record.written)))
+        epochs = (*record.rerenders, *(one.epoch for one in requests))
+        self.change(replace(record, rerenders=epochs, corrected=(*record.corrected, *false)))
+
+    def report(self) -> None:
+        """Updates the job's DELIVERED register if it is out of date."""
+        self.follow_results()
+        view = self._depot.views.job(self.record.job)
+        if view is None:
+            return
+        state, written = self._state(), frames_in(self.record.written)
+        if (state, len(written)) == (view.delivery.state, view.delivery.frames):
+            return
+        now = trio.current_time()
+        if state is view.delivery.state and now < self._reported_at + _REPORT_SECONDS:
+            self._wake(self._reported_at + _REPORT_SECONDS)
+            return
+        self._reported_at = now
+        words = delivery_words(state, written)
+        self._depot.feed(ActOnJob(view.job, EditName.DELIVERED, number=len(written), words=words))
+
+    def _state(self) -> DeliveryState:
+        record = self.record
+        if self._ready() or self._expects_more() or self._is_unverified():
+            return DeliveryState.HELD if self.problem else DeliveryState.PENDING
+        written = frames_in(record.written)
+        if len(written) == len(self.frames):
+            return DeliveryState.DELIVERED
+        if any(frame not in written for frame in frames_in(record.ceded)):
+            return DeliveryState.REPLACED
+        return DeliveryState.PARTIAL if written else DeliveryState.NONE
+
+    def _ready(self) -> bool:
+        """Whether any frame is rendered and due."""
+        return bool(self.due) and not self.due.isdisjoint(self._depot.views.ended_frames(self.record.job)[0])
+
+    def _expects_more(self) -> bool:
+        view = self._depot.views.job(self.record.job) if self.due else None
+        return view is not None and view.state not in ENDED
+
+    def _is_unverified(self) -> bool:
+        return self.record.destination.deliver and bool(self.record.written) and not self.record.verified
+
+    async def _try(self) -> None:
+        began, record = trio.current_time(), self.record
+        problem, more = "", False
+        try:
+            if self._ready():
+                problem, more = await self._write()
+            elif self._is_unverified() and not self._expects_more():
+                await self._verify()
+                more = True
+            else:
+                self.problem, self.waiting, self._pause = "", "", 0.0
+                return
+        except OSError as error:
+            problem = self._cannot_write(disk_error(error, record.place.pattern.folder))
+        except MeshError as error:
+            problem = self._cannot_write(error)
+        except Exception as error:  # a bug must stop neither the node nor other deliveries
+            logger.exception("the frames of job %s cannot be written", short(record.job))
+            problem = self._cannot_write(error)
+        if self.record.destination is not record.destination:
+            return  # the outcome is that of a place that no longer applies
+        self.problem = problem
+        if more:
+            self._pause = self._retry_at = self.wake_at = 0.0
+        elif problem or self.waiting or self._ready():
+            now = trio.current_time()
+            longest = min(_LAST_RETRY, max(_USUAL_RETRY, 20 * (now - began)))
+            self._pause = min(longest, max(_FIRST_RETRY, 2 * self._pause))
+            self._retry_at = now + self._pause
+
+    async def _write(self) -> tuple[str, bool]:
+        """Writes frames for one turn. Returns what is wrong with any of them, and whether to continue at once."""
+        job, place = self.record.job, self.record.place
+        collector = self._collector = self._collector or self._new_collector()
+        written: list[FrameWritten] = []
+        problem = ""
+        try:
+            await self._in_thread(place.open, job)
+            while (await self._in_thread(collector.poll)).entries:
+                pass
+            until = trio.current_time() + _TURN_SECONDS
+            for frame in collector.turns():
+                if self._collector is not collector or (
+                    trio.current_time() > until and (written or collector.outstanding.coming)
+                ):
+                    break
+                try:
+                    if done := await self._write_frame(collector, frame):
+                        written.append(done)
+                        self._depot.arrived(job, done)
+                except NameTaken as error:
+                    problem = problem or self._in_the_way(error)
+        finally:
+            # This raises at once if the node is stopping. The frames of this turn are then written again after its restart.
+            await self._in_thread(place.close, job, [file for one in written for file, _ in one.files])
+            collector.client.close()
+            if written and self._collector is collector:
+                self._set(self.record.with_written([one.frame for one in written]))
+        outstanding = collector.outstanding
+        self.waiting = (
+            outstanding.words(None).rstrip(".") if outstanding.held or outstanding.off_hours else ""
+        )
+        if not self.due:
+            self._collector = None
+        return problem, bool(written or outstanding.coming)
+
+    async def _write_frame(self, collector: Collector, frame: int) -> FrameWritten | None:
+        """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
+        record = self.record
+        existing = record.existing(frame)
+        if receipt := await self._shared.receipt(record, frame):
+            if self._shared.is_being_written(frame, receipt):
+                return None
+            if written := collector.adopt(frame, receipt.pixels, receipt.files):
+                return written
+            existing = Existing.OVERWRITE  # the files are from another result of this job
+        if existing is Existing.REFUSE and frame not in frames_in(record.begun):
+            if file := await self._in_thread(record.place.file_in_the_way, frame):
+                raise NameTaken(
+                    reason=f"{file} already exists, and was not written by this job.",
+                    code=MeshError.exit_code,
+                )
+            if self._collector is not collector:
+                return None
+            self._set(self.record.beginning(frame))
+            await self.try_to_save()
+        try:
+            return await self._in_thread(collector.attempt, frame, existing)
+        except NameTaken:
+            self._set(self.record.not_begun(frame))
+            raise
+
+    async def _verify(self) -> None:
+        """Makes the frames due again whose files were deleted while the job was running."""
+        record = self.record
+        own = set(frames_in(record.written)).difference(frames_in(record.ceded))
+        missing = await self._in_thread(record.place.missing, own)
+        if self.record is record:
+            self._set(replace(record.with_outdated(missing), verified=True))
+            self._collector = None
+
+    def _new_collector(self) -> Collector:
+        depot, record = self._depot, self.record
+        place, look = record.place, record.destination.look
+        return Collector(
+            depot.connect(),
+            depot.writer,
+            record.job.hex(),
+            self.due,
+            place.pattern,
+            place.work(record.job),
+            look,
+        )
+
+    def _cannot_write(self, error: Exception) -> str:
+        return (
+            f"{str(error).rstrip('.')}. This node keeps trying; to use another folder, run: "
+            f"mesh collect {short(self.record.job)} --deliver -o FOLDER"
+        )
+
+    def _in_the_way(self, error: NameTaken) -> str:
+        command = f"mesh collect {short(self.record.job)} --deliver"
+        return f"{error} Keep existing files with `{command} --skip-existing`, or replace them with `{command} --overwrite`"
+
+    def _set(self, record: DeliveryRecord) -> None:
+        before, self.record = self.record, record
+        if replace(record, begun=before.begun) != before:
+            self.due = record.due(self.frames)
+
+    def _wake(self, at: float) -> None:
+        self.wake_at = min(self.wake_at, at)
+
+    async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
+        return await trio.to_thread.run_sync(
+            function, *arguments, abandon_on_cancel=True, limiter=self._depot.threads
+        )

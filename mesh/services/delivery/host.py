@@ -1,0 +1,47 @@
+"""What deliveries need of their node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial
+
+from mesh.api.client import ApiClient
+from mesh.config.volumes import Volume
+from mesh.model.ids import JobId, NodeId
+from mesh.node.monitoring.revision import Revision
+from mesh.node.runtime import Node
+from mesh.sched.view_types import JobView
+from mesh.sched.views import Views
+from mesh.services.delivery.writers import Writers
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryHost:
+    me: NodeId
+    views: Views
+    view: Callable[[JobId], JobView]
+    """Raises the error for a job that is unknown, has not started or needs a newer release."""
+    feed: Callable[[object], None]
+    """Passes an event to the scheduler."""
+    revision: Revision
+    connect: Callable[[], ApiClient]
+    """Makes a client of the node's own control API, which connects when it is first used."""
+    warn: Callable[[str, str], None]
+    """Takes the kind and the text of an event."""
+    writers: Writers = field(default_factory=Writers)
+    volumes: tuple[Volume, ...] = ()
+
+    @classmethod
+    def of(cls, node: Node, view: Callable[[JobId], JobView]) -> DeliveryHost:
+        connect = partial(ApiClient, node.paths)
+        return cls(
+            node.me,
+            node.core.scheduler.views,
+            view,
+            node.feed,
+            node.revision,
+            connect,
+            node.event_log.warn,
+            volumes=node.config.paths,
+        )

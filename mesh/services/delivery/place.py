@@ -1,0 +1,161 @@
+"""A destination on the disk: the names of its files, the mount that holds it, and a folder to work in.
+
+Everything here that touches the disk may block for as long as a network drive hangs, so the node calls it in a thread.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.engines.protocol import Existing
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.outputs import (
+    BadOutput,
+    Format,
+    OutputPattern,
+    frames_to_write,
+    parse_output,
+    work_folder,
+)
+from mesh.model.delivery import Destination
+from mesh.model.ids import JobId, short
+from mesh.model.look import MOST_STOPS
+from mesh.system import files
+
+
+class BadDestination(MeshError):
+    """The destination is not valid: {reason}."""
+
+    kind = "BadDestination"
+    exit_code = ExitCode.USAGE
+
+
+class NotMounted(MeshError):
+    """{mount} is not mounted, so frames cannot be written to {folder}."""
+
+    kind = "NotMounted"
+
+
+class LeadsOutside(MeshError):
+    """{path} leads outside {folder}, where this job must write its files. Choose a place inside, without links that leave it."""
+
+    kind = "LeadsOutside"
+
+
+def check_within(output: Path, folder: str | Path) -> None:
+    """Raises LeadsOutside if the `output` folder, a folder below it or an unfinished file in it is a link out of `folder`."""
+    real = os.path.realpath(folder)
+
+    def check(path: str | Path) -> None:
+        if not Path(os.path.realpath(path)).is_relative_to(real):
+            raise LeadsOutside(path=path, folder=folder)
+
+    check(output)
+    for place, folders, names in os.walk(output):
+        # A finished file replaces a link of its name. Only those in a work folder are opened for writing.
+        for name in (*folders, *(names if os.path.basename(place).startswith(".mesh-") else ())):
+            check(os.path.join(place, name))
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    folder: str
+    stem: str
+    extensions: tuple[str, ...]
+    real_folder: str
+    """`folder` without symbolic links, by which two jobs are found to write the same files."""
+    mount: str
+    """The mount point that held the folder when it was chosen."""
+    within: str = ""
+    """See `Destination.within`."""
+
+    @property
+    def pattern(self) -> OutputPattern:
+        return OutputPattern(Path(self.folder), self.stem, self.extensions)
+
+    def shares_names(self, other: Place) -> bool:
+        """Whether a frame has a file of the same name in both places."""
+        same = (self.real_folder, self.stem) == (other.real_folder, other.stem)
+        return same and not set(self.extensions).isdisjoint(other.extensions)
+
+    def instead_of(self, old: Place) -> Place:
+        """Chooses between this place and the `old` one with the same path. The old mount still applies, unless the user has
+        created the folder on another disk."""
+        return self if os.path.isdir(self.folder) and self.real_folder != old.mount else old
+
+    def check(self, frames: Iterable[int], existing: Existing) -> None:
+        """Raises OutputExists or UnwritableFolder if these frames could not be written now."""
+        if existing is Existing.REFUSE:
+            frames_to_write(self.pattern, frames, existing)
+        with work_folder(self.pattern):
+            pass
+
+    def missing(self, frames: Iterable[int]) -> tuple[int, ...]:
+        """Those of `frames` whose files are not all there. Raises NotMounted."""
+        self._check_mounted()
+        return frames_to_write(self.pattern, frames, Existing.SKIP)
+
+    def file_in_the_way(self, frame: int) -> Path | None:
+        return next(filter(Path.exists, self.pattern.files(frame)), None)
+
+    def work(self, job: JobId) -> Path:
+        """The folder for unfinished files. Its name is fixed, so that the leftovers of a power cut are found again."""
+        return Path(self.folder, f".mesh-{short(job)}")
+
+    def open(self, job: JobId) -> None:
+        """Creates the work folder, and the destination if it is missing. Raises NotMounted, LeadsOutside, OSError."""
+        self._check_mounted()
+        if self.within:
+            check_within(Path(self.folder), self.within)
+        self.work(job).mkdir(parents=True, exist_ok=True)
+
+    def close(self, job: JobId, written: Iterable[str]) -> None:
+        """Removes the work folder, and makes the names of the `written` files durable."""
+        files.remove_tree(self.work(job))
+        for folder in {Path(file).parent for file in written}:
+            try:
+                files.sync(folder)
+            except OSError:  # some network file systems cannot sync a folder
+                continue
+
+    def _check_mounted(self) -> None:
+        """Without this check, the frames would fill the disk below an empty mount point, and be hidden by the next mount.
+
+        It also stops a data folder that was moved from another system from writing to a path that only looks alike.
+        """
+        os.path.exists(self.folder)  # an automounter mounts it now
+        if not (Path(self.mount).is_absolute() and os.path.ismount(self.mount)):
+            raise NotMounted(mount=self.mount, folder=self.folder)
+
+
+def locate(destination: Destination, name: str, frames: int, finished: Sequence[str]) -> Place:
+    """The place for so many `frames` of the job `name`. `finished` is as in `parse_output`. Raises BadDestination, BadOutput."""
+    check_destination(destination)
+    formats = tuple(map(Format, destination.formats))
+    pattern = parse_output(destination.output, name, formats, frames, finished)
+    real = Path(os.path.realpath(pattern.folder))
+    mount = next((folder for folder in (real, *real.parents) if os.path.ismount(folder)), Path(real.anchor))
+    return Place(
+        str(pattern.folder), pattern.stem, pattern.endings, str(real), str(mount), destination.within
+    )
+
+
+def check_destination(destination: Destination) -> None:
+    """Checks what does not depend on the job or the disk. Raises BadDestination, BadOutput."""
+    if not Path(destination.output).is_absolute() or "\0" in destination.output:
+        raise BadOutput(text=destination.output, reason="the node needs an absolute path")
+    if not set(destination.formats) <= set(Format):
+        raise BadDestination(reason=f"its formats must be among {', '.join(Format)}")
+    if destination.overwrite and destination.skip_existing:
+        raise BadDestination(reason="`overwrite` and `skip_existing` cannot both be set")
+    if abs(destination.look.exposure) > MOST_STOPS:
+        raise BadDestination(reason=f"its exposure must be from {-MOST_STOPS:g} to {MOST_STOPS:g}")
+
+
+def existing_of(destination: Destination) -> Existing:
+    if destination.overwrite:
+        return Existing.OVERWRITE
+    return Existing.SKIP if destination.skip_existing else Existing.REFUSE

@@ -1,0 +1,123 @@
+"""What is stored of one job's delivery, and the rules that decide which frames are due. It does no I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+
+from mesh.engines.protocol import Existing
+from mesh.model.delivery import Destination
+from mesh.model.frames import FrameSet, format_frames, parse_ranges
+from mesh.model.ids import Digest, JobId
+from mesh.services.delivery.place import Place, existing_of
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryRecord:
+    """Sets of frames are stored as `format_frames` writes them."""
+
+    job: JobId
+    destination: Destination
+    place: Place
+    written: str = ""
+    outdated: str = ""
+    """Frames that have to be written, and whose existing files may be replaced whatever the destination says."""
+    begun: str = ""
+    """Frames that may have files from this job although they are not in `written`, because writing was interrupted."""
+    ceded: str = ""
+    """Frames whose files another job has taken over. This job never writes them again."""
+    displaced: tuple[JobId, ...] = ()
+    """The jobs from which this one took frames that they had not written yet."""
+    rerenders: tuple[int, ...] = ()
+    """The epochs of the rerender requests that are already accounted for."""
+    corrected: tuple[Digest, ...] = ()
+    """The incorrect results that are already accounted for."""
+    verified: bool = False
+    """Whether the written files were found to be there at the end. Files that are deleted after that stay deleted."""
+
+    def chosen(self, frames: Sequence[int]) -> Sequence[int]:
+        """Those of the job's `frames` that belong in this place."""
+        return frames_in(self.destination.frames) or frames
+
+    def due(self, frames: Sequence[int]) -> frozenset[int]:
+        """Those of the job's `frames` that the node still has to write."""
+        wanted = frozenset(self.chosen(frames) if self.destination.deliver else ())
+        if not wanted and not self.outdated:
+            return wanted
+        return wanted.union(frames_in(self.outdated)).difference(
+            frames_in(self.written), frames_in(self.ceded)
+        )
+
+    def own(self) -> set[int]:
+        """The frames whose files in this place are from this job, or may be replaced by it."""
+        frames = {*frames_in(self.written), *frames_in(self.outdated), *frames_in(self.begun)}
+        return frames.difference(frames_in(self.ceded))
+
+    def existing(self, frame: int) -> Existing:
+        return Existing.OVERWRITE if frame in frames_in(self.outdated) else existing_of(self.destination)
+
+    def after_restart(self) -> DeliveryRecord:
+        return replace(self, outdated=_plus(self.outdated, frames_in(self.begun)), begun="")
+
+    def beginning(self, frame: int) -> DeliveryRecord:
+        return replace(self, begun=_plus(self.begun, (frame,)))
+
+    def not_begun(self, frame: int) -> DeliveryRecord:
+        return replace(self, begun=_minus(self.begun, (frame,)))
+
+    def with_written(self, frames: Collection[int]) -> DeliveryRecord:
+        return replace(
+            self,
+            written=_plus(self.written, frames),
+            outdated=_minus(self.outdated, frames),
+            begun=_minus(self.begun, frames),
+        )
+
+    def with_outdated(self, frames: Collection[int]) -> DeliveryRecord:
+        """These frames have to be written again, because they get other results or their files are gone."""
+        return replace(self, written=_minus(self.written, frames), outdated=_plus(self.outdated, frames))
+
+    def ceding(self, frames: Iterable[int]) -> DeliveryRecord:
+        return replace(self, ceded=_plus(self.ceded, frames))
+
+    def continuing(self, old: DeliveryRecord, frames: Sequence[int]) -> DeliveryRecord:
+        """This new record, with the progress of an `old` one that `writes_like` it. Its frames add to the old choice."""
+        new, before = self.destination, old.destination
+        chosen = new.frames
+        if before.deliver and chosen:
+            chosen = before.frames and _plus(before.frames, frames_in(chosen))
+        taken_back = set(frames_in(old.ceded)).intersection(self.chosen(frames))
+        outdated = {*frames_in(old.outdated), *frames_in(old.begun)}
+        if before.deliver and before.overwrite:
+            outdated |= old.due(frames)
+        skip = new.skip_existing or (before.deliver and before.skip_existing and not new.overwrite)
+        return replace(
+            self,
+            destination=replace(new, frames=chosen, skip_existing=skip),
+            written=_minus(old.written, taken_back),
+            outdated=format_frames(outdated - taken_back),
+            ceded=_minus(old.ceded, taken_back),
+            displaced=old.displaced,
+            verified=old.verified or not before.deliver,
+        )
+
+    def writes_like(self, other: DeliveryRecord) -> bool:
+        """Whether both write the same content to the same files."""
+        ours, theirs = self.destination, other.destination
+        numbered = "#" in self.place.stem or ours.frames == theirs.frames
+        same = self.place.shares_names(other.place) and self.place.extensions == other.place.extensions
+        return same and numbered and ours.look == theirs.look
+
+
+def frames_in(text: str) -> FrameSet:
+    """Reads what `format_frames` wrote, which may be empty."""
+    return FrameSet(parse_ranges(text) if text else ())
+
+
+def _plus(text: str, frames: Iterable[int]) -> str:
+    return format_frames(chain(frames_in(text), frames))
+
+
+def _minus(text: str, frames: Iterable[int]) -> str:
+    return format_frames(set(frames_in(text)).difference(frames))

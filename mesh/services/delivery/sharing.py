@@ -1,0 +1,104 @@
+"""The submitter's side of direct writing: invites the rendering nodes to a destination on a volume, and reads their receipts."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import TypeVar
+
+import trio
+
+from mesh.config.volumes import Volume, on_volume
+from mesh.model.ids import Digest, JobId
+from mesh.sched.events import ActOnJob
+from mesh.sched.views import Views
+from mesh.services.delivery.place import NotMounted, Place
+from mesh.services.delivery.receipts import FrameReceipt, Receipts
+from mesh.services.delivery.record import DeliveryRecord
+from mesh.wire.jobs import EditName
+
+T = TypeVar("T")
+
+_WRITING_SECONDS = 10.0
+"""How long to wait for a node that has claimed a frame and has not completed its receipt."""
+_MAX_WORD_BYTES = 1000
+
+
+def output_on_volume(views: Views, job: JobId) -> tuple[str, str, str] | None:
+    """Return the volume, the folder in it and the name pattern to which nodes may write a job's frames."""
+    words = next((edit.words for edit in views.edits(job) if edit.name is EditName.VOLUME_OUTPUT), ())
+    return (words[0], words[1], words[2]) if len(words) == 3 else None
+
+
+class SharedWriting:
+    def __init__(
+        self,
+        volumes: Sequence[Volume],
+        views: Views,
+        feed: Callable[[object], None],
+        threads: trio.CapacityLimiter,
+    ) -> None:
+        self._volumes = [volume for volume in volumes if volume.write]
+        self._views = views
+        self._feed = feed
+        self._threads = threads
+        self._claimed_since: dict[int, float] = {}
+
+    async def announce(self, record: DeliveryRecord, *, is_under_way: bool) -> None:
+        """Publish or withdraw the job's output folder. If the folder cannot be written, the delivery itself reports that."""
+        job, old = record.job, output_on_volume(self._views, record.job)
+        new = self._place_of(record) if is_under_way else None
+        if new == old:
+            return
+        try:
+            await self._in_thread(lambda: self._move(record, old, new))
+        except (OSError, NotMounted):
+            return
+        self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT, words=new or ()))
+
+    async def receipt(self, record: DeliveryRecord, frame: int) -> FrameReceipt | None:
+        """Return the receipt of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""
+        if not self._volumes or output_on_volume(self._views, record.job) is None:
+            return None
+        return await self._in_thread(lambda: _take(record.place, record.job, frame))
+
+    def is_being_written(self, frame: int, receipt: FrameReceipt) -> bool:
+        if receipt.pixels is not None:
+            return False
+        return (
+            trio.current_time() - self._claimed_since.setdefault(frame, trio.current_time())
+            < _WRITING_SECONDS
+        )
+
+    def _place_of(self, record: DeliveryRecord) -> tuple[str, str, str] | None:
+        place, manifest = record.place, self._views.manifest(record.job)
+        if place.within:  # other nodes would not keep to that folder
+            return None
+        found = on_volume(place.real_folder, self._volumes) or on_volume(place.folder, self._volumes)
+        if not (found and manifest and manifest.picture.files) or record.destination.frames:
+            return None
+        words = found[0].name, found[1], place.stem
+        fits = all(word.isprintable() and len(word.encode()) <= _MAX_WORD_BYTES for word in words)
+        return words if fits and record.destination.deliver else None
+
+    def _move(self, record: DeliveryRecord, old: Sequence[str] | None, new: Sequence[str] | None) -> None:
+        for volume in self._volumes:
+            if old and volume.name == old[0]:
+                Receipts(Path(f"{volume.mount()}/", old[1]), record.job).remove()
+        if new:
+            record.place.open(record.job)
+            Receipts(Path(record.place.folder), record.job).create()
+            record.place.close(record.job, ())
+
+    async def _in_thread(self, function: Callable[[], T]) -> T:
+        return await trio.to_thread.run_sync(function, abandon_on_cancel=True, limiter=self._threads)
+
+
+def _take(place: Place, job: JobId, frame: int) -> FrameReceipt | None:
+    """A receipt whose files are not all there does not stand for any result."""
+    receipt = Receipts(Path(place.folder), job).take(frame)
+    if receipt is None or receipt.pixels is None:
+        return receipt
+    is_whole = place.pattern.exists(frame) and all(os.path.isfile(file) for file, _ in receipt.files)
+    return receipt if is_whole else FrameReceipt(Digest(b""))

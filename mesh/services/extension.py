@@ -1,0 +1,98 @@
+"""Builds extensions in a child process, one at a time, so that the node's loop only reads their progress."""
+
+from __future__ import annotations
+
+import json
+import math
+import subprocess
+import sys
+from collections.abc import AsyncGenerator
+from pathlib import Path
+
+import trio
+
+from mesh.api.bodies.extension import ExtensionBuild, ExtensionState
+from mesh.bundling.platforms import AddonPlatform
+from mesh.errors import MeshError
+
+_CHUNK = 1 << 18
+_BUILDER = (sys.executable, "-P", "-m", "mesh.bundling")
+
+
+class ExtensionNotBuilt(MeshError):
+    """The extension for {platform} has not been built on this node. An admin can build it on the web page, under Invite."""
+
+    kind = "ExtensionNotBuilt"
+
+
+class ExtensionBuilds:
+    def __init__(self, cache: Path, builder: tuple[str, ...] = _BUILDER) -> None:
+        self._cache = cache
+        self._builder = builder
+        self._builds = {platform: ExtensionBuild(platform) for platform in AddonPlatform}
+        self._files: dict[AddonPlatform, Path] = {}
+        self._requested, self._requests = trio.open_memory_channel[AddonPlatform](math.inf)
+
+    def status(self, platform: AddonPlatform) -> ExtensionBuild:
+        build = self._builds[platform]
+        if build.state is ExtensionState.READY and not self._files[platform].exists():
+            return ExtensionBuild(platform)  # the cache was emptied
+        return build
+
+    def start(self, platform: AddonPlatform) -> ExtensionBuild:
+        if self.status(platform).state in (ExtensionState.ABSENT, ExtensionState.FAILED):
+            self._builds[platform] = ExtensionBuild(platform, ExtensionState.BUILDING, "Waiting to start.")
+            self._requested.send_nowait(platform)
+        return self._builds[platform]
+
+    def download(self, platform: AddonPlatform) -> AsyncGenerator[bytes, None]:
+        """Raises ExtensionNotBuilt."""
+        if self.status(platform).state is not ExtensionState.READY:
+            raise ExtensionNotBuilt(platform=platform.label)
+        return _chunks(self._files[platform])
+
+    async def run(self) -> None:
+        async for platform in self._requests:
+            try:
+                failure = await self._build(platform)
+            except* (OSError, ValueError) as errors:
+                failure = f"The build failed: {errors.exceptions[0]}."
+            if failure:
+                self._builds[platform] = ExtensionBuild(platform, ExtensionState.FAILED, failure)
+
+    async def _build(self, platform: AddonPlatform) -> str:
+        """Return an error message if it fails."""
+        command = (*self._builder, platform.value, str(self._cache))
+        report, rest = {"progress": "Checking which libraries it needs."}, b""
+        self._builds[platform] = ExtensionBuild(platform, ExtensionState.BUILDING, report["progress"])
+        async with trio.open_nursery() as nursery:
+            process = await nursery.start(_run, command)
+            assert isinstance(process, trio.Process) and process.stdout is not None
+            async for data in process.stdout:
+                *lines, rest = (rest + data).split(b"\n")
+                for report in map(json.loads, lines):
+                    if "progress" in report:
+                        self._builds[platform] = ExtensionBuild(
+                            platform, ExtensionState.BUILDING, report["progress"]
+                        )
+        if "file" not in report:
+            command_line = f"mesh addon --standalone --platform {platform}"
+            return report.get(
+                "error", f"The build stopped unexpectedly. Run `{command_line}` on this node to see why."
+            )
+        file = self._files[platform] = Path(report["file"])
+        size = (await trio.Path(file).stat()).st_size
+        self._builds[platform] = ExtensionBuild(platform, ExtensionState.READY, size=size)
+        return ""
+
+
+async def _run(command: tuple[str, ...], task_status: trio.TaskStatus[trio.Process]) -> None:
+    await trio.run_process(
+        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=False, task_status=task_status
+    )
+
+
+async def _chunks(file: Path) -> AsyncGenerator[bytes, None]:
+    async with await trio.open_file(file, "rb") as source:
+        while chunk := await source.read(_CHUNK):
+            yield chunk

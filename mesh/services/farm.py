@@ -1,0 +1,47 @@
+"""What the services that submit jobs need of their node. `mesh/daemon/node_service.py` implements it."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from typing import Protocol
+
+from mesh.api.bodies.core import CheckRequest, JobDetail, JobPlan, SubmitReceipt, SubmitRequest
+from mesh.model.ids import Digest, JobId
+from mesh.model.status import MeshStatus
+from mesh.services.delivery.interface import DeliveryControl
+
+
+class Farm(Protocol):
+    def status(self) -> MeshStatus: ...
+
+    async def wait_status(self, revision: int, seconds: float) -> MeshStatus:
+        """The status as soon as its revision differs from `revision`, or after `seconds`."""
+        ...
+
+    def job(self, job: JobId) -> JobDetail: ...
+
+    async def plan(self, job: JobId) -> JobPlan:
+        """What the job renders, once its scene is on this node. Raises BlobUnavailable."""
+        ...
+
+    async def put_blob(self, chunks: AsyncIterator[bytes], name: str, mark: str = "") -> tuple[Digest, int]:
+        """Cut a file's bytes into blocks, store them durably; `name` hints at the format, and `known_files` finds it by its
+        `mark`, which must be another one whenever the file has changed.
+
+        Returns (root, bytes). Raises DiskFull.
+        """
+        ...
+
+    def get_blob(self, root: Digest, job: JobId, seconds: float) -> AsyncIterator[bytes]:
+        """A blob's bytes, fetched from `job`'s holders first where not here. Raises BlobUnavailable, and BlobOnItsWay where
+        it is not here after so many `seconds`."""
+        ...
+
+    def check(self, request: CheckRequest) -> None:
+        """Raises all that would keep such a job from being submitted, beside its files."""
+        ...
+
+    async def submit(self, request: SubmitRequest) -> SubmitReceipt: ...
+
+    @property
+    def deliveries(self) -> DeliveryControl: ...

@@ -1,0 +1,131 @@
+"""Gives a render job the bake that it reads, and keeps the two together afterwards.
+
+This runs on the node, so it applies to every way of submitting, including `mesh resubmit` and jobs that waited for files.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import replace
+
+from mesh.api.bodies.core import SubmitRequest
+from mesh.engines.bakes import BAKE_PICTURE
+from mesh.engines.options import pack, unpack
+from mesh.engines.registry import engines
+from mesh.jobs.behind_bake import why_not_behind_bake
+from mesh.jobs.kinds.bake.submitting import bake_request
+from mesh.model.frames import FrameSet
+from mesh.model.ids import JobId
+from mesh.model.inputs import Inputs
+from mesh.model.manifest import Manifest
+from mesh.model.policy import JobPolicy
+from mesh.model.status import JobState
+from mesh.node.runtime import Node
+from mesh.node.status.report import mesh_status
+from mesh.sched import events as sched
+from mesh.sched.view_types import JobView
+from mesh.sched.views import Views
+from mesh.wire.jobs import EditName
+
+_SHARED_EDITS = (
+    *(EditName.PAUSED, EditName.PRIORITY, EditName.CATEGORY),
+    *(EditName.TAGS, EditName.ON, EditName.AFTER, EditName.EXCLUDED),
+)
+
+
+class BakeLinker:
+    def __init__(self, node: Node) -> None:
+        self._node = node
+
+    @property
+    def _views(self) -> Views:
+        return self._node.core.scheduler.views
+
+    async def open(
+        self,
+        request: SubmitRequest,
+        submitted_ms: int,
+        open_one: Callable[[SubmitRequest, int], Awaitable[JobId]],
+    ) -> JobId:
+        """Open a job, after the bake that its engine asks for, if any. Raises BadOptions and what `open_one` raises."""
+        engine = next((one for one in engines() if one.name == request.engine), None)
+        if engine is None:
+            return await open_one(request, submitted_ms)
+        options = unpack(engine.options, request.options, engine.name)
+        if (bake := engine.bake_for(options, request.frames, request.needs)) is None:
+            return await open_one(request, submitted_ms)
+        mesh = mesh_status(self._node)
+        if note := why_not_behind_bake(mesh, engine.name, request.build, request.needs, request.terms):
+            options = engine.without_bake(options)
+            played = replace(request, options=pack(options), traits=engine.traits(options), inputs=None)
+            job = await open_one(played, submitted_ms)
+            self._node.feed(sched.ReportWarning(job, note))
+            return job
+        baking = bake_request(request, engine, bake)
+        # The bake is dated earlier, so that the user's own job is the newest one.
+        source = await open_one(replace(baking, terms=replace(baking.terms, unlisted=True)), submitted_ms - 1)
+        inputs = Inputs(source, bake.frames, BAKE_PICTURE, window=bake.window, dedicated=True)
+        return await open_one(replace(request, inputs=inputs), submitted_ms)
+
+    def existing(self, manifest: Manifest, policy: JobPolicy) -> JobId | None:
+        """Return a job of this node that has baked the same, or is baking it under the same conditions."""
+        for job in self._views.jobs() if manifest.traits.chained else ():
+            earlier = self._views.manifest(job)
+            if earlier is None or not _covers(earlier, manifest):
+                continue
+            view = self._views.job(job)
+            if view is None or view.manifest.scene_root != manifest.scene_root:
+                continue  # it has read files that were added later, and those may have changed since
+            if view.submitter == self._node.me and self._is_usable(view, policy):
+                return job
+        return None
+
+    def _is_usable(self, view: JobView, policy: JobPolicy) -> bool:
+        if view.policy.site != policy.site or self._views.cancelled(view.job):
+            return False
+        is_alike = (view.tags, view.on, view.after) == (policy.tags, policy.on, policy.after)
+        is_running = view.state in (JobState.WAITING, JobState.RUNNING) and not view.frames_failed
+        return view.state is JobState.DONE or (is_running and is_alike and not policy.paused)
+
+    def feed(self, event: object) -> None:
+        """Apply a user's action to a job, and to its unfinished bake unless that would hold up another job."""
+        if isinstance(event, sched.RetryJob | sched.ActOnJob) and (bake := self._unfinished_bake(event.job)):
+            if isinstance(event, sched.RetryJob):
+                is_shared = True
+            else:
+                is_resumed = event.name is EditName.PAUSED and not event.number
+                is_alone = set(self._readers(bake)) <= {event.job}
+                is_shared = is_resumed or (is_alone and event.name in _SHARED_EDITS)
+            if is_shared:
+                self._node.feed(replace(event, job=bake))
+        self._node.feed(event)
+
+    def _unfinished_bake(self, job: JobId) -> JobId | None:
+        """Any member can name any job as an input, so a bake counts only if it has the job's own submitter."""
+        manifest = self._views.manifest(job)
+        if manifest is None or manifest.inputs is None or not manifest.inputs.dedicated:
+            return None
+        reader, bake = self._views.job(job), self._views.job(manifest.inputs.job)
+        if reader is None or bake is None or bake.submitter != reader.submitter:
+            return None
+        is_over = bake.state in (JobState.DONE, JobState.CANCELLED)
+        return bake.job if not is_over and self._node.rights.steers(bake.submitter) else None
+
+    def _readers(self, bake: JobId) -> Iterator[JobId]:
+        for job in self._views.jobs():
+            manifest = self._views.manifest(job)
+            if (
+                manifest
+                and manifest.inputs
+                and manifest.inputs.job == bake
+                and not self._views.cancelled(job)
+            ):
+                yield job
+
+
+def _covers(earlier: Manifest, wanted: Manifest) -> bool:
+    same = ("scene_root", "entry", "engine", "build", "options")
+    frames = FrameSet.of(earlier.frames)
+    return all(getattr(earlier, name) == getattr(wanted, name) for name in same) and all(
+        frame in frames for frame in wanted.frames
+    )

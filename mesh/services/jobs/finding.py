@@ -1,0 +1,132 @@
+"""Finds the node or job that a user names, by the rule in `mesh/config/references.py`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from pathlib import PurePosixPath
+
+from mesh.config.names import composed
+from mesh.config.references import id_prefix, is_id, resolve
+from mesh.migration.format1_job_ids import former_id
+from mesh.model.ids import JobId, NodeId, short
+from mesh.model.status import ENDED, JobState
+from mesh.node.errors import AmbiguousJob, AmbiguousNode, JobWasDeleted, UnknownJob, UnknownNode
+from mesh.node.runtime import Node
+from mesh.services.jobs.pending import PendingJobs
+
+_FULL_ID = re.compile("[0-9a-f]{64}")
+_SHORT_ID = 8
+"""Hex digits."""
+
+
+def find_node(node: Node, text: str) -> NodeId:
+    """Find a node that gossip knows, in order to report on it. Raises UnknownNode, AmbiguousNode."""
+    found = find_member(node, text, reading=True)
+    members = {one.node: one.name for one in node.core.membership.members()}
+    if found not in members:
+        raise UnknownNode(text, members.values())
+    return found
+
+
+def find_member(node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False) -> NodeId:
+    """Find a member, even if it has been off for long or is in `removed`. Raises UnknownNode, AmbiguousNode."""
+    text, standing = composed(text), node.roster.standing
+    gossiped = {one.node: one.name for one in node.core.membership.members()}
+    admitted = [one for one in standing.admitted if one in removed or one not in standing.removed]
+    names = {one: node.directory.node_name(one) for one in admitted} | gossiped
+    named = [one for one, name in gossiped.items() if name == text]
+    named = named or [one for one in admitted if text in (names[one], standing.admitted[one].name)]
+    return choose_node(text, names, named, removed_names(node), reading=reading)
+
+
+def choose_node(
+    text: str,
+    names: Mapping[NodeId, str],
+    named: Collection[NodeId],
+    removed: Collection[str],
+    *,
+    reading: bool,
+) -> NodeId:
+    """Choose among the nodes in `names`, of which `named` are called `text`. Raises UnknownNode, AmbiguousNode."""
+    found = resolve(text, {one: one for one in names}, named, reading=reading, was_name=text in removed)
+    if not found:
+        raise UnknownNode(text, names.values())
+    if len(found) > 1:
+        raise AmbiguousNode(text=text, candidates=", ".join(f"{short(one)} ({names[one]})" for one in found))
+    return found[0]
+
+
+def removed_names(node: Node) -> set[str]:
+    return {removal.name for removal in node.roster.standing.removed.values()}
+
+
+def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = False) -> JobId:
+    """Raises UnknownJob, JobWasDeleted, AmbiguousJob."""
+    views = node.core.scheduler.views
+    if _FULL_ID.fullmatch(text) and views.manifest(job := JobId(bytes.fromhex(text))):
+        return job  # the web page asks this way, many times a second
+    jobs, waiting, tombstones = views.jobs(), pending.ids(), views.tombstones()
+    deleted_names = {job: one.name for job, one in tombstones.items()} | pending.deleted_names()
+    prefix = id_prefix(text, _SHORT_ID)
+    deleted_ids = [job for job in deleted_names if prefix and job.hex().startswith(prefix)]
+    deleted = deleted_ids or [job for job, name in deleted_names.items() if name == text]
+    if not deleted and id_prefix(text):  # `010` also stood for `010-Night`
+        deleted = [job for job, name in deleted_names.items() if name.startswith(f"{text}-")]
+    named = [] if deleted_ids and is_id(text) else _named(node, pending, text)
+    found = resolve(text, _job_ids(node, pending), named, reading=reading, was_name=bool(deleted))
+    if not found and deleted:
+        last = deleted[-1]
+        author = tombstones[last].deletion.author if last in tombstones else node.me
+        raise JobWasDeleted(deleted_names[last], short(last), node.directory.node_name(author))
+    if not found:
+        names = (pending.name(job) or "" for job in waiting)
+        raise UnknownJob(text, (*map(node.directory.job_name, jobs), *names))
+    if len(found) > 1:
+        candidates = (_candidate(node, pending, job) for job in found)
+        raise AmbiguousJob(text=text, candidates=", ".join(candidates))
+    return found[0]
+
+
+def _job_ids(node: Node, pending: PendingJobs) -> dict[JobId, JobId]:
+    """Map every id to its job. A job had another one in data format 1, and while it waited for its files."""
+    views = node.core.scheduler.views
+    ids = {job: job for job in views.jobs()}
+    for job in views.jobs():
+        if (manifest := views.manifest(job)) and (former := former_id(manifest)):
+            ids.setdefault(former, job)
+    for job in pending.ids():
+        ids[job] = ids.get(pending.become(job), pending.become(job))
+    return ids
+
+
+def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
+    jobs = node.core.scheduler.views.jobs()
+    return (
+        _listed_first(node, [job for job in jobs if node.directory.job_name(job) == text])
+        or [job for job in pending.ids() if pending.name(job) == text]
+        or [job for job in jobs if _is_scene_of(node, job, text)]
+    )
+
+
+def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
+    """Whether the job is named after the file `text` and one of its scenes, as `shot-Night` is for `shot`."""
+    manifest = node.core.scheduler.views.manifest(job)
+    return (
+        manifest is not None
+        and PurePosixPath(manifest.entry).stem == text
+        and manifest.name.startswith(f"{text}-")
+    )
+
+
+def _listed_first(node: Node, jobs: list[JobId]) -> list[JobId]:
+    """Finished single frames from the add-on have the name of their animation, and must not make it ambiguous."""
+    views = (node.core.scheduler.views.job(job) for job in jobs)
+    return [view.job for view in views if view and not (view.unlisted and view.state in ENDED)] or jobs
+
+
+def _candidate(node: Node, pending: PendingJobs, job: JobId) -> str:
+    """Describe one of several jobs that a word matches, as in `7f3a-91c2 (010, running)`."""
+    view = node.core.scheduler.views.job(job)
+    state = JobState.WAITING if view is None else view.state
+    return f"{short(job)} ({pending.name(job) or node.directory.job_name(job)}, {state.value})"

@@ -1,0 +1,191 @@
+"""Makes jobs of requests whose files are stored on this node, and submits those that wait for theirs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import astuple, replace
+
+from mesh.api.bodies.core import CheckRequest, SubmitRequest
+from mesh.api.bodies.missing import Source
+from mesh.api.terms import JobTerms
+from mesh.blocks.tree import FILES_MAX_RELEASED, TreeEntry, check_limits
+from mesh.engines.contract import check_frames
+from mesh.engines.options import unpack
+from mesh.engines.registry import engines
+from mesh.jobs import progressive as stills
+from mesh.model.extensible import features_of
+from mesh.model.features import Feature
+from mesh.model.ids import Digest, JobId, short
+from mesh.model.inputs import Inputs
+from mesh.model.manifest import Manifest
+from mesh.model.policy import JobPolicy
+from mesh.model.progressive import Progressive
+from mesh.model.provenance import MAX_SOURCE_TEXT
+from mesh.model.scene_parts import SceneParts
+from mesh.model.traits import Picture
+from mesh.node.errors import SceneNotKept, TooMuchSubmitted, UnknownJob
+from mesh.node.runtime import Node
+from mesh.scenes.folder import NotOfScene
+from mesh.sched import events as sched
+from mesh.services.delivery.service import Deliveries
+from mesh.services.jobs.bakes import BakeLinker
+from mesh.services.jobs.steering import BadTerms, Steering
+from mesh.wire.codec import Unencodable, job_id
+from mesh.wire.jobs import EditName
+
+
+class Opening:
+    def __init__(
+        self,
+        node: Node,
+        steering: Steering,
+        deliveries: Deliveries,
+        remember: Callable[[Digest, Source], None] = lambda _root, _source: None,
+    ) -> None:
+        """`remember` is called with the tree of each job whose files were read on this machine."""
+        self._node = node
+        self._steering = steering
+        self._deliveries = deliveries
+        self._remember = remember
+        self.bakes = BakeLinker(node)
+
+    def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
+        """Its terms. Raises what `Steering.policy` raises."""
+        texts = (text for words in _provenance(request.terms).values() for text in words)
+        if not all(text.isprintable() and len(text.encode()) <= MAX_SOURCE_TEXT for text in texts):
+            raise BadTerms(
+                reason=f"its source and ticket must be printable texts of at most {MAX_SOURCE_TEXT} bytes"
+            )
+        if request.terms.progressive is not None:
+            stills.check_limits(request.terms.progressive)
+        return self._steering.policy(request.terms)
+
+    async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+        """Returns once the job is on the disk, so that it outlives this node's process. The same request of the same
+        time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
+        return await self.bakes.open(request, submitted_ms, self._open)
+
+    async def manifest_of(
+        self, request: SubmitRequest, policy: JobPolicy, submitted_ms: int
+    ) -> tuple[Manifest, SceneParts | None]:
+        """Check that the scene is stored here, and return the manifest and the scene's parts. Raises as `open` does."""
+        node = self._node
+        if request.inputs is not None:
+            self._check_inputs(request, request.inputs)
+        scene_root = request.scene
+        if scene_root is None:
+            entries = tuple(TreeEntry(file.path, file.blob, file.size) for file in request.files)
+        else:
+            entries = await node.disk.tree(scene_root)
+        if request.entry not in (file.path for file in entries):
+            raise NotOfScene(name=request.entry)
+        check_limits(len(entries), sum(file.size for file in entries))
+        scene_root = scene_root or await node.disk.put_tree(entries)
+        # What is not of a job yet may have been evicted, for its own last files even.
+        stored = await node.disk.survey(scene_root)
+        if stored.missing:
+            raise SceneNotKept(
+                size=sum(file.size for file in entries) / 1e6,
+                folder=node.disk.store.folder,
+                room=node.disk.room() / 1e6,
+            )
+        manifest = Manifest(
+            name=request.name,
+            submitter=request.submitter,
+            submitted_ms=submitted_ms,
+            scene_root=scene_root,
+            entry=request.entry,
+            frames=request.frames,
+            picture=_picture(request),
+            engine=request.engine,
+            build=request.build,
+            options=request.options,
+            traits=request.traits,
+            needs=request.needs,
+            inputs=request.inputs,
+            progressive=_progressive(request),
+        )
+        many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
+        manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
+        return manifest, stored.parts
+
+    async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+        node = self._node
+        policy = self.check(request)
+        manifest, parts = await self.manifest_of(request, policy, submitted_ms)
+        if (baked := self.bakes.existing(manifest, policy)) is not None:
+            return baked
+        try:
+            job = job_id(manifest)
+        except Unencodable as error:
+            raise BadTerms(reason=str(error)) from None
+        if not node.core.scheduler.views.takes(manifest):
+            raise TooMuchSubmitted(days=node.config.jobs.keep_days)
+        async with self._deliveries.opening(job, manifest, request.terms.destination):
+            if request.source is not None:
+                self._remember(manifest.scene_root, request.source)
+            signature = node.rights.sign_job(job, policy)
+            node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
+            if request.terms.unlisted:
+                node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
+            for name, words in _provenance(request.terms).items():
+                node.feed(sched.ActOnJob(job, name, words=words))
+        await node.disk.records_written()
+        return job
+
+    def _check_inputs(self, request: SubmitRequest, inputs: Inputs) -> None:
+        """Raises UnknownJob, BadTerms."""
+        source = self._node.core.scheduler.views.job(inputs.job)
+        if source is None:
+            raise UnknownJob(text=short(inputs.job))
+        name, picture = source.manifest.name, request.picture
+        if inputs.picture != source.manifest.picture or any(
+            one not in source.manifest.frames for one in inputs.frames
+        ):
+            raise BadTerms(reason=f"its inputs must have the picture of {name}, and only frames of that job")
+        if not inputs.fits(request.frames) or picture.positions > 1 or request.traits.tolerance is not None:
+            raise BadTerms(
+                reason="it must have one uncut frame for each group of its inputs, and no tolerance"
+            )
+        if source.policy.site not in ("", request.terms.site):
+            raise BadTerms(reason=f"it must stay at the site {source.policy.site}, like {name}")
+
+
+def _provenance(terms: JobTerms) -> dict[EditName, tuple[str, ...]]:
+    """The registers that record where a job came from."""
+    source = {EditName.SOURCE: astuple(terms.source)} if terms.source else {}
+    return source | ({EditName.TICKET: (terms.ticket,)} if terms.ticket else {})
+
+
+def _options(request: SubmitRequest) -> object:
+    """The job's options, or None if this node does not have its engine. Raises BadFrameSet, BadOptions."""
+    renderer = next((one for one in engines() if one.name == request.engine), None)
+    if renderer is None:
+        return None
+    check_frames(renderer, request.frames)
+    return unpack(renderer.options, request.options, renderer.name)
+
+
+def _progressive(request: SubmitRequest) -> Progressive | None:
+    """Raises BadProgressive."""
+    limits = request.terms.progressive
+    if limits is None:
+        return None
+    renderer = next((one for one in engines() if one.name == request.engine), None)
+    if renderer is not None:
+        stills.check_engine(renderer)
+        limits = replace(limits, step=renderer.sample_step)
+    stills.check_single_frame(request.frames)
+    if request.inputs is not None or not request.traits.samples:
+        raise stills.BadProgressive(
+            reason="it needs a number of samples, and cannot read the results of another job"
+        )
+    return limits
+
+
+def _picture(request: SubmitRequest) -> Picture:
+    """Negative frames are rendered whole, because the header of a piece has an unsigned frame number."""
+    picture = request.picture
+    if picture.has_last_step and min(request.frames, default=0) < 0 and request.terms.progressive is None:
+        return Picture(picture.width, picture.height, files=picture.files)
+    return picture

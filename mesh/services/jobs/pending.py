@@ -1,0 +1,342 @@
+"""Jobs whose scenes are not all there yet: kept by the node they were submitted on, which starts each by itself.
+
+They are no jobs of the mesh before: a job is named by its scene's content. So each has an id of its own until then,
+which goes on meaning the job it became. They outlive the command that submitted them, and the node's restarts.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import time
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+import trio
+
+from mesh.api.bodies.core import FramePage, JobDetail, PendingRequest, ResultPage, SubmitRequest
+from mesh.api.legacy.settings import read_options
+from mesh.config.settings import NodeConfig
+from mesh.engines.contract import Wish
+from mesh.engines.options import unpack
+from mesh.engines.registry import engine
+from mesh.errors import MeshError
+from mesh.jobs.files.sending import StoredScene
+from mesh.jobs.submission import JobWish, Prepared, prepare
+from mesh.model.delivery import DeliveryState
+from mesh.model.frames import format_frames
+from mesh.model.ids import DIGEST_SIZE, JobId, short
+from mesh.model.status import FrameStatus, JobState, JobStatus
+from mesh.node.errors import HomeUnwritable, JobHasEnded
+from mesh.scenes.arrival import SETTLE_SECONDS, Arrival
+from mesh.scenes.pack import SceneFile, SceneNames
+from mesh.services.jobs.pending_shelf import PendingRecord, PendingShelf
+
+logger = logging.getLogger(__name__)
+
+
+class NothingToFollow(MeshError):
+    """{name} is still waiting for its files, so no job can be scheduled after it yet. Submit this job with
+    --wait-for-files too, or submit it once {name} has started."""
+
+    kind = "NothingToFollow"
+
+
+class NotBegun(MeshError):
+    """{name} is waiting for its files and has not started. Until then you can only inspect, collect or cancel it."""
+
+    kind = "NotBegun"
+
+
+@dataclass(frozen=True, slots=True)
+class Pauses:
+    """All in seconds."""
+
+    look: float = 2.0
+    """Between two looks at the files of a scene."""
+    settle: float = SETTLE_SECONDS
+    """For which files must not have changed."""
+    again: float = 30.0
+    """Before a start that failed is tried again."""
+
+
+@dataclass(frozen=True, slots=True)
+class Host:
+    """What this needs of its node."""
+
+    choose: Callable[[Prepared], str]
+    """The build that is to render it. Raises NoBuild."""
+    store: Callable[[Sequence[SceneFile]], Awaitable[StoredScene]]
+    """Stores the files of a scene. Raises DiskFault, FileChanged, UnreadableSceneFile."""
+    check: Callable[[SubmitRequest], object]
+    """Raises what is wrong with a request, beside its files."""
+    submit: Callable[[SubmitRequest, int], Awaitable[JobId]]
+    """Opens a job as of a Unix time in milliseconds."""
+    say: Callable[[str, str, JobId], None]
+    """A kind, a sentence for the event log, and the job it is of."""
+    touch: Callable[[], None]
+    """Something changed that people may be watching."""
+    warn: Callable[[str], None]
+    """A sentence that people must see."""
+    config: NodeConfig = field(default_factory=NodeConfig)
+    """Of this machine."""
+
+
+class PendingJobs:
+    """`folder` has a file for each; those that have ended are forgotten after `keep_days`."""
+
+    def __init__(self, folder: Path, keep_days: float, host: Host, pauses: Pauses | None = None) -> None:
+        self._shelf = PendingShelf(folder, host.warn)
+        self._host = host
+        self._pauses = pauses or Pauses()
+        self._waiting: dict[JobId, str] = {}
+        """Why each that waits does so."""
+        self._nursery: trio.Nursery | None = None
+        self._keep_ms = round(keep_days * 86_400_000)
+        self._records = {record.job: record for record in self._shelf.stored()}
+        self._deleted_shelf = PendingShelf(folder / "deleted", logger.warning)
+        self._deleted = {record.job: record for record in self._deleted_shelf.stored()}
+        """Kept so that a deleted job's name does not pass to a job whose id begins with it."""
+
+    # --- looking --------------------------------------------------------------------------------------
+
+    def ids(self) -> tuple[JobId, ...]:
+        return tuple(self._records)
+
+    def name(self, job: JobId) -> str | None:
+        """What one that never began is called; None for any other id."""
+        record = self._records.get(job)
+        return None if record is None or record.started is not None else record.request.name
+
+    def deleted_names(self) -> dict[JobId, str]:
+        """The names of the jobs that were deleted before they began."""
+        return {job: record.request.name for job, record in self._deleted.items()}
+
+    def become(self, job: JobId) -> JobId:
+        """The job that `job` stands for by now; itself where it has not begun, or is none of these."""
+        record = self._records.get(job)
+        return job if record is None or record.started is None else record.started
+
+    def statuses(self) -> Iterator[JobStatus]:
+        """Those that never began."""
+        for job in self._records:
+            if self.name(job) is not None:
+                yield self.status(job)
+
+    def status(self, job: JobId) -> JobStatus:
+        record = self._records[job]
+        request = record.request
+        width, height = request.size or (0, 0)
+        options = read_options(request.engine, request.options)
+        place = request.terms.destination
+        return JobStatus(
+            job=job.hex(),
+            short=short(job),
+            name=request.name,
+            submitter=request.submitter,
+            submitted_ms=record.submitted_ms,
+            state=JobState.CANCELLED if record.ended_ms else JobState.WAITING,
+            engine=request.engine,
+            frames=format_frames(request.frames),
+            frames_total=len(request.frames),
+            frames_done=0,
+            frames_failed=0,
+            buckets_total=len(request.frames),
+            buckets_done=0,
+            fraction=0.0,
+            elapsed_seconds=max(0.0, (record.ended_ms or _now_ms()) - record.submitted_ms) / 1000,
+            eta_seconds=None,
+            durable=False,
+            shares=(),
+            width=width,
+            height=height,
+            samples=0 if options is None else options.samples,
+            failures=(),
+            priority=request.terms.priority,
+            category=request.terms.category,
+            tags=request.terms.tags,
+            on=request.terms.on,
+            order=request.terms.order.value,
+            waiting=self._waiting.get(job, ""),
+            delivery=DeliveryState.PENDING
+            if place and place.deliver and not record.ended_ms
+            else DeliveryState.NONE,
+            destination=place.output if place else "",
+            unlisted=request.terms.unlisted,
+        )
+
+    def detail(self, job: JobId) -> JobDetail:
+        return JobDetail(self.status(job), "", "", ())
+
+    def frames(self, job: JobId, after: int) -> FramePage:
+        frames = self._records[job].request.frames
+        waiting = FrameStatus(format_frames(frames), done=False, failed=False, nodes=(), fraction=0.0)
+        return FramePage((waiting,) if after < len(frames) else (), len(frames))
+
+    def page(self, job: JobId) -> ResultPage:
+        return ResultPage(0, (), self.status(job))
+
+    # --- acting ---------------------------------------------------------------------------------------
+
+    async def add(self, request: PendingRequest) -> JobId:
+        """Returns its id, once it is safe on the disk and its files were looked at. Raises HomeUnwritable."""
+        job = JobId(os.urandom(DIGEST_SIZE))
+        self._forget_old()
+        self._keep(PendingRecord(job, _now_ms(), request))
+        assert self._nursery is not None, "run() serves before anybody can ask"
+        await self._nursery.start(self._wait, job)
+        return job
+
+    def check_begun(self, job: JobId) -> None:
+        """Raises NotBegun for one that waits for its files, and JobHasEnded where it never will begin."""
+        record = self._records.get(job)
+        if record is None or record.started is not None:
+            return
+        if record.ended_ms:
+            raise JobHasEnded(name=record.request.name, state=JobState.CANCELLED, action="do")
+        raise NotBegun(name=record.request.name)
+
+    def cancel(self, job: JobId) -> None:
+        """Raises JobHasEnded where it is cancelled already."""
+        record = self._records[job]
+        if record.ended_ms:
+            raise JobHasEnded(name=record.request.name, state=JobState.CANCELLED, action="cancel")
+        self._keep(replace(record, ended_ms=_now_ms()))
+        self._waiting.pop(job, None)
+        self._host.say("job-cancelled", f"{record.request.name} was cancelled before it started", job)
+        self._host.touch()
+
+    def delete(self, job: JobId) -> None:
+        """Forget a job that waits for its files, or the provisional ID of one that has started."""
+        for record in [one for one in self._records.values() if job in (one.job, one.started)]:
+            if record.started is None:
+                self._deleted[record.job] = replace(record, ended_ms=_now_ms())
+                with suppress(HomeUnwritable):  # a full disk must not prevent deleting
+                    self._deleted_shelf.keep(self._deleted[record.job])
+            self._shelf.forget(record.job)
+            del self._records[record.job]
+            self._waiting.pop(record.job, None)
+            self._host.touch()
+
+    def _waits(self, job: JobId) -> bool:
+        """Whether the job has neither started nor been cancelled or deleted."""
+        return job in self._records and not self._records[job].ended_ms
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled."""
+        self._forget_old()
+        async with trio.open_nursery() as self._nursery:
+            for job, record in self._records.items():
+                if not record.ended_ms:
+                    self._nursery.start_soon(self._wait, job)
+            task_status.started()
+            await trio.sleep_forever()
+
+    async def _wait(self, job: JobId, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Look at the files of `job` until it has begun, or is cancelled."""
+        try:
+            wish = _wish(self._records[job].request, self._host.config)
+        except MeshError as error:  # kept by another version of this program, or with an engine that has gone
+            self._tell(job, f"it cannot start: {str(error).rstrip('.')}")
+            task_status.started()
+            return
+        arrival = Arrival(wish.wish.scene, lambda: _names(wish), self._pauses.settle)
+        while True:
+            pause = self._pauses.look
+            try:
+                lacking = await self._look(job, wish, arrival)
+                reason = f"it starts when {lacking}" if lacking else ""
+            except NothingToFollow as error:
+                reason = f"it starts when {error.details['name']} is done, and that job is still waiting for its files"
+            except (MeshError, OSError) as error:
+                reason = f"it cannot start yet: {str(error).rstrip('.')}"
+                pause = self._pauses.again
+            except Exception as error:  # whatever a file of this scene makes of us, other jobs go on
+                logger.exception("%s cannot start", wish.name)
+                reason = f"it cannot start: {type(error).__name__}: {error}"
+                pause = self._pauses.again
+            task_status.started()
+            task_status = trio.TASK_STATUS_IGNORED
+            if not self._waits(job):
+                return
+            self._tell(job, reason)
+            await trio.sleep(pause)
+
+    async def _look(self, job: JobId, wish: JobWish, arrival: Arrival) -> str:
+        """Begins where all files are there; else, what is lacking. Raises what is wrong with them."""
+
+        async def look() -> tuple[str, object]:
+            seen = await trio.to_thread.run_sync(arrival.look, trio.current_time())
+            return seen.lacking, seen.marks
+
+        lacking, marks = await look()
+        if lacking or not self._waits(job):
+            return lacking
+        record = self._records[job]
+        prepared = await trio.to_thread.run_sync(prepare, wish)
+        build = self._host.choose(prepared)
+        submitted_by = record.request.submitter
+        self._host.check(prepared.request((), build, submitted_by))
+        stored = await self._host.store(prepared.files)
+        lacking, now = await look()
+        if lacking or now != marks:
+            return lacking or "its files have stopped changing"
+        if not self._waits(job):
+            return ""  # cancelled meanwhile
+        started = await self._host.submit(prepared.request(stored, build, submitted_by), record.submitted_ms)
+        self._keep(replace(record, started=started, ended_ms=_now_ms()))
+        self._waiting.pop(job, None)
+        self._host.say(
+            "job-begun", f"{prepared.name} has all its files and starts as {short(started)}", started
+        )
+        for warning in (*prepared.warnings, *prepared.warnings_of(build)):
+            self._host.say("scene-warning", f"{prepared.name}: {warning}", started)
+        self._host.touch()
+        return ""
+
+    def _tell(self, job: JobId, reason: str) -> None:
+        if self._waiting.get(job) != reason:
+            self._waiting[job] = reason
+            self._host.touch()
+
+    def _forget_old(self) -> None:
+        for shelf, records in ((self._shelf, self._records), (self._deleted_shelf, self._deleted)):
+            for job, record in list(records.items()):
+                if 0 < record.ended_ms < _now_ms() - self._keep_ms:
+                    shelf.forget(job)
+                    del records[job]
+
+    def _keep(self, record: PendingRecord) -> None:
+        self._shelf.keep(record)
+        self._records[record.job] = record
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000
+
+
+def _wish(request: PendingRequest, config: NodeConfig) -> JobWish:
+    """Raises NoEngine, BadOptions."""
+    renderer = engine(request.engine)
+    options = unpack(renderer.options, request.options, renderer.name)
+    wish = Wish(
+        Path(request.scene),
+        options,
+        request.frames,
+        request.size,
+        Path(request.folder),
+        request.allow_missing,
+        config.engines.get(renderer.name, {}),
+        volumes=config.paths,
+    )
+    return JobWish(
+        renderer, wish, request.name, request.terms, request.allow_outside, config.libraries, request.extra
+    )
+
+
+def _names(job: JobWish) -> SceneNames:
+    """What its scene asks for. Raises what the engine finds wrong."""
+    files = job.engine.plan(job.wish).files
+    return SceneNames({file.name: file.local for file in files}, {file.name: file.least for file in files})

@@ -1,0 +1,1 @@
+"""Runs live sessions for the control API (docs/live.md)."""

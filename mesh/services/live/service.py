@@ -1,0 +1,197 @@
+"""`LiveControl` for a real node: checks requests, passes them to the live machine, and waits for its pictures."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+
+import trio
+
+from mesh.api.bodies.core import SubmitRequest
+from mesh.api.bodies.live import LiveChange, LiveEpoch, LiveHeader, LivePictureInfo, LivePixels
+from mesh.api.errors import BadRequest
+from mesh.api.live_errors import NotLive, TooManyDeltas, TooManySessions, UnknownSession
+from mesh.engines.registry import engine
+from mesh.identity.roles import Right
+from mesh.live import events as ev
+from mesh.live.viewer.session import CLIENT_SECONDS, ViewerSession
+from mesh.model.ids import Digest
+from mesh.model.live_status import (
+    MAX_DELTA_BYTES,
+    MAX_SESSIONS,
+    MAX_VIEW_PIXELS,
+    LiveState,
+    LiveStatus,
+    session_text,
+)
+from mesh.model.live_view import with_deltas
+from mesh.model.manifest import Manifest
+from mesh.node.errors import MayNotSubmit
+from mesh.node.live.display import SceneColors, display_bytes, linear_bytes, reduced, scene_colors
+from mesh.node.live.service import LiveService
+from mesh.node.previews.decoder import FrameDecoder
+from mesh.node.runtime import Node
+from mesh.services.jobs.opening import Opening
+from mesh.services.jobs.steering import BadTerms
+from mesh.wire.codec import Unencodable, encode_record
+from mesh.wire.live import PictureRole
+
+
+class NodeLive:
+    def __init__(self, node: Node, opening: Opening, decoder: FrameDecoder) -> None:
+        self._node, self._opening, self._decoder = node, opening, decoder
+        self._service = LiveService(node)
+        self._colors: dict[Manifest, SceneColors] = {}
+        self._finding_colors = trio.Lock()
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled, and keep the sessions' scenes in the cache for machines that join late."""
+        async with trio.open_nursery() as nursery:
+            await nursery.start(self._service.run)
+            task_status.started()
+            held: set[Digest] = set()
+            while True:
+                changed = self._service.changed
+                manifests = [one.scene.manifest for one in self._sessions.values()]
+                roots = {one.scene_root for one in manifests}
+                if roots != held:
+                    held = roots
+                    self._colors = {one: colors for one, colors in self._colors.items() if one in manifests}
+                    await trio.to_thread.run_sync(self._node.disk.store.hold, self, roots)
+                await changed.wait()
+
+    @property
+    def _sessions(self) -> dict[int, ViewerSession]:
+        return self._service.machine.sessions
+
+    def _find(self, text: str) -> ViewerSession:
+        for number, session in self._sessions.items():
+            if session_text(number) == text:
+                return session
+        raise UnknownSession(text=text)
+
+    # --- status ---------------------------------------------------------------------------------------
+
+    def sessions(self) -> tuple[LiveStatus, ...]:
+        return *(one.status(self._node.config.name) for one in self._sessions.values()), *self._elsewhere()
+
+    def _elsewhere(self) -> Iterator[LiveStatus]:
+        """Yield what gossip knows about the sessions of other nodes."""
+        membership = self._node.core.membership
+        members = [one for one in map(membership.view, membership.alive()) if one is not None]
+        for member in members:
+            for notice in member.meta.live if member.node != self._node.me else ():
+                machines = tuple(sorted(one.name for one in members if notice.number in one.meta.lent_to))
+                state = LiveState.RENDERING if machines else LiveState.WAITING
+                if not machines and notice.at_rest:
+                    state = LiveState.RESTING
+                yield LiveStatus(
+                    session_text(notice.number), notice.name, member.name, False, state, machines
+                )
+
+    def status(self, session: str) -> LiveStatus:
+        return self._find(session).status(self._node.config.name)
+
+    # --- changes --------------------------------------------------------------------------------------
+
+    async def open(self, request: SubmitRequest) -> LiveStatus:
+        scene = await self._scene(secrets.randbits(48), request)
+        if len(self._sessions) >= MAX_SESSIONS:
+            raise TooManySessions(count=MAX_SESSIONS)
+        self._service.feed(scene)
+        return self.status(session_text(scene.number))
+
+    async def replace_scene(self, session: str, request: SubmitRequest) -> LiveStatus:
+        scene = await self._scene(self._find(session).id.number, request)
+        before = self._find(session).scene.manifest.submitted_ms
+        # A renderer moves on only to a later version of its scene.
+        manifest = replace(scene.manifest, submitted_ms=max(scene.manifest.submitted_ms, before + 1))
+        self._service.feed(replace(scene, manifest=manifest))
+        return self.status(session)
+
+    async def _scene(self, number: int, request: SubmitRequest) -> ev.SetScene:
+        if not self._node.identity.may(Right.SUBMIT):
+            raise MayNotSubmit()
+        if not engine(request.engine).renders_live or request.inputs is not None:
+            raise NotLive(engine=request.engine)
+        if not request.frames:
+            raise BadRequest(reason="body.frames must have the frame to show")
+        policy = self._opening.check(request)
+        manifest, _ = await self._opening.manifest_of(request, policy, time.time_ns() // 1_000_000)
+        try:
+            encode_record(manifest)
+        except Unencodable as error:
+            raise BadTerms(reason=str(error)) from None
+        return ev.SetScene(number, manifest, policy)
+
+    def change(self, session: str, change: LiveChange) -> LiveEpoch:
+        found, view = self._find(session), change.view
+        try:
+            encode_record(change)
+        except Unencodable as error:
+            raise BadRequest(reason=str(error)) from None
+        if view is not None and view.width * view.height > MAX_VIEW_PIXELS:
+            raise BadRequest(
+                reason=f"a view of {view.width}x{view.height} has more than {MAX_VIEW_PIXELS:,} pixels"
+            )
+        if change.deltas and not _fits(LiveChange(deltas=with_deltas(found.deltas, change.deltas))):
+            raise TooManyDeltas(session=session)
+        self._service.feed(
+            ev.ChangeView(found.id.number, view, change.deltas, change.samples, change.denoise)
+        )
+        return LiveEpoch(found.epoch)
+
+    def close(self, session: str) -> LiveEpoch:
+        found = self._find(session)
+        self._service.feed(ev.CloseSession(found.id.number))
+        return LiveEpoch(found.epoch)
+
+    # --- pictures -------------------------------------------------------------------------------------
+
+    async def picture(
+        self, session: str, after: int, seconds: float, pixels: LivePixels, max_side: int
+    ) -> tuple[LiveHeader, bytes]:
+        found = await self._wait(session, after, seconds)
+        colors = await self._colors_of(found.scene.manifest) if pixels is LivePixels.DISPLAY else None
+        status, picture, serial = self.status(session), found.picture, found.serial
+        if picture is None or serial <= after:
+            return LiveHeader(status), b""
+
+        def convert() -> tuple[LiveHeader, bytes]:
+            mean, is_denoised = reduced(picture.sums, max_side), picture.role is PictureRole.DENOISED
+            info = LivePictureInfo(
+                serial, picture.epoch, mean.shape[1], len(mean), picture.sums.count, is_denoised
+            )
+            metered = status.start.exposure if status.start else None
+            return LiveHeader(status, info), display_bytes(mean, colors, metered) if colors else linear_bytes(
+                mean
+            )
+
+        return await trio.to_thread.run_sync(convert)
+
+    async def _wait(self, session: str, after: int, seconds: float) -> ViewerSession:
+        found, deadline = self._find(session), trio.current_time() + seconds
+        revision = found.revision
+        while True:
+            self._service.feed(ev.ClientPolled(found.id.number))
+            self._find(session)
+            if found.serial > after or found.revision != revision or trio.current_time() >= deadline:
+                return found
+            with trio.move_on_at(min(deadline, trio.current_time() + CLIENT_SECONDS / 3)):
+                await self._service.changed.wait()
+
+    async def _colors_of(self, manifest: Manifest) -> SceneColors:
+        async with self._finding_colors:
+            if manifest not in self._colors:
+                colors = await scene_colors(manifest, self._node.disk, self._decoder)
+                self._colors[manifest] = colors
+            return self._colors[manifest]
+
+
+def _fits(everything: LiveChange) -> bool:
+    try:
+        return len(encode_record(everything)) <= MAX_DELTA_BYTES
+    except Unencodable:
+        return False

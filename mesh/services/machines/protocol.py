@@ -1,0 +1,18 @@
+"""What the endpoints that manage machines need of a node. `service.py` implements it."""
+
+from __future__ import annotations
+
+from typing import Protocol
+
+from mesh.api.bodies.machines import BusyRequest, MachineEntry, MachineRequest, OrderResult
+from mesh.wire.orders import OrderKind
+
+
+class MachineControl(Protocol):
+    def entries(self) -> tuple[MachineEntry, ...]: ...
+
+    async def order(self, kind: OrderKind, request: MachineRequest) -> tuple[OrderResult, ...]: ...
+
+    def busy(self, request: BusyRequest) -> OrderResult: ...
+
+    def free(self) -> OrderResult: ...

@@ -1,0 +1,259 @@
+"""Turns requests into signed orders, waits for the machines to confirm, and reports what became of each."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+
+import trio
+
+from mesh.api.bodies.machines import (
+    MAX_ORDER_WAIT,
+    BusyRequest,
+    MachineEntry,
+    MachineRequest,
+    OrderOutcome,
+    OrderResult,
+    SetMachinesRequest,
+)
+from mesh.errors import BadOption, MeshError, Mistakes
+from mesh.identity.roles import Right
+from mesh.model.features import UNANNOUNCED_RELEASE
+from mesh.model.ids import NodeId, short
+from mesh.model.machines import Hold, hold_text, moment
+from mesh.model.status import NodeState, Stage
+from mesh.model.words import listed
+from mesh.node.runtime import Node
+from mesh.orders.book import Receipt, register_of
+from mesh.services.jobs.finding import removed_names
+from mesh.services.machines.directory import (
+    KnownMachine,
+    known_machine,
+    known_machines,
+    select,
+    wakers_for,
+    word_for,
+)
+from mesh.services.machines.settings import setting_texts
+from mesh.wire.orders import MachineOrder, MachineProfile, OrderKind
+
+MAX_BUSY_SECONDS = 366 * 86400
+_ENDING = (OrderKind.STOP, OrderKind.RESTART)
+_FREED_BY = {Hold.DRAINED: "; `mesh machine resume local` ends that"}
+
+
+class MayNotManage(MeshError):
+    """Only an admin can manage other machines, and this machine is not one. Run the command on {admins}, or on the machine
+    itself with the name `local`."""
+
+    kind = "MayNotManage"
+
+
+class MachineService:
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._book = node.core.orders.book
+
+    def entries(self) -> tuple[MachineEntry, ...]:
+        return tuple(map(self._entry, known_machines(self._node)))
+
+    def entry(self, node: NodeId) -> MachineEntry | None:
+        """Return None if the machine is not a member."""
+        machine = known_machine(self._node, node)
+        return None if machine is None else self._entry(machine)
+
+    async def order(self, kind: OrderKind, request: MachineRequest) -> tuple[OrderResult, ...]:
+        """Raises MayNotManage, and what `select` and `setting_texts` raise. In those cases nothing is signed."""
+        node, machines = self._node, known_machines(self._node)
+        mistakes = Mistakes()
+        changes: dict[str, str | None] = {"": None}
+        with mistakes:
+            chosen = select(machines, request, removed_names(node))
+        if isinstance(request, SetMachinesRequest):
+            with mistakes:
+                changes = setting_texts(request.settings)
+        mistakes.tell()
+        if chosen.keys() != {node.me} and not node.identity.may(Right.MANAGE):
+            admins = sorted(map(node.directory.node_name, node.trust.issuers.values()))
+            raise MayNotManage(admins=" or ".join(admins) or "an admin's machine")
+        targets = [one for one in machines if one.node in chosen]
+        results: dict[NodeId, OrderResult] = {}
+        drafts: list[MachineOrder] = []
+        for target in targets:
+            draft = self._draft(kind, target, machines, now=request.now, named=chosen[target.node])
+            if isinstance(draft, OrderResult):
+                results[target.node] = draft
+            else:
+                drafts += [replace(draft, setting=name, value=value) for name, value in changes.items()]
+        signed: dict[NodeId, list[MachineOrder]] = {}
+        for order in node.orders.issue(tuple(drafts)) if drafts else ():
+            signed.setdefault(order.target, []).append(order)
+        awaited = [order for one in targets if one.online for order in signed.get(one.node, ())]
+        # A node that is about to stop must answer while it can.
+        if kind is not OrderKind.WAKE and not (kind in _ENDING and node.me in signed):
+            await self._confirmed(awaited, min(max(request.wait, 0.0), MAX_ORDER_WAIT))
+        return tuple(
+            results.get(one.node) or self._result(one, signed.get(one.node, ()), word_for(one, machines))
+            for one in targets
+        )
+
+    def busy(self, request: BusyRequest) -> OrderResult:
+        """Raises BadOption."""
+        if not 0 <= request.seconds <= MAX_BUSY_SECONDS:
+            raise BadOption(
+                field="--for", reason="it is not between 0 and a year", hint="Write a time such as 2h."
+            )
+        until_ms = _now_ms() + round(request.seconds * 1000) if request.seconds else 0
+        self._node.orders.issue(
+            (MachineOrder(OrderKind.BUSY, self._node.me, now=request.now, until_ms=until_ms),)
+        )
+        until = moment(until_ms, _now_ms()) if until_ms else "you run `mesh free`"
+        first = (
+            "finishes its frame and then " if not request.now and self._node.rendering.is_working() else ""
+        )
+        return self._own_result(f"This machine {first}renders nothing until {until}.")
+
+    def free(self) -> OrderResult:
+        self._node.orders.issue((MachineOrder(OrderKind.FREE, self._node.me),))
+        hold = self._node.core.orders.hold
+        if hold.hold:
+            text = hold_text(hold.hold, hold.until_ms, _now_ms())
+            return self._own_result(f"This machine is free, but it is {text}{_FREED_BY.get(hold.hold, '')}.")
+        return self._own_result("This machine is free to render.")
+
+    def _own_result(self, message: str) -> OrderResult:
+        return OrderResult(self._node.me.hex(), self._node.config.name, OrderOutcome.ACCEPTED, message)
+
+    def _draft(
+        self,
+        kind: OrderKind,
+        target: KnownMachine,
+        machines: Sequence[KnownMachine],
+        *,
+        now: bool,
+        named: bool,
+    ) -> MachineOrder | OrderResult:
+        """Return the order to sign, or the reason why there is none."""
+        name, member = target.name, target.member
+        if member is not None and target.too_old:
+            release = member.meta.release or UNANNOUNCED_RELEASE
+            return _answer(
+                target, OrderOutcome.TOO_OLD, f"runs release {release}, which cannot obey orders. Upgrade it"
+            )
+        if target.forbids and target.node != self._node.me:
+            return _answer(target, OrderOutcome.REFUSED, "refuses: its owner has set remote_control = false")
+        draft = MachineOrder(kind, target.node, now=now, boot=member.boot if member else 0)
+        if kind in _ENDING:
+            # A machine that has stopped answering may only be asleep or cut off, and still be in the same run.
+            gone = member is None or member.state is NodeState.LEFT
+            if target.stopped or (gone and not (named and kind is OrderKind.STOP)):
+                return _answer(target, OrderOutcome.UNNEEDED, "is not running")
+            return replace(draft, any_boot=named and kind is OrderKind.STOP)
+        if kind is OrderKind.WAKE:
+            if target.online and member is not None and member.state is NodeState.ALIVE:
+                return _answer(target, OrderOutcome.UNNEEDED, "is already running")
+            if not target.networks:
+                return _answer(
+                    target, OrderOutcome.IMPOSSIBLE, "cannot be woken: it has never reported a network card"
+                )
+            wakers = wakers_for(target, machines, self._node.me)
+            if not wakers:
+                where = listed(sorted(target.networks))
+                text = f"cannot be woken: no node is running on its network ({where}). Keep one running beside {name}"
+                return _answer(target, OrderOutcome.IMPOSSIBLE, text)
+            return replace(draft, wakers=tuple(one.node for one in wakers))
+        return draft
+
+    async def _confirmed(self, orders: list[MachineOrder], seconds: float) -> None:
+        revision = self._node.revision
+        with trio.move_on_after(seconds):
+            while orders := [one for one in orders if self._book.receipt(one) is Receipt.PENDING]:
+                await revision.wait_change(revision.number)
+
+    def _result(self, target: KnownMachine, orders: Sequence[MachineOrder], word: str) -> OrderResult:
+        """`word` selects the machine in proposed commands."""
+        if not orders:
+            return _answer(
+                target, OrderOutcome.IMPOSSIBLE, "got no order, because this node could not sign one"
+            )
+        order, receipts = orders[0], set(map(self._book.receipt, orders))
+        if order.kind is OrderKind.WAKE:
+            wakers = listed(map(self._node.directory.node_name, order.wakers))
+            return _answer(target, OrderOutcome.PENDING, f"is sent a Wake-on-LAN packet by {wakers}")
+        if Receipt.REFUSED in receipts:
+            return _answer(
+                target, OrderOutcome.REFUSED, "refused the order; `mesh status` on that machine shows why"
+            )
+        if Receipt.PENDING in receipts:
+            return _answer(target, OrderOutcome.PENDING, _pending_text(target, order, word))
+        return _answer(target, OrderOutcome.ACCEPTED, self._accepted_text(target, orders, word))
+
+    def _accepted_text(self, target: KnownMachine, orders: Sequence[MachineOrder], word: str) -> str:
+        order = orders[0]
+        renders = any(one.node == target.node for one in self._node.core.scheduler.views.activities())
+        after = " after its current frame" if renders and not order.now else ""
+        match order.kind:
+            case OrderKind.DRAIN:
+                return f"is drained{after}. To undo that, run `mesh machine resume {word}`"
+            case OrderKind.STOP | OrderKind.RESTART:
+                return f"{order.kind}s{after or ' now'}"
+            case OrderKind.SET:
+                return f"now has {'; '.join(map(_setting_text, orders))}"
+            case _:
+                return "is resumed"
+
+    def _entry(self, machine: KnownMachine) -> MachineEntry:
+        profile, member = machine.profile or MachineProfile(), machine.member
+        if machine.online and member is not None:
+            state = hold_text(member.meta.hold, member.meta.hold_until_ms, _now_ms()) or "available"
+            state += ", drained" * (profile.drained and member.meta.hold != Hold.DRAINED)
+        elif member is not None and member.out_of_reach:
+            state = "out of reach"
+        else:
+            state = "off" + ", stopped by an order" * machine.stopped + ", drained" * profile.drained
+        newest = {register_of(one): one for one in reversed(self._book.valid_orders(machine.node))}
+        pending = (one for one in newest.values() if self._book.receipt(one) is Receipt.PENDING)
+        return MachineEntry(
+            node=machine.node.hex(),
+            short=short(machine.node),
+            name=machine.name,
+            online=machine.online,
+            state=state,
+            site=machine.site,
+            tags=machine.tags,
+            drained=profile.drained,
+            stopped=machine.stopped,
+            schedule=profile.schedule,
+            only_when_idle=profile.only_when_idle,
+            remote_control=not (machine.forbids or machine.too_old),
+            overrides=profile.overrides,
+            renders=bool(member.meta.slots) or member.meta.stage == Stage.EXPLORING
+            if member
+            else bool(profile.engines),
+            pending=tuple(f"{one.kind} {one.setting}".strip() for one in pending),
+        )
+
+
+def _answer(machine: KnownMachine, outcome: OrderOutcome, text: str) -> OrderResult:
+    return OrderResult(machine.node.hex(), machine.name, outcome, f"{machine.name} {text}.")
+
+
+def _pending_text(target: KnownMachine, order: MachineOrder, word: str) -> str:
+    if target.online:
+        return "was sent the order, and has not confirmed it yet"
+    if target.profile is None:
+        return "is off, and its release may be too old for orders. It obeys when it runs 0.2.0 or later"
+    if order.any_boot:
+        return f"is off. If it starts within a day, it stops once; `mesh machine resume {word}` cancels that"
+    if order.kind in _ENDING:
+        return f"does not answer. It {order.kind}s if it is only asleep or cut off"
+    return "is off. It gets the order when it returns"
+
+
+def _setting_text(order: MachineOrder) -> str:
+    return f"its own {order.setting}" if order.value is None else f"{order.setting} = {order.value or 'none'}"
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000

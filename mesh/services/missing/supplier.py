@@ -1,0 +1,270 @@
+"""Answers reports of missing files on the submitter's node: it uploads a file, declares it absent, or leaves it to the user.
+
+A report comes from any member and is untrusted. It only makes this node look. A file is uploaded if a sandboxed renderer on
+this machine asks for it too, or if the user names it.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Collection, Mapping
+
+import trio
+
+from mesh.api.bodies.missing import (
+    FileDecision,
+    FilesDecided,
+    MissingFile,
+    MissingList,
+    MissingState,
+    Source,
+)
+from mesh.engines.file_map import first_few
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.files.lookup import LocalMatch, look_up
+from mesh.model.features import Feature
+from mesh.model.frames import format_frames
+from mesh.model.ids import Digest, JobId, NodeId, short
+from mesh.node.errors import NotYourJob
+from mesh.node.runtime import Node
+from mesh.sched import events as sched
+from mesh.sched.view_types import JobView
+from mesh.services.missing.rehearsal import rehearse
+from mesh.services.missing.sources import Sources
+from mesh.services.missing.trees import CannotUpload, extend_tree, read_tree
+from mesh.system import paths as system_paths
+
+logger = logging.getLogger(__name__)
+
+_GATHER_SECONDS = 1.0
+"""The least time between two checks, so that reports that arrive together are answered together."""
+_AGAIN_SECONDS = 30.0
+"""The time until a check that failed is repeated."""
+
+
+class NotWaitedFor(MeshError):
+    """No frame of {name} is waiting for {path}. Run `mesh files {job}` to list the files that are missing."""
+
+    kind = "NotWaitedFor"
+    exit_code = ExitCode.USAGE
+
+
+class BadDecision(MeshError):
+    """Nothing was changed: {reason}."""
+
+    kind = "BadDecision"
+    exit_code = ExitCode.USAGE
+
+
+class UploadOutside(MeshError):
+    """{path} is hidden or outside the project of {name}. To upload it, add --allow-outside."""
+
+    kind = "UploadOutside"
+
+
+class Supplier:
+    def __init__(self, node: Node, view: Callable[[JobId], JobView]) -> None:
+        """`view` raises the user's error for a job that is unknown or has not started."""
+        self._node = node
+        self._view = view
+        self._views = node.core.scheduler.views
+        self._sources = Sources(node.paths.sources)
+        self._left_to_user: dict[JobId, dict[str, MissingState]] = {}
+        self._checking: dict[JobId, trio.CancelScope] = {}
+        self._rehearsing = trio.Lock()
+        self._editing = trio.Lock()
+
+    def remember(self, root: Digest, source: Source) -> None:
+        """Record that a job with this tree is about to be submitted from this machine's files. Raises HomeUnwritable."""
+        self._sources.keep_only(self._views.scene_roots())
+        self._sources.put(root, source)
+
+    # --- what users ask -------------------------------------------------------------------------------
+
+    def missing(self, job: JobId) -> MissingList:
+        view = self._view(job)
+        self._node.feed(sched.Watch(job))
+        frames: dict[str, set[int]] = {}
+        nodes: dict[str, dict[NodeId, None]] = {}
+        for report in view.missing:
+            for path in report.paths:
+                frames.setdefault(path, set()).add(report.frame)
+                nodes.setdefault(path, {})[report.node] = None
+        states = self._left_to_user.get(job, {})
+        default = MissingState.CHECKING if self._source(view) else MissingState.ELSEWHERE
+        return MissingList(
+            tuple(
+                MissingFile(
+                    system_paths.native(path),
+                    format_frames(sorted(frames[path])),
+                    tuple(map(self._node.directory.node_name, nodes[path])),
+                    states.get(path, default),
+                )
+                for path in sorted(frames)
+            )
+        )
+
+    async def decide(self, job: JobId, decision: FileDecision) -> FilesDecided:
+        """Raises NotYourJob, NotWaitedFor, BadDecision, UploadOutside and CannotUpload. Then nothing has changed."""
+        view, mistakes = self._view(job), Mistakes()
+        name = view.manifest.name
+        if not self._node.rights.steers(view.submitter):
+            owner = self._node.directory.node_name(view.submitter)
+            raise NotYourJob(name=name, owner=owner, action="change")
+        upload, without = (
+            _waited_for(view, paths, mistakes) for paths in (decision.upload, decision.without)
+        )
+        if not (decision.upload or decision.without):
+            raise BadDecision(reason="name a file to upload, or one to render without")
+        if both := [path for path in upload if path in without]:
+            raise BadDecision(reason=f"{first_few(both)} cannot be both uploaded and left out")
+        found = await self._look_up(upload, self._source(view))
+        for path, one in found.items():
+            if not one.files:
+                mistakes.add(CannotUpload(path=path, reason="this machine has no such file"))
+            elif one.is_outside and not decision.allow_outside:
+                mistakes.add(UploadOutside(path=path, name=name))
+        mistakes.tell()
+        await self._continue_with(job, found.values(), without)
+        return FilesDecided(*(tuple(map(system_paths.native, paths)) for paths in (upload, without)))
+
+    # --- what the node does by itself -----------------------------------------------------------------
+
+    async def run(self) -> None:
+        async with trio.open_nursery() as nursery:
+            while True:
+                revision = self._node.revision.number
+                waiting = self._views.own_jobs_waiting_for_files()
+                for job in self._checking.keys() - waiting:
+                    self._checking[job].cancel()
+                for job in self._left_to_user.keys() - set(self._views.jobs()):
+                    del self._left_to_user[job]
+                for job in waiting - self._checking.keys():
+                    self._checking[job] = trio.CancelScope()
+                    nursery.start_soon(self._check_safely, job)
+                await trio.sleep(_GATHER_SECONDS)
+                if not waiting:
+                    await self._node.revision.wait_change(revision)
+
+    async def _check_safely(self, job: JobId) -> None:
+        with self._checking[job]:
+            try:
+                await self._check(job)
+            except (MeshError, OSError) as error:
+                self._say(job, f"its missing files cannot be dealt with yet: {error}")
+                await trio.sleep(_AGAIN_SECONDS)
+            except Exception:  # whatever a reported path causes here, the node keeps running
+                logger.exception("the missing files of %s cannot be checked", short(job))
+                await trio.sleep(_AGAIN_SECONDS)
+        del self._checking[job]
+
+    async def _check(self, job: JobId) -> None:
+        view = self._view(job)
+        states = self._left_to_user.setdefault(job, {})
+        current = [report for report in view.missing if report.is_current]
+        # The first report of a path is about the frame that looked for it. A renderer repeats it for later frames.
+        frames = {path: one.frame for one in reversed(current) for path in one.paths if path not in states}
+        if frames and (source := self._source(view)):
+            own = {path for one in current if one.node == self._node.me for path in one.paths}
+            if await self._answer(view, source, frames, own):
+                return
+        if len(current) < len(view.missing):
+            self._node.feed(sched.RetryJob(job))
+
+    async def _answer(self, view: JobView, source: Source, frames: Mapping[str, int], own: set[str]) -> bool:
+        """Deal with the paths in `frames`, of which this node's renderer has reported `own`. Returns whether the tree changed."""
+        tree = await read_tree(self._node.disk, view.manifest.scene_root)
+        states, present = self._left_to_user[view.job], tree.paths()
+        found = await self._look_up(frames, source)
+        for path, one in found.items():
+            if tree.file_map.lacks(path) or (one.files and present.issuperset(one.files)):
+                states[path] = MissingState.STUCK
+            elif one.obstacle:
+                states[path] = one.obstacle
+        absent = [path for path, one in found.items() if not one.files and path not in states]
+        allowed = [path for path, one in found.items() if one.files and path not in states]
+        confirmed = set(own)
+        if doubtful := {path: frames[path] for path in allowed if path not in own}:
+            async with self._rehearsing:
+                confirmed |= await rehearse(self._node, view.manifest, doubtful)
+        states.update({path: MissingState.UNCONFIRMED for path in allowed if path not in confirmed})
+        more = await self._look_up(confirmed - found.keys() - states.keys(), source)
+        uploads = [found[path] for path in allowed if path in confirmed]
+        uploads += [one for one in more.values() if one.files and not one.obstacle]
+        if undecided := [path for path in frames if path in states]:
+            self._say(view.job, f"decide about {first_few(undecided)} with `mesh files {short(view.job)}`")
+        if not (uploads or absent):
+            return False
+        try:
+            await self._continue_with(view.job, uploads, absent)
+        except CannotUpload as error:
+            unreadable = (
+                path for path, one in (found | more).items() if error.details["path"] in one.files.values()
+            )
+            states.update(dict.fromkeys(unreadable, MissingState.STUCK))
+            self._say(view.job, str(error))
+        return True
+
+    # --- both -----------------------------------------------------------------------------------------
+
+    async def _look_up(self, paths: Collection[str], source: Source | None) -> dict[str, LocalMatch]:
+        libraries = self._node.config.libraries
+        return await trio.to_thread.run_sync(
+            lambda: {path: look_up(path, source, libraries) for path in sorted(paths)}, abandon_on_cancel=True
+        )
+
+    async def _continue_with(
+        self, job: JobId, uploads: Collection[LocalMatch], absent: Collection[str]
+    ) -> None:
+        """Replace the job's tree, so that its waiting frames are rendered again."""
+        node = self._node
+        files = {path: local for one in uploads for path, local in one.files.items()}
+        async with self._editing:
+            view = self._view(job)
+            await node.blob_waiters.fetch(view.manifest.scene_root, (view.submitter, *view.durable_on))
+            tree = await read_tree(node.disk, view.manifest.scene_root)
+            root = await extend_tree(node.disk, tree, files, absent)
+            if source := self._source(view):
+                self._sources.put(root, source)
+            node.feed(sched.ReplaceScene(job, root, adds_files=bool(files)))
+        if files:
+            self._say(job, f"uploaded {first_few(list(files.values()))}")
+            self._warn_of_older_nodes(self._view(job))
+        await node.disk.records_written()
+
+    def _warn_of_older_nodes(self, view: JobView) -> None:
+        members = (
+            (share.node, self._node.core.membership.view(share.node))
+            for share in view.shares
+            if share.buckets
+        )
+        older = {
+            node for node, member in members if member and not member.meta.features & Feature.ADDED_FILES
+        }
+        _, results = self._views.results(view.job, 0, view.buckets_total * 2) if older else (0, ())
+        if frames := sorted({result.unit.frame for result in results if result.renderer in older}):
+            text = (
+                "nodes of release 0.1.0 do not notice missing files, so some frames may lack a file that was added later. "
+                f"Render them again with `mesh rerender {short(view.job)} --frames {format_frames(frames)}`"
+            )
+            self._node.feed(sched.ReportWarning(view.job, text))
+
+    def _source(self, view: JobView) -> Source | None:
+        return self._sources.get(view.manifest.scene_root) if view.submitter == self._node.me else None
+
+    def _say(self, job: JobId, text: str) -> None:
+        self._node.event_log.say("missing-files", f"{self._node.directory.job_name(job)}: {text}", job=job)
+        self._node.revision.bump()
+
+
+def _waited_for(view: JobView, named: Collection[str], mistakes: Mistakes) -> list[str]:
+    """Return the reported paths that are named, or are below a named folder."""
+    reported = dict.fromkeys(path for report in view.missing for path in report.paths)
+    chosen: dict[str, None] = {}
+    for name in named:
+        folder = system_paths.portable(name).rstrip("/")
+        matching = [path for path in reported if folder and f"{path}/".startswith(f"{folder}/")]
+        if not matching:
+            mistakes.add(NotWaitedFor(name=view.manifest.name, path=name, job=short(view.job)))
+        chosen.update(dict.fromkeys(matching))
+    return list(chosen)

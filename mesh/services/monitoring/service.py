@@ -1,0 +1,114 @@
+"""Implements `Monitoring` for a real node."""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Callable, Sequence
+
+import trio
+
+from mesh.journal import alerts
+from mesh.model.alerts import AlertStatus, NotifyStatus, SendResult
+from mesh.model.doctor import DoctorReport
+from mesh.model.history import FarmHistory, HistoryFilter
+from mesh.model.ids import NodeId
+from mesh.model.status import MeshStatus
+from mesh.node.doctor.farm import is_online
+from mesh.node.doctor.offline import cannot_listen, open_listeners
+from mesh.node.doctor.service import Doctor
+from mesh.node.journal.history import farm_history
+from mesh.node.journal.sending import send_to_all, trial_notification
+from mesh.node.journal.service import JournalService
+from mesh.node.journal.writer import unix_ms
+from mesh.node.runtime import Node
+from mesh.node.storage.disk_space import disk_spaces
+from mesh.services.monitoring.interface import NoDestinations
+from mesh.services.monitoring.metrics_port import serve_metrics
+from mesh.wire.journal import EntryKind
+
+_SHOWN_ALERTS = 100
+
+
+class NodeMonitoring:
+    def __init__(
+        self, node: Node, find_node: Callable[[str], NodeId], status: Callable[[], MeshStatus]
+    ) -> None:
+        self._node, self._find_node, self._status = node, find_node, status
+        self.journal = JournalService(node)
+        self._doctor = Doctor(node, self.journal)
+        self._scraping = trio.Lock()
+
+    async def run(self) -> None:
+        """Serve until cancelled."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.journal.run)
+            nursery.start_soon(self._doctor.run)
+            nursery.start_soon(self._serve_metrics)
+
+    async def _serve_metrics(self) -> None:
+        """A port that is in use does not keep the node from rendering."""
+        node, address = self._node, self._node.config.metrics.address
+        if address is None:
+            return
+        try:
+            listeners = await open_listeners(address)
+        except OSError as error:
+            problem = cannot_listen(node.paths, "`address` under [metrics]", address, error)
+            self._doctor.port_problems.append(problem)
+            node.event_log.warn("metrics-port", f"{problem.message} {problem.fix}")
+            return
+        await serve_metrics(listeners, self._scrape)
+
+    async def _scrape(self) -> str:
+        with self._node.survived(self):
+            return await self.metrics()
+        return ""  # type: ignore[unreachable]  # after an internal error
+
+    async def history(self, wanted: HistoryFilter) -> FarmHistory:
+        await self.journal.loaded.wait()
+        await self.journal.update()
+        table = self.journal.journal.table
+        entries = [*table.of_kind(EntryKind.JOB), *table.of_kind(EntryKind.CLOUD_RUN)]
+        return await trio.to_thread.run_sync(farm_history, entries, wanted, unix_ms(), abandon_on_cancel=True)
+
+    async def doctor(self, machines: Sequence[str]) -> DoctorReport:
+        return await self._doctor.examine([self._find_node(text) for text in machines])
+
+    async def notifications(self) -> NotifyStatus:
+        await self.journal.loaded.wait()
+        table, group = self.journal.journal.table, self._node.config.notify.group_number
+        members = sorted(self._node.core.membership.members(), key=lambda one: (one.boot, one.node))
+        senders = [one for one in members if is_online(one) and one.meta.notify_events]
+        found = []
+        for entry in heapq.nlargest(_SHOWN_ALERTS, table.of_kind(EntryKind.ALERT), key=lambda one: one.at_ms):
+            if alert := alerts.read_alert(entry):
+                receipt = table.get(EntryKind.RECEIPT, alerts.receipt_key(entry.key, group))
+                sent_by = "" if receipt is None else alerts.read_sender(receipt)
+                resolved = not alerts.is_open(entry)
+                found.append(
+                    AlertStatus(alert.event, entry.at_ms, alert.title, alert.text, resolved, sent_by)
+                )
+        labels = tuple(target.label for target in self.journal.targets)
+        return NotifyStatus(labels, tuple(one.name for one in senders), tuple(found), self.journal.started_ms)
+
+    async def send_test(self) -> tuple[SendResult, ...]:
+        if not self.journal.targets:
+            raise NoDestinations(file=self._node.paths.config_file)
+        results = await send_to_all(
+            self.journal.targets, trial_notification(self._node.config.name, unix_ms())
+        )
+        self.journal.record(results)
+        return results
+
+    async def metrics(self) -> str:
+        from mesh.services.monitoring.metrics import MetricsSnapshot, to_prometheus
+
+        await self.journal.loaded.wait()
+        node = self._node
+        async with self._scraping:
+            disks = await trio.to_thread.run_sync(
+                disk_spaces, node.paths, node.config, abandon_on_cancel=True
+            )
+            events = [alert.event for _, alert in self.journal.journal.conditions.values()]
+            snapshot = MetricsSnapshot(self._status(), disks, events, len(self.journal.errors))
+            return await trio.to_thread.run_sync(to_prometheus, snapshot)

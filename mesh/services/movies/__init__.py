@@ -1,0 +1,1 @@
+"""Submits a job's movie from the node, and finds and reads the finished one."""

@@ -1,0 +1,125 @@
+"""The bytes of a job as clients read them: its scene, its results and the logs of its failures, wherever they are."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator, AsyncIterator
+
+import trio
+
+from mesh.api.bodies.core import JobPlan, SceneFile
+from mesh.blocks.errors import BlockAbsent, BlockCorrupt
+from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
+from mesh.blocks.tree import TreeEntry
+from mesh.engines.file_map import MAP_FILE
+from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE
+from mesh.model.ids import Digest, NodeId, short
+from mesh.model.manifest import Manifest
+from mesh.model.status import JobState
+from mesh.model.words import listed
+from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
+from mesh.node.runtime import Node
+from mesh.node.status.report import reasons
+from mesh.sched.events import WantFrames
+from mesh.sched.view_types import JobView
+from mesh.services.frame_files import FrameNotRendered, FramesArePixels, file_in
+
+_GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE)
+
+
+class Payloads:
+    def __init__(self, node: Node) -> None:
+        self._node = node
+
+    async def plan(self, view: JobView) -> JobPlan:
+        """What the job renders, once its scene is on this node. Raises BlobUnavailable."""
+        manifest = view.manifest
+        holders = dict.fromkeys((view.submitter, *view.durable_on))
+        others = tuple(holder for holder in holders if holder != self._node.me)
+        reason = await self._node.blob_waiters.fetch(manifest.scene_root, others)
+        if reason is not None:
+            raise BlobUnavailable(f"The scene of {manifest.name}", self._where(others) or reason)
+        files = {
+            one.path: SceneFile(one.path, one.root, one.size) for one in await self._scene_files(manifest)
+        }
+        file_map = files.pop(MAP_FILE, None)
+        generated = tuple(files.pop(name) for name in _GENERATED if name in files)
+        return JobPlan(view.job, manifest, tuple(files.values()), file_map=file_map, generated=generated)
+
+    async def read(self, root: Digest, view: JobView, seconds: float) -> AsyncGenerator[bytes, None]:
+        """The bytes of a result or a log, fetched from its holders first where not here, or of a scene's file after
+        `plan`. Raises BlobUnavailable, LogUnavailable, and BlobOnItsWay where it is not here after so many `seconds`."""
+        views = self._node.core.scheduler.views
+        result = views.result_of(view.job, root)
+        holders = views.log_holders(view.job, root) if result is None else result.holders
+        if not holders:
+            await self._check_scene_file(root, view.manifest)
+        others = tuple(one for one in holders if one != self._node.me)
+        what = "The log" if result is None else f"Frame {result.unit.frame}"
+        known = filter(self._node.core.membership.view, others)
+        there = [one for one in known if not self._node.directory.absence(one)]
+        off_hours = bool(there) and all(map(self._node.routing.is_closed, there))
+        on_its_way = (BlobWaitsForHours if off_hours else BlobOnItsWay)(
+            what=what,
+            names=listed(map(self._node.directory.node_name, there or others)) or "this machine's disk",
+        )
+        reason: str | None = None
+        with trio.move_on_after(seconds) as patience:
+            reason = await self._node.blob_waiters.fetch(root, others)
+        if patience.cancelled_caught and others and not there and not await self._node.disk.whole(root):
+            # This fetch fails only after seconds, and a client that polls may miss that moment every time.
+            reason = "no node that has it is online"
+        elif patience.cancelled_caught or (off_hours and reason is not None):
+            raise on_its_way
+        if reason is not None and result is None:
+            raise LogUnavailable(
+                names=" or ".join(map(self._node.directory.node_name, holders)), reason=reason
+            )
+        if reason is not None and result is not None:
+            self._node.feed(WantFrames(view.job, result.unit.frame))
+            retry = reasons(self._node).command(view, "retry")
+            hint = f"Bring a node that has it back online, or render it again with: {retry}"
+            if view.state is JobState.CANCELLED:  # it cannot be retried
+                hint = "Bring a node that has it back online."
+            raise BlobUnavailable(what, self._where(others) or reason, hint)
+        begun = False
+        try:
+            async for chunk in self._node.disk.read_blob(root):
+                begun = True
+                yield chunk
+        except (BlockAbsent, BlockCorrupt) as error:
+            if begun:
+                raise
+            # The disk has found out just now that it lost them. Whoever asks again has them fetched, or hears that they are gone.
+            raise on_its_way from error
+
+    async def file(self, view: JobView, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:
+        """One of the files of a frame. Raises FrameNotRendered, FramesArePixels, UnknownFile, and what `read` does."""
+        manifest = view.manifest
+        if not manifest.picture.files:
+            raise FramesArePixels(name=manifest.name)
+        result = self._node.core.scheduler.views.newest_end_of(view.job, frame)
+        if result is None:
+            raise FrameNotRendered(frame=frame, name=manifest.name)
+        async for chunk in file_in(self.read(result.pixels, view, seconds), result.size, name):
+            yield chunk
+
+    def _where(self, holders: tuple[NodeId, ...]) -> str:
+        """`it is on ada, away for 1:35, and grace, which does not send it`; empty where nobody is known to have it."""
+        found = listed(
+            f"{self._node.directory.node_name(node)}, {self._node.directory.absence(node) or 'which is not sending it'}"
+            for node in holders
+            if not self._node.directory.is_removed(node)
+        )
+        return found and f"it is on {found}"
+
+    async def _check_scene_file(self, root: Digest, manifest: Manifest) -> None:
+        """Raises BlobUnavailable unless it is a file of the job's scene, and that scene is here."""
+        try:
+            files = await self._scene_files(manifest)
+        except (BlockAbsent, BlockCorrupt):
+            files = ()
+        if root not in (file.root for file in files):
+            raise BlobUnavailable(f"Blob {short(root)}", "it does not belong to this job")
+
+    async def _scene_files(self, manifest: Manifest) -> tuple[TreeEntry, ...]:
+        return await self._node.disk.tree(manifest.scene_root)

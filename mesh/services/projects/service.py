@@ -1,0 +1,308 @@
+"""Keeps uploaded projects in the spool, and submits their scenes."""
+
+from __future__ import annotations
+
+import os
+import secrets
+import shutil
+from collections.abc import AsyncIterator, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any
+
+import trio
+
+from mesh.api.bodies.core import CheckRequest
+from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
+from mesh.api.errors import BadRequest
+from mesh.api.plain_options import check_resolution, options_from
+from mesh.config.web import WebPermission
+from mesh.engines.contract import NoBuild, Plan
+from mesh.engines.options import pack, unpack
+from mesh.engines.registry import engine, engine_for, renderers
+from mesh.engines.sandbox.launch import node_environment
+from mesh.identity.roles import Right
+from mesh.jobs.progressive import with_default_total
+from mesh.jobs.submission import Prepared, choose_build, submitter
+from mesh.model.frames import parse_frames
+from mesh.node.errors import MayNotSubmit
+from mesh.node.runtime import Node
+from mesh.scenes.pack import listed
+from mesh.services.farm import Farm
+from mesh.services.projects.errors import BadProject, NoRoomForUpload, UnknownProject
+from mesh.services.projects.tasks import checked_files, run_task, without_folder
+from mesh.services.projects.worker import PlanTask, UnpackTask, WorkerTask
+from mesh.services.uploads import Uploads
+from mesh.services.web.errors import UploadTooLarge
+from mesh.services.web.permissions import check_job
+from mesh.services.web.visitor import Visitor
+from mesh.system import files, sandbox
+from mesh.system import paths as system_paths
+
+MAX_PROJECTS = 16
+KEEP_SECONDS = 3600.0
+UNPACKED_FACTOR = 4
+"""A zip may unpack to this many times `max_upload`."""
+_KEPT_FREE = 1 << 30
+"""Uploads leave this much of the disk to rendering, or half of what is free."""
+
+
+@dataclass(slots=True)
+class _Project:
+    name: str
+    folder: Path
+    """It holds `files`, and the working folder of the current task."""
+    scenes: tuple[str, ...] = ()
+    busy: trio.Lock = field(default_factory=trio.Lock)
+    life: trio.CancelScope = field(default_factory=trio.CancelScope)
+
+    @property
+    def files(self) -> Path:
+        return self.folder / "files"
+
+
+class ProjectUploads:
+    def __init__(self, node: Node, service: Farm, uploads: Uploads) -> None:
+        self._node = node
+        self._service = service
+        self._uploads = uploads
+        self._folder = node.paths.spool / "projects"
+        self._projects: dict[str, _Project] = {}
+        self._workers = trio.CapacityLimiter(2)
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled. First deletes what a killed node has left."""
+        if self._folder.exists():
+            await _remove(self._folder)
+        async with trio.open_nursery() as self._nursery:
+            task_status.started()
+            await trio.sleep_forever()
+
+    # --- uploading ------------------------------------------------------------------------------------
+
+    async def receive(self, name: str, chunks: AsyncIterator[bytes]) -> UploadedProject:
+        """Raises MayNotSubmit, BadRequest, UploadTooLarge, NoRoomForUpload, BadArchive."""
+        if not self._node.identity.may(Right.SUBMIT):
+            raise MayNotSubmit()
+        if (
+            not name.isprintable()
+            or not 0 < len(name.encode()) <= 255
+            or name[0] == "."
+            or {*name} & {*"/\\:"}
+        ):
+            raise BadRequest(
+                reason="`name` must be the name of the file, such as shot.blend, without a folder"
+            )
+        if reason := system_paths.problem("", name):
+            raise BadProject(name=name, reason=f"{reason}. Rename it, or upload it to another node")
+        if len(self._projects) >= MAX_PROJECTS:
+            raise NoRoomForUpload(
+                reason=f"{MAX_PROJECTS} uploads are waiting. Submit or discard one, or wait an hour"
+            )
+        key = secrets.token_hex(16)
+        project = self._projects[key] = _Project(name, self._folder / key)
+        self._nursery.start_soon(self._keep, key)
+        try:
+            async with project.busy:
+                with _disk_errors():
+                    await self._store(project, chunks)
+                    project.scenes, count, size = await trio.to_thread.run_sync(_survey, project.files)
+        except BaseException:
+            project.life.cancel()
+            raise
+        project.life.deadline = trio.current_time() + KEEP_SECONDS
+        return UploadedProject(key, project.scenes, count, size)
+
+    async def _store(self, project: _Project, chunks: AsyncIterator[bytes]) -> None:
+        is_zip, limit = project.name.lower().endswith(".zip"), self._node.config.web.max_upload
+        target = project.folder / "upload.zip" if is_zip else project.files / project.name
+        project.files.mkdir(parents=True)
+        room, size = _room(project.folder), 0
+        async with await trio.open_file(target, "wb") as file:
+            async for chunk in chunks:
+                size += len(chunk)
+                if size > limit:
+                    raise UploadTooLarge(limit)
+                if size > room:
+                    raise NoRoomForUpload(reason="its disk is nearly full")
+                await file.write(chunk)
+        if size == 0:
+            raise BadProject(name=project.name, reason="it is empty")
+        if is_zip:
+            unpacking = UnpackTask(str(target), min(UNPACKED_FACTOR * limit, _room(project.folder)))
+            async with self._workers:
+                await run_task(
+                    WorkerTask(str(project.files), unpacking), project.name, project.folder / "unpack", {}
+                )
+            await trio.Path(target).unlink()
+
+    async def _keep(self, key: str) -> None:
+        project = self._projects[key]
+        with project.life:
+            await trio.sleep_forever()
+        del self._projects[key]
+        async with project.busy:
+            await _remove(project.folder)
+
+    def discard(self, key: str) -> None:
+        """Raises UnknownProject."""
+        self._find(key).life.cancel()
+
+    def _find(self, key: str) -> _Project:
+        project = self._projects.get(key)
+        if project is None or project.life.cancel_called:
+            raise UnknownProject
+        return project
+
+    # --- submitting -----------------------------------------------------------------------------------
+
+    async def submit(self, key: str, request: ProjectJobRequest, visitor: Visitor | None) -> ProjectJob:
+        """Raises UnknownProject, BadProject, NotAllowedOnWeb, and what `mesh submit` would report."""
+        async with self._find(key).busy:
+            project = self._find(key)  # it may have been submitted in the meantime
+            project.life.deadline = trio.current_time() + KEEP_SECONDS
+            work = project.folder / "plan"
+            try:
+                with _disk_errors():
+                    prepared = await self._prepare(project, request, visitor, work)
+                build = await self._choose_build(prepared)
+                stored = await self._uploads.store(prepared.files)
+                receipt = await self._service.submit(
+                    prepared.request(stored, build, request.submitter or submitter())
+                )
+            finally:
+                await _remove(work)
+            if not request.keep:
+                project.life.cancel()
+        notes = (*prepared.warnings, *prepared.warnings_of(build))
+        shown = tuple(without_folder(note, str(project.files)) for note in notes)
+        return ProjectJob(self._service.job(receipt.job).status, shown)
+
+    async def _prepare(
+        self, project: _Project, request: ProjectJobRequest, visitor: Visitor | None, work: Path
+    ) -> Prepared:
+        config, scene = self._node.config, _chosen_scene(project, request.scene)
+        renderer = engine(request.engine) if request.engine else engine_for(Path(scene))
+        options = with_default_total(
+            options_from(renderer, request.options),
+            request.terms.progressive,
+            has_samples="samples" in request.options,
+        )
+        if visitor is not None:
+            check_job(renderer.name, options, request.terms, visitor)
+        if renderer.internal:
+            raise BadProject(name=scene, reason=f"the engine {renderer.name} renders no scenes")
+        if renderer.runs_programs and not (sandbox.confinement().whole or self._node.permission.answer):
+            raise BadProject(
+                name=scene, reason="this node has no sandbox to open it in. Upload it to another node"
+            )
+        check_resolution(request.resolution)
+        self._service.check(CheckRequest(request.terms))
+        frames = parse_frames(request.frames) if request.frames else None
+        may_read = visitor is None or WebPermission.FILES in visitor.allowed
+        libraries = tuple(map(os.path.expanduser, filter(None, config.libraries))) if may_read else ()
+        settings = dict(config.engines.get(renderer.name, {}))
+        await trio.to_thread.run_sync(renderer.explore, settings, abandon_on_cancel=True)
+        task = PlanTask(
+            scene=scene,
+            name=request.name,
+            engine=renderer.name,
+            options=pack(options),
+            frames=frames,
+            size=request.resolution,
+            allow_missing=request.allow_missing,
+            settings=settings,
+            builds=await trio.to_thread.run_sync(renderer.builds, settings),
+            libraries=libraries,
+            progressive=request.terms.progressive,
+        )
+        environment = node_environment(self._node.paths, config.engines)
+        async with self._workers:
+            planned = (
+                await run_task(WorkerTask(str(project.files), plan=task), scene, work, environment)
+            ).planned
+        if planned is None:
+            raise BadProject(name=scene, reason="the process that opens it returned no plan")
+        folders = (
+            project.folder,
+            *map(Path, libraries),
+            *(Path(one) for build in task.builds for one in build.reads),
+        )
+        found = await trio.to_thread.run_sync(checked_files, planned, scene, folders)
+        options = unpack(renderer.options, planned.options, renderer.name)
+        if visitor is not None:
+            check_job(renderer.name, options, request.terms, visitor)
+        plan: Plan[Any] = Plan((), planned.frames, planned.picture, options, needs=planned.needs)
+        terms = replace(request.terms, memory_bytes=max(request.terms.memory_bytes, planned.memory))
+        # It has no `Source`, so the node never looks on its own disk for files that a renderer misses.
+        return Prepared(planned.name, renderer, plan, found, planned.notes, terms)
+
+    async def _choose_build(self, prepared: Prepared) -> str:
+        """Wait for nodes that are still detecting their renderers. Raises NoBuild."""
+        while True:
+            mesh = self._service.status()
+            try:
+                return choose_build(prepared.engine, prepared.plan.options, prepared.plan.needs, mesh)
+            except NoBuild:
+                if not any(node.exploring for node in mesh.nodes):
+                    raise
+            await self._service.wait_status(mesh.revision, 1.0)
+
+
+def _chosen_scene(project: _Project, scene: str) -> str:
+    """Any file of the project can be named, because some engines take files of every type. Raises BadProject."""
+    if not scene and len(project.scenes) == 1:
+        return project.scenes[0]
+    if (
+        scene
+        and not Path(scene).anchor
+        and ".." not in Path(scene).parts
+        and os.path.isfile(project.files / scene)
+    ):
+        return scene
+    if not scene and os.path.isfile(project.files / project.name):
+        return project.name
+    problem = (
+        f"it has no file {scene[:200]!r}" if scene else f"it has {len(project.scenes) or 'no'} scene files"
+    )
+    remedy = (
+        f"Set `scene` to one of {listed(project.scenes)}"
+        if project.scenes
+        else f"Include one: {listed(_endings())}"
+    )
+    raise BadProject(name=project.name, reason=f"{problem}. {remedy}")
+
+
+def _endings() -> tuple[str, ...]:
+    return tuple(ending for one in renderers() for ending in one.endings)
+
+
+def _survey(folder: Path) -> tuple[tuple[str, ...], int, int]:
+    """Return the scene files, the number of files, and their size."""
+    sizes = {file.relative_to(folder): file.stat().st_size for file in folder.rglob("*") if file.is_file()}
+    endings = _endings()
+    scenes = [
+        one
+        for one in sizes
+        if one.suffix.lower() in endings and not any(part[0] == "." for part in one.parts)
+    ]
+    scenes.sort(key=lambda one: (len(one.parts), one))
+    return tuple(one.as_posix() for one in scenes), len(sizes), sum(sizes.values())
+
+
+def _room(folder: Path) -> int:
+    free = shutil.disk_usage(folder).free
+    return max(free - _KEPT_FREE, free // 2)
+
+
+@contextmanager
+def _disk_errors() -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise NoRoomForUpload(reason=error.strerror or error) from error
+
+
+async def _remove(folder: Path) -> None:
+    await trio.to_thread.run_sync(files.remove_tree, folder)

@@ -1,0 +1,88 @@
+"""The node's end of `worker.py`. A scene may have taken that process over, so its answer is not trusted."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+
+import trio
+
+from mesh.api.convert import from_json, to_json
+from mesh.api.errors import RefusedByNode, from_node
+from mesh.engines.sandbox.launch import launch
+from mesh.engines.support.exit_status import describe_exit
+from mesh.errors import ExitCode, Mistakes
+from mesh.scenes.pack import SceneFile
+from mesh.services.projects import worker
+from mesh.services.projects.errors import BadProject
+from mesh.services.projects.worker import ANSWER_FILE, TASK_FILE, PlannedUpload, WorkerAnswer, WorkerTask
+from mesh.system import processes
+
+TASK_SECONDS = 1800.0
+_MAX_ANSWER = 256 << 20
+
+
+async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping[str, str]) -> WorkerAnswer:
+    """`name` is the upload's, for messages. Raises the worker's errors, BadProject or OSError."""
+    how = launch(worker.__name__, work, environment)
+    await trio.Path(work / TASK_FILE).write_text(json.dumps(to_json(task)), "ascii")
+    process = processes.start(
+        how.command,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        env=how.environment,
+        cwd=work,
+        detached=True,
+    )
+    try:
+        with trio.move_on_after(TASK_SECONDS) as limit:
+            await trio.to_thread.run_sync(process.wait, abandon_on_cancel=True)
+    finally:
+        with suppress(ProcessLookupError):
+            processes.kill_group(process.pid)
+    if limit.cancelled_caught:
+        raise BadProject(name=name, reason=f"opening it took more than {TASK_SECONDS / 60:g} minutes")
+    answer = await trio.to_thread.run_sync(_read_answer, work)
+    if answer is None:
+        reason = f"the process that opens it {describe_exit(process.returncode)}. The node's output may have details"
+        raise BadProject(name=name, reason=reason)
+    mistakes = Mistakes()
+    for refusal in answer.refusals:
+        mistakes.add(_rebuilt(without_folder(refusal.error, task.folder), refusal.kind, refusal.exit_code))
+    mistakes.tell()
+    return answer
+
+
+def without_folder(message: str, folder: str) -> str:
+    """Users know their files by their paths in the upload."""
+    return message.replace(f"{folder}{os.sep}", "").replace(os.path.dirname(folder), os.pardir)
+
+
+def checked_files(planned: PlannedUpload, name: str, folders: Iterable[Path]) -> tuple[SceneFile, ...]:
+    """The files that the node is to read. Raises BadProject unless all are regular files in `folders`."""
+    places = [os.path.join(os.path.realpath(folder), "") for folder in folders]
+    with suppress(ValueError):
+        files = [
+            SceneFile(inside, Path(os.path.realpath(path)), size) for inside, path, size in planned.files
+        ]
+        if files and all(str(one.local).startswith(tuple(places)) and one.local.is_file() for one in files):
+            return tuple(files)
+    raise BadProject(name=name, reason="it asked for files outside the upload")
+
+
+def _read_answer(work: Path) -> WorkerAnswer | None:
+    file = work / ANSWER_FILE
+    with suppress(OSError, ValueError, RecursionError):
+        if file.is_file() and not file.is_symlink() and file.stat().st_size <= _MAX_ANSWER:
+            return from_json(WorkerAnswer, json.loads(file.read_bytes()))
+    return None
+
+
+def _rebuilt(message: str, kind: str, exit_code: int) -> RefusedByNode:
+    error = from_node(message, kind, ExitCode.USAGE if exit_code == ExitCode.USAGE else ExitCode.REFUSED)
+    error.kind = kind
+    return error

@@ -1,0 +1,1 @@
+"""Finishes, continues and shows progressive stills (docs/progressive.md)."""

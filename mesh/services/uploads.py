@@ -1,0 +1,93 @@
+"""Runs the uploads of a node. Each one continues for as long as a client polls it."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from hashlib import blake2b
+
+import trio
+
+from mesh.api.bodies.uploads import UploadRequest, UploadStatus
+from mesh.api.errors import BadRequest, UnreadableSceneFile
+from mesh.blocks.importing import NotTheSameFile, SourceFile
+from mesh.errors import MeshError
+from mesh.jobs.files.sending import UnknownUpload, describe
+from mesh.model.ids import Digest
+from mesh.node.storage.disk import NodeDisk
+from mesh.node.storage.scene_import import SceneImport
+from mesh.scenes.pack import SceneFile
+
+POLL_SECONDS = 0.5
+ABANDONED_SECONDS = 10.0
+
+
+class _Upload:
+    def __init__(self, work: SceneImport) -> None:
+        self.work: SceneImport | None = work
+        self.scope = trio.CancelScope(deadline=trio.current_time() + ABANDONED_SECONDS)
+        self.ended = trio.Event()
+        self.outcome: Digest | MeshError | NotTheSameFile | None = None
+
+
+class Uploads:
+    def __init__(self, disk: NodeDisk) -> None:
+        self._disk = disk
+        self._uploads: dict[str, _Upload] = {}
+
+    async def start(self, request: UploadRequest) -> UploadStatus:
+        """Start an upload, or join the same one if it is running. Raises BadRequest, and what `poll` raises."""
+        files = _files(request)
+        name = blake2b(ascii((request.names, request.marks)).encode(), digest_size=16).hexdigest()
+        running = self._uploads.get(name)
+        if running is None or running.ended.is_set() or running.scope.cancel_called:
+            self._uploads[name] = _Upload(SceneImport(self._disk, files))
+            self._disk.start(self._run, name, self._uploads[name])
+        return await self.poll(name)
+
+    async def poll(self, upload: str) -> UploadStatus:
+        """Wait briefly for the upload to end. Raises UnknownUpload, and what `SceneImport.run` raises."""
+        found = self._uploads.get(upload)
+        if found is None or found.scope.cancel_called:
+            raise UnknownUpload(upload=upload[:40])
+        found.scope.deadline = trio.current_time() + ABANDONED_SECONDS
+        with trio.move_on_after(POLL_SECONDS):
+            await found.ended.wait()
+        if isinstance(found.outcome, MeshError):
+            raise found.outcome
+        if isinstance(found.outcome, NotTheSameFile):
+            return UploadStatus(upload, unreadable=str(found.outcome))
+        meter = found.work and found.work.meter
+        return UploadStatus(upload, meter.status(time.monotonic()) if meter else None, found.outcome)
+
+    async def store(self, files: Sequence[SceneFile]) -> Digest:
+        """Store the scene of a job that the node submits itself. Raises UnreadableSceneFile and as `poll` does."""
+        request = await trio.to_thread.run_sync(describe, files)
+        try:
+            return await SceneImport(self._disk, _files(request)).run()
+        except NotTheSameFile as error:
+            reason = getattr(error.__cause__, "strerror", None) or "it has just changed"
+            raise UnreadableSceneFile(file=error, reason=reason) from error
+
+    async def _run(self, name: str, upload: _Upload) -> None:
+        assert upload.work is not None
+        with upload.scope:
+            try:
+                upload.outcome = await upload.work.run()
+            except (MeshError, NotTheSameFile) as error:
+                upload.outcome = error
+            upload.work = None
+            upload.ended.set()
+            await trio.sleep_forever()  # keep the outcome for as long as it is polled
+        if self._uploads.get(name) is upload:
+            del self._uploads[name]
+
+
+def _files(request: UploadRequest) -> list[SourceFile]:
+    """Raises BadRequest."""
+    columns = request.names, request.paths, request.marks, request.sizes
+    if len(set(map(len, columns))) != 1 or min(request.sizes, default=0) < 0:
+        raise BadRequest(
+            reason="names, paths, marks and sizes must have the same length, and no size may be negative"
+        )
+    return list(map(SourceFile, *columns))

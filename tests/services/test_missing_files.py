@@ -1,0 +1,82 @@
+"""Which reported paths may be uploaded without asking, and what `--with` adds."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from mesh.api.bodies.missing import MissingState, Source
+from mesh.engines.contract import Wish
+from mesh.engines.sleep import Sleep
+from mesh.jobs.files.extra import NoExtraFile
+from mesh.jobs.files.lookup import look_up
+from mesh.jobs.submission import JobWish, prepare
+from mesh.services.missing.sources import Sources
+
+
+@pytest.fixture
+def film(tmp_path: Path) -> Path:
+    for name in ("film/shot.any", "film/data/a.csv", "film/data/b.csv", "film/data/.key", "private/key"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(name)
+    (tmp_path / "film" / "link").symlink_to(tmp_path / "private" / "key")
+    return tmp_path / "film"
+
+
+@pytest.mark.parametrize(
+    ("path", "count", "obstacle"),
+    [
+        ("film/data/a.csv", 1, None),
+        ("film/Data/A.CSV", 1, None),
+        ("film/data", 2, None),
+        ("film/data/.key", 1, MissingState.OUTSIDE),
+        ("film/link", 1, MissingState.OUTSIDE),
+        ("private/key", 1, MissingState.OUTSIDE),
+        ("film/../private/key", 0, None),
+        ("film/none", 0, None),
+        ("film/" + "x" * 300, 0, None),
+    ],
+)
+def test_the_rules_for_outside_files_hold_for_reported_paths(
+    film: Path, path: str, count: int, obstacle: MissingState | None
+) -> None:
+    found = look_up(f"{film.parent}/{path}", Source(str(film)), ())
+
+    assert (len(found.files), found.obstacle) == (count, obstacle)
+
+
+def test_permission_covers_outside_files_but_not_whole_folders(film: Path) -> None:
+    private, allowed = film.parent / "private", Source(str(film), allow_outside=True)
+
+    assert look_up(f"{private}/key", Source(str(film)), [str(private)]).obstacle is None
+    assert look_up(f"{private}/key", allowed, ()).obstacle is None
+    assert look_up(str(private), allowed, ()).obstacle is MissingState.FOLDER
+    assert look_up(str(film), allowed, ()).obstacle is MissingState.FOLDER
+    assert look_up("/dev/zero", allowed, ()).files == {}
+    assert look_up(f"{film}/data/a.csv", None, ()).obstacle is MissingState.OUTSIDE
+
+
+def test_sources_are_kept_for_known_trees_only(tmp_path: Path) -> None:
+    sources, kept, old = Sources(tmp_path / "sources"), b"k" * 32, b"o" * 32
+    for root in (kept, old):
+        sources.put(root, Source("/film", allow_outside=True))
+
+    sources.keep_only([kept])
+
+    assert (sources.get(kept), sources.get(old)) == (Source("/film", allow_outside=True), None)
+
+
+def prepared_with(film: Path, *extra: str) -> list[str]:
+    sleep = Sleep()
+    wish = Wish(film / "shot.any", sleep.options(), folder=film.parent)
+    return [file.tree_path for file in prepare(JobWish(sleep, wish, extra=extra)).files]
+
+
+def test_with_adds_files_folders_and_patterns_to_a_job_of_any_engine(film: Path) -> None:
+    assert prepared_with(film, "data", "private/k*") == ["shot.any", "data/a.csv", "data/b.csv", "key"]
+
+
+def test_with_must_match_a_file(film: Path) -> None:
+    with pytest.raises(NoExtraFile, match=r"--with \*\.abc matches no file"):
+        prepared_with(film, "*.abc")
