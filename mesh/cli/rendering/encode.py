@@ -11,8 +11,9 @@ from typing import Any
 import click
 
 from mesh.api.errors import RefusedByNode
+from mesh.cli.following.movies import report_submitted, wait_for_movie
 from mesh.cli.options.look import check_look, read_look, view_options
-from mesh.cli.options.movies import movie_options, read_movie, report_submitted, wait_for_movie
+from mesh.cli.options.movies import movie_options, read_movie
 from mesh.cli.shared.common import telling
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import click
 
 from mesh.api.bodies.core import SubmitReceipt
-from mesh.api.bodies.movies import MovieJobs
 from mesh.cli.following.delivering import destination_of, where_frames_go
+from mesh.cli.following.movies import report_submitted
+from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs
 from mesh.cli.jobs.collect import nothing_to_write
-from mesh.cli.options.movies import report_submitted, wait_for_movie
 from mesh.cli.shared.printed import collect_command
 from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.command import note_submitting
@@ -38,13 +38,6 @@ class NodeCannotDeliver(MeshError):
     node, then run: {command} --deliver"""
 
 
-@dataclass(frozen=True, slots=True)
-class _Submitted:
-    planned: PlannedJob
-    receipt: SubmitReceipt
-    movie: MovieJobs | None = None
-
-
 def submit_jobs(jobs: Sequence[PlannedJob]) -> ExitCode:
     """Submit the frames that are needed. All jobs render at once, and those that do not detach are followed in turn."""
     jobs = _with_frames(jobs)
@@ -55,8 +48,7 @@ def submit_jobs(jobs: Sequence[PlannedJob]) -> ExitCode:
         if farm:
             _join_farm(client, jobs)
         ids: dict[PlannedJob, JobId] = {}
-        waiting: list[_Submitted] = []
-        code = ExitCode.DONE
+        waiting: dict[PlannedJob, Awaited] = {}
         try:
             for planned in jobs:
                 receipt = send_job(client, planned, ids)
@@ -64,23 +56,18 @@ def submit_jobs(jobs: Sequence[PlannedJob]) -> ExitCode:
                 if planned.flags.detach:
                     _detach(client, planned, receipt, temporary=temporary, farm=farm)
                 else:
-                    waiting.append(_Submitted(planned, receipt))
+                    waiting[planned] = _awaited(planned, receipt)
             release_checkouts()
-            waiting = [
-                replace(one, movie=attach_movie(client, one.receipt.job, one.planned.movie))
-                for one in waiting
+            awaited = [
+                replace(one, movie=attach_movie(client, one.receipt.job, planned.movie))
+                for planned, one in waiting.items()
             ]
-            followed = [one.receipt.job.hex() for one in waiting]
-            movies = [
-                job.hex() for one in waiting if one.movie for job in (one.movie.segments, one.movie.movie)
-            ]
-            while waiting and code is not ExitCode.INTERRUPTED:
-                code = max(
-                    code, _follow(client, waiting.pop(0), followed + movies, temporary=temporary, farm=farm)
-                )
-        finally:
-            for one in waiting:
-                _report_left(one.planned, one.receipt)
+        except BaseException:
+            report_left(list(waiting.values()))
+            raise
+        as_json = any(planned.flags.as_json for planned in jobs)
+        code = wait_for_jobs(client, awaited, as_json=as_json, own_node=temporary, in_farm=farm)
+        followed = [one.receipt.job.hex() for one in awaited]
         if farm and not all([hand_over(client, job) for job in followed]):  # noqa: C419 - each must run
             click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
         return code
@@ -161,41 +148,16 @@ def _report_detached(client: Client, planned: PlannedJob, receipt: SubmitReceipt
     click.echo(f"{order.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
 
 
-def _report_left(planned: PlannedJob, receipt: SubmitReceipt) -> None:
-    """Name a job that was submitted, but that the command ended before following."""
-    flags, name = planned.flags, short(receipt.job)
-    command = collect_command(name, planned.output, flags.formats, flags.look, flags.existing)
-    click.echo(
-        f"{planned.order.name} stays submitted. Stop it with `mesh cancel {name}`, or fetch its frames with: {command}",
-        err=True,
+def _awaited(planned: PlannedJob, receipt: SubmitReceipt) -> Awaited:
+    flags = planned.flags
+    return Awaited(
+        planned.order.name,
+        receipt,
+        planned.frames,
+        planned.pattern,
+        planned.output,
+        flags.formats,
+        flags.look,
+        flags.existing,
+        encodes=not planned.order.files,
     )
-
-
-def _follow(
-    client: Client, job: _Submitted, awaited: Sequence[str], *, temporary: bool, farm: bool
-) -> ExitCode:
-    from mesh.cli.following.follow import Following, follow
-    from mesh.cli.following.reports import choose_report
-
-    planned, receipt, flags = job.planned, job.receipt, job.planned.flags
-    code = follow(
-        Following(
-            client,
-            receipt.job.hex(),
-            planned.frames,
-            planned.pattern,
-            choose_report(flags.as_json, str(planned.pattern), len(planned.frames)),
-            planned.output,
-            flags.formats,
-            flags.look,
-            receipt,
-            own_node=temporary,
-            existing=flags.existing,
-            in_farm=farm,
-            encodes=not planned.order.files,
-            awaited=awaited,
-        )
-    )
-    if job.movie is None or code is ExitCode.INTERRUPTED:
-        return code
-    return max(code, wait_for_movie(client, job.movie, receipt.job.hex(), as_json=flags.as_json))

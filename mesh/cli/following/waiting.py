@@ -1,0 +1,87 @@
+"""The second half of a command that submits jobs: it waits for them and writes their frames."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+import click
+
+from mesh.api.bodies.core import SubmitReceipt
+from mesh.api.bodies.movies import MovieJobs
+from mesh.cli.following.movies import wait_for_movie
+from mesh.cli.shared.printed import collect_command
+from mesh.control.client import Client
+from mesh.engines.protocol import Existing
+from mesh.errors import ExitCode
+from mesh.jobs.results.outputs import Format, OutputPattern
+from mesh.model.ids import short
+from mesh.model.look import Look
+
+
+@dataclass(frozen=True, slots=True)
+class Awaited:
+    """A submitted job, and how to write its frames. `output` and `formats` are the user's `-o` and `--format`."""
+
+    name: str
+    receipt: SubmitReceipt
+    frames: Sequence[int]
+    pattern: OutputPattern
+    output: str | None
+    formats: tuple[Format, ...] = ()
+    look: Look = field(default_factory=Look)
+    existing: Existing = Existing.REFUSE
+    encodes: bool = False
+    """Whether the results are pixels that the command encodes, and not finished files."""
+    movie: MovieJobs | None = None
+
+
+def wait_for_jobs(
+    client: Client, jobs: Sequence[Awaited], *, as_json: bool, own_node: bool, in_farm: bool
+) -> ExitCode:
+    """Write the frames of `jobs`, and wait for their movies. `own_node` means that the node stops with this command, and
+    `in_farm` that it is connected to other machines."""
+    from mesh.cli.following.follow import Following, follow
+    from mesh.cli.following.reports import choose_report
+
+    waiting, code = list(jobs), ExitCode.DONE
+    awaited = [one.receipt.job.hex() for one in jobs]
+    awaited += [job.hex() for one in jobs if one.movie for job in (one.movie.segments, one.movie.movie)]
+    try:
+        while waiting and code is not ExitCode.INTERRUPTED:
+            one = waiting.pop(0)
+            ended = follow(
+                Following(
+                    client,
+                    one.receipt.job.hex(),
+                    one.frames,
+                    one.pattern,
+                    choose_report(as_json, str(one.pattern), len(one.frames)),
+                    one.output,
+                    one.formats,
+                    one.look,
+                    one.receipt,
+                    own_node=own_node,
+                    existing=one.existing,
+                    in_farm=in_farm,
+                    encodes=one.encodes,
+                    awaited=awaited,
+                )
+            )
+            if one.movie is not None and ended is not ExitCode.INTERRUPTED:
+                ended = max(ended, wait_for_movie(client, one.movie, one.receipt.job.hex(), as_json=as_json))
+            code = max(code, ended)
+    finally:
+        report_left(waiting)
+    return code
+
+
+def report_left(jobs: Sequence[Awaited]) -> None:
+    """Name the jobs that were submitted, but that the command ended before following."""
+    for one in jobs:
+        name = short(one.receipt.job)
+        command = collect_command(name, one.output, one.formats, one.look, one.existing)
+        click.echo(
+            f"{one.name} stays submitted. Stop it with `mesh cancel {name}`, or fetch its frames with: {command}",
+            err=True,
+        )
