@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import subprocess
 import sys
 from collections.abc import AsyncGenerator
 from pathlib import Path
@@ -14,6 +13,7 @@ import trio
 from mesh.api.bodies.extension import ExtensionBuild, ExtensionState
 from mesh.bundling.platforms import AddonPlatform
 from mesh.errors import MeshError
+from mesh.system.child import Child
 
 _CHUNK = 1 << 18
 _BUILDER = (sys.executable, "-P", "-m", "mesh.bundling")
@@ -55,26 +55,23 @@ class ExtensionBuilds:
         async for platform in self._requests:
             try:
                 failure = await self._build(platform)
-            except* (OSError, ValueError) as errors:
-                failure = f"The build failed: {errors.exceptions[0]}."
+            except (OSError, ValueError) as error:
+                failure = f"The build failed: {error}."
             if failure:
                 self._builds[platform] = ExtensionBuild(platform, ExtensionState.FAILED, failure)
 
     async def _build(self, platform: AddonPlatform) -> str:
         """Return an error message if it fails."""
         command = (*self._builder, platform.value, str(self._cache))
-        report, rest = {"progress": "Checking which libraries it needs."}, b""
+        report = {"progress": "Checking which libraries it needs."}
         self._builds[platform] = ExtensionBuild(platform, ExtensionState.BUILDING, report["progress"])
-        async with trio.open_nursery() as nursery:
-            process = await nursery.start(_run, command)
-            assert isinstance(process, trio.Process) and process.stdout is not None
-            async for data in process.stdout:
-                *lines, rest = (rest + data).split(b"\n")
-                for report in map(json.loads, lines):
-                    if "progress" in report:
-                        self._builds[platform] = ExtensionBuild(
-                            platform, ExtensionState.BUILDING, report["progress"]
-                        )
+        with Child(command) as child:
+            async for line in child.lines():
+                report = json.loads(line)
+                if "progress" in report:
+                    self._builds[platform] = ExtensionBuild(
+                        platform, ExtensionState.BUILDING, report["progress"]
+                    )
         if "file" not in report:
             command_line = f"mesh addon --standalone --platform {platform}"
             return report.get(
@@ -84,12 +81,6 @@ class ExtensionBuilds:
         size = (await trio.Path(file).stat()).st_size
         self._builds[platform] = ExtensionBuild(platform, ExtensionState.READY, size=size)
         return ""
-
-
-async def _run(command: tuple[str, ...], task_status: trio.TaskStatus[trio.Process]) -> None:
-    await trio.run_process(
-        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=False, task_status=task_status
-    )
 
 
 async def _chunks(file: Path) -> AsyncGenerator[bytes, None]:

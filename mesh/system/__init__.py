@@ -27,6 +27,8 @@ module, and `posix/` has what the first two share.
     sockets      the local control socket, and TCP and UDP options
     user_input   the time since the last keyboard or mouse input
 
+`child.py` builds on these areas to run helper processes.
+
 An area is loaded when it is first imported, so a command pays only for the areas that it uses.
 
 This package imports nothing else from `mesh`. `tests/test_layers.py` checks that other packages use only the interface

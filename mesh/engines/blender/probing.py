@@ -10,7 +10,6 @@ import subprocess
 import tempfile
 from collections import Counter
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -19,7 +18,8 @@ from mesh.config.paths import Paths
 from mesh.engines.sandbox.gpu_environment import driver_paths
 from mesh.engines.sandbox.launch import launch, node_environment, wrapping
 from mesh.engines.sandbox.setting import KEY, how_to_turn_off
-from mesh.system import commands, processes, sandbox
+from mesh.system import commands, sandbox
+from mesh.system.child import Child
 
 logger = logging.getLogger(__name__)
 
@@ -164,18 +164,7 @@ def _quality(drawing: Answer) -> int:
 
 def _last_line(command: tuple[str, ...], environment: Mapping[str, str], folder: Path) -> str:
     """Run a command, end everything that it started, and return the last line that it printed."""
-    with processes.start(
-        command,
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        env=environment,
-        cwd=folder,
-        detached=True,
-    ) as process:
-        assert process.stdout
-        try:
-            return process.stdout.read().decode("utf-8", "replace").strip().rpartition("\n")[2]
-        finally:
-            with suppress(ProcessLookupError):
-                processes.kill_group(process.pid)
+    with Child(command, keep_input_open=True, stderr=subprocess.STDOUT, env=environment, cwd=folder) as child:
+        output = child.read()
+    child.wait()  # its folder is removed next
+    return output.decode("utf-8", "replace").strip().rpartition("\n")[2]

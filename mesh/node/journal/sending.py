@@ -11,8 +11,7 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
 
 import trio
@@ -20,7 +19,8 @@ import trio
 from mesh.config.monitoring import NotifyConfig
 from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.words import harmless
-from mesh.system import commands, processes
+from mesh.system import commands
+from mesh.system.child import Child
 from mesh.wire.journal import Alert
 
 SEND_SECONDS = 60.0
@@ -124,8 +124,9 @@ async def _send_url(url: str, notification: Notification, *, check_only: bool) -
         "kind": kind,
         "check_only": check_only,
     }
-    child = (sys.executable, "-P", "-m", "mesh.node.journal.apprise_child")
-    status, output = await _run(child, json.dumps(request).encode(), {}, subprocess.PIPE)
+    command = (sys.executable, "-P", "-m", "mesh.node.journal.apprise_child")
+    with Child(command, send=json.dumps(request).encode()) as child:
+        output, status = await child.output(), await child.exited()
     return f"Apprise ended with exit status {status}" if status else output.decode(errors="replace")[:200]
 
 
@@ -133,33 +134,17 @@ async def _run_command(command: Sequence[str], notification: Notification) -> st
     fields = asdict(notification)
     variables = {f"MESH_{name.upper()}": str(value) for name, value in fields.items()}
     # Its output is discarded, because programs such as curl repeat their secrets in error messages.
-    status, _ = await _run(
-        commands.runnable(command), f"{json.dumps(fields)}\n".encode(), variables, subprocess.DEVNULL
-    )
+    with Child(
+        commands.runnable(command),
+        send=f"{json.dumps(fields)}\n".encode(),
+        stdout=subprocess.DEVNULL,
+        env={**os.environ, **variables},
+        may_leave_processes=True,
+    ) as child:
+        status = await child.exited()
     if status == _NOT_FOUND:
         return "the shell did not find the program (exit status 127)"
     return f"it ended with exit status {status}" if status else ""
-
-
-async def _run(
-    command: Sequence[str], data: bytes, variables: Mapping[str, str], stdout: int
-) -> tuple[int, bytes]:
-    """Return the exit status and the output. Kills the process and its children when cancelled. Raises OSError."""
-    process = processes.start(
-        command,
-        stdin=subprocess.PIPE,
-        stdout=stdout,
-        stderr=subprocess.DEVNULL,
-        env={**os.environ, **variables},
-        detached=True,
-    )
-    try:
-        output, _ = await trio.to_thread.run_sync(process.communicate, data, abandon_on_cancel=True)
-    except trio.Cancelled:
-        with suppress(ProcessLookupError):
-            processes.kill_group(process.pid)
-        raise
-    return process.returncode, output or b""
 
 
 async def check_urls(config: NotifyConfig) -> tuple[SendResult, ...]:

@@ -20,7 +20,7 @@ from mesh.scenes.pack import SceneFile
 from mesh.services.projects import worker
 from mesh.services.projects.errors import BadProject
 from mesh.services.projects.worker import ANSWER_FILE, TASK_FILE, PlannedUpload, WorkerAnswer, WorkerTask
-from mesh.system import processes
+from mesh.system.child import Child
 
 TASK_SECONDS = 1800.0
 _MAX_ANSWER = 256 << 20
@@ -30,25 +30,16 @@ async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping
     """`name` is the upload's, for messages. Raises the worker's errors, BadProject or OSError."""
     how = launch(worker.__name__, work, environment)
     await trio.Path(work / TASK_FILE).write_text(json.dumps(to_json(task)), "ascii")
-    process = processes.start(
-        how.command,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.DEVNULL,
-        env=how.environment,
-        cwd=work,
-        detached=True,
-    )
-    try:
-        with trio.move_on_after(TASK_SECONDS) as limit:
-            await trio.to_thread.run_sync(process.wait, abandon_on_cancel=True)
-    finally:
-        with suppress(ProcessLookupError):
-            processes.kill_group(process.pid)
+    with (
+        Child(how.command, stdout=subprocess.DEVNULL, stderr=None, env=how.environment, cwd=work) as child,
+        trio.move_on_after(TASK_SECONDS) as limit,
+    ):
+        status = await child.exited()
     if limit.cancelled_caught:
         raise BadProject(name=name, reason=f"opening it took more than {TASK_SECONDS / 60:g} minutes")
     answer = await trio.to_thread.run_sync(_read_answer, work)
     if answer is None:
-        reason = f"the process that opens it {describe_exit(process.returncode)}. The node's output may have details"
+        reason = f"the process that opens it {describe_exit(status)}. The node's output may have details"
         raise BadProject(name=name, reason=reason)
     mistakes = Mistakes()
     for refusal in answer.refusals:
