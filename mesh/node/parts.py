@@ -31,6 +31,7 @@ from mesh.net.transport.websocket import WebSocket
 from mesh.node.dispatcher import EffectDispatcher
 from mesh.node.machines.factory import make_core
 from mesh.node.machines.timers import TimerQueue
+from mesh.node.machines.views import MemberViews, OrderViews
 from mesh.node.membership.admission import Admission
 from mesh.node.membership.credentials import Credentials
 from mesh.node.membership.directory import Directory
@@ -61,7 +62,9 @@ from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.order_file import load_orders
 from mesh.node.storage.stores import Stores
 from mesh.node.storage.volumes.reader import VolumeReader
+from mesh.orders.events import HoldChanged
 from mesh.roster import roster
+from mesh.sched.views import Views
 from mesh.sites import events as sites
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import (
@@ -75,7 +78,11 @@ from mesh.wire.roster import RosterNews, Statement
 
 
 class NodeParts(ABC):
-    """A node's components, connected to each other but not yet running."""
+    """A node's components, connected to each other but not yet running.
+
+    Code outside this package reads the state machines through `jobs`, `members`, `order_book` and `hold`, and changes
+    them only through `feed`. It never uses `core`.
+    """
 
     def __init__(
         self,
@@ -163,6 +170,9 @@ class NodeParts(ABC):
             survive=self._survive,
             rng=self._rng,
         )
+        self.jobs: Views = self.core.scheduler.views
+        self.members: MemberViews = self.core.membership
+        self.order_book: OrderViews = self.core.orders.book
         self.directory = Directory(
             self.me,
             name=self.config.name,
@@ -318,6 +328,11 @@ class NodeParts(ABC):
     def identity(self) -> Identity:
         """The current identity. It changes when keys or certificates are renewed."""
         return self.credentials.identity
+
+    @property
+    def hold(self) -> HoldChanged:
+        """Why this machine does not render at the moment, if it does not."""
+        return self.core.orders.hold
 
     @property
     def announcer(self) -> Announcer:

@@ -180,7 +180,7 @@ class Administration:
 
     def log(self) -> tuple[LogEntry, ...]:
         """What admins did to the mesh, and everybody to jobs, oldest first."""
-        node, views = self._node, self._node.core.scheduler.views
+        node, views = self._node, self._node.jobs
         entries = [
             LogEntry(one.at_ms, node.directory.author(one), node.event_formatter.done(one))
             for one in self._node.roster.statements
@@ -199,18 +199,18 @@ class Administration:
             who = node.directory.node_name(tombstone.deletion.author)
             what = f"{who} deleted {tombstone.name} (job {short(job)})"
             entries.append(LogEntry(tombstone.deletion.counter, who, what))
-        entries += map(self._order_entry, node.core.orders.book.orders())
+        entries += map(self._order_entry, node.order_book.orders())
         return tuple(sorted(entries, key=lambda entry: entry.at_ms))
 
     def _order_entry(self, order: MachineOrder) -> LogEntry:
-        name, receipt = self._node.directory.node_name, self._node.core.orders.book.receipt(order)
+        name, receipt = self._node.directory.node_name, self._node.order_book.receipt(order)
         remark = "" if receipt is Receipt.ACCEPTED or order.kind is OrderKind.WAKE else f" ({receipt.value})"
         return LogEntry(order.at_ms, name(node_id_of(order.author)), describe_order(order, name) + remark)
 
     def rotate_key(self) -> RotatedKey:
         """Replaces the key that seals gossip. Raises NotIssuer."""
         number = self._node.rotate_key()
-        return RotatedKey(number, self._node.core.membership.live, KEYRING.use_after)
+        return RotatedKey(number, self._node.members.live, KEYRING.use_after)
 
     def _admin(self) -> Identity:
         """This node's identity. Raises NotIssuer where it is no admin's."""

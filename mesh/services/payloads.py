@@ -48,14 +48,14 @@ class Payloads:
     async def read(self, root: Digest, view: JobView, seconds: float) -> AsyncGenerator[bytes, None]:
         """The bytes of a result or a log, fetched from its holders first where not here, or of a scene's file after
         `plan`. Raises BlobUnavailable, LogUnavailable, and BlobOnItsWay where it is not here after so many `seconds`."""
-        views = self._node.core.scheduler.views
+        views = self._node.jobs
         result = views.result_of(view.job, root)
         holders = views.log_holders(view.job, root) if result is None else result.holders
         if not holders:
             await self._check_scene_file(root, view.manifest)
         others = tuple(one for one in holders if one != self._node.me)
         what = "The log" if result is None else f"Frame {result.unit.frame}"
-        known = filter(self._node.core.membership.view, others)
+        known = filter(self._node.members.view, others)
         there = [one for one in known if not self._node.directory.absence(one)]
         off_hours = bool(there) and all(map(self._node.routing.is_closed, there))
         on_its_way = (BlobWaitsForHours if off_hours else BlobOnItsWay)(
@@ -97,7 +97,7 @@ class Payloads:
         manifest = view.manifest
         if not manifest.picture.files:
             raise FramesArePixels(name=manifest.name)
-        result = self._node.core.scheduler.views.newest_end_of(view.job, frame)
+        result = self._node.jobs.newest_end_of(view.job, frame)
         if result is None:
             raise FrameNotRendered(frame=frame, name=manifest.name)
         async for chunk in file_in(self.read(result.pixels, view, seconds), result.size, name):

@@ -79,7 +79,7 @@ class NodeLive:
 
     def _elsewhere(self) -> Iterator[LiveStatus]:
         """Yield what gossip knows about the sessions of other nodes."""
-        membership = self._node.core.membership
+        membership = self._node.members
         members = [one for one in map(membership.view, membership.alive()) if one is not None]
         for member in members:
             for notice in member.meta.live if member.node != self._node.me else ():

@@ -96,16 +96,16 @@ def known_machines(node: Node) -> list[KnownMachine]:
 
 def known_machine_ids(node: Node) -> set[NodeId]:
     standing = node.roster.standing
-    gossiped = {member.node for member in node.core.membership.members()}
+    gossiped = {member.node for member in node.members.members()}
     return (gossiped | standing.admitted.keys()) - standing.removed.keys()
 
 
 def known_machine(node: Node, machine: NodeId) -> KnownMachine | None:
     """Return None if the machine is not a member."""
-    standing, member = node.roster.standing, node.core.membership.view(machine)
+    standing, member = node.roster.standing, node.members.view(machine)
     if machine in standing.removed or (member is None and machine not in standing.admitted):
         return None
-    profile = node.core.orders.book.profile(machine)
+    profile = node.order_book.profile(machine)
     name = profile.name if profile and member is None else node.directory.node_name(machine)
     return KnownMachine(machine, name, member, profile)
 

@@ -53,7 +53,7 @@ class MayNotManage(MeshError):
 class MachineService:
     def __init__(self, node: Node) -> None:
         self._node = node
-        self._book = node.core.orders.book
+        self._book = node.order_book
 
     def entries(self) -> tuple[MachineEntry, ...]:
         return tuple(map(self._entry, known_machines(self._node)))
@@ -116,7 +116,7 @@ class MachineService:
 
     def free(self) -> OrderResult:
         self._node.orders.issue((MachineOrder(OrderKind.FREE, self._node.me),))
-        hold = self._node.core.orders.hold
+        hold = self._node.hold
         if hold.hold:
             text = hold_text(hold.hold, hold.until_ms, _now_ms())
             return self._own_result(f"This machine is free, but it is {text}{_FREED_BY.get(hold.hold, '')}.")
@@ -191,7 +191,7 @@ class MachineService:
 
     def _accepted_text(self, target: KnownMachine, orders: Sequence[MachineOrder], word: str) -> str:
         order = orders[0]
-        renders = any(one.node == target.node for one in self._node.core.scheduler.views.activities())
+        renders = any(one.node == target.node for one in self._node.jobs.activities())
         after = " after its current frame" if renders and not order.now else ""
         match order.kind:
             case OrderKind.DRAIN:

@@ -67,7 +67,7 @@ class Supplier:
         """`view` raises the user's error for a job that is unknown or has not started."""
         self._node = node
         self._view = view
-        self._views = node.core.scheduler.views
+        self._views = node.jobs
         self._sources = Sources(node.paths.sources)
         self._left_to_user: dict[JobId, dict[str, MissingState]] = {}
         self._checking: dict[JobId, trio.CancelScope] = {}
@@ -234,9 +234,7 @@ class Supplier:
 
     def _warn_of_older_nodes(self, view: JobView) -> None:
         members = (
-            (share.node, self._node.core.membership.view(share.node))
-            for share in view.shares
-            if share.buckets
+            (share.node, self._node.members.view(share.node)) for share in view.shares if share.buckets
         )
         older = {
             node for node, member in members if member and not member.meta.features & Feature.ADDED_FILES

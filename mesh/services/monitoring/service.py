@@ -77,7 +77,7 @@ class NodeMonitoring:
     async def notifications(self) -> NotifyStatus:
         await self.journal.loaded.wait()
         table, group = self.journal.journal.table, self._node.config.notify.group_number
-        members = sorted(self._node.core.membership.members(), key=lambda one: (one.boot, one.node))
+        members = sorted(self._node.members.members(), key=lambda one: (one.boot, one.node))
         senders = [one for one in members if is_online(one) and one.meta.notify_events]
         found = []
         for entry in heapq.nlargest(_SHOWN_ALERTS, table.of_kind(EntryKind.ALERT), key=lambda one: one.at_ms):

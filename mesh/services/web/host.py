@@ -37,7 +37,7 @@ class WebHost:
     @classmethod
     def of(cls, node: Node) -> WebHost:
         def is_own_job(job: JobId) -> bool:
-            view = node.core.scheduler.views.job(job)
+            view = node.jobs.job(job)
             return view is None or view.submitter == node.me  # a job that waits for its files has no view
 
         return cls(
