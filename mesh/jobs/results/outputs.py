@@ -25,10 +25,25 @@ from mesh.system import paths
 
 DEFAULT_FOLDER = "renders"
 
+_MOVIES = (".mov", ".mp4", ".mkv", ".avi", ".webm", ".mxf")
 _FOREIGN = frozenset(
     (
-        *(".jpg", ".jpeg", ".tif", ".tiff", ".tga", ".bmp", ".gif", ".webp", ".hdr", ".dpx", ".exr", ".png"),
-        *(".mov", ".mp4", ".mkv", ".avi"),
+        ".jpg",
+        ".jpeg",
+        ".tif",
+        ".tiff",
+        ".tga",
+        ".bmp",
+        ".gif",
+        ".webp",
+        ".hdr",
+        ".dpx",
+        ".exr",
+        ".png",
+        ".mov",
+        ".mp4",
+        ".mkv",
+        ".avi",
     )
 )
 """Endings of pictures and movies: who gives one means no folder of that name."""
@@ -157,8 +172,10 @@ def parse_output(
         raise BadOutput(
             text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
         )
-    is_folder = "#" not in path.name or (text or "").endswith(("/", os.sep)) or os.path.isdir(path)
-    if is_folder and not is_image:
+    if _may_be_folder(text) and not is_image:
+        movie = Path(_file_name(name))
+        if frames == 1 and own == (movie.suffix.lower(),) and own[0] in _MOVIES:
+            return OutputPattern(path, movie.stem, own)  # a movie job is named after its file
         return OutputPattern(path, f"{_file_name(name)}.####", chosen)
     stem = path.name[: -len(path.suffix)] if is_image else path.name
     if len(re.findall("#+", stem)) > 1:
@@ -168,6 +185,17 @@ def parse_output(
     if is_image and ending not in chosen:
         raise BadOutput(text=text, reason=f"it ends in {ending}, which is not among the formats of --format")
     return OutputPattern(path.parent, stem, (ending,) if is_image and not (own or formats) else chosen)
+
+
+def names_folder(text: str | None) -> bool:
+    """Whether `-o text` is a folder, as far as that can be told without a job."""
+    is_file = Path(text or "").suffix.lower() in (*_FOREIGN, *_MOVIES)
+    return _may_be_folder(text) and not is_file
+
+
+def _may_be_folder(text: str | None) -> bool:
+    path = Path(text or DEFAULT_FOLDER)
+    return "#" not in path.name or (text or "").endswith(("/", os.sep)) or os.path.isdir(path)
 
 
 def _file_name(name: str) -> str:

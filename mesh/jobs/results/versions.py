@@ -1,0 +1,48 @@
+"""Version folders: each submission with `--new-version` writes to the next free one, such as `out/v003`."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+from mesh.jobs.results.outputs import DEFAULT_FOLDER, UnwritableFolder, names_folder
+
+_VERSION = re.compile(r"v(\d{1,9})", re.IGNORECASE | re.ASCII)
+
+
+def next_version(output: str | None, *, reserve: bool = True) -> str:
+    """Return the name of the next version folder for `-o output`, such as `v003`. Raises UnwritableFolder.
+
+    With `reserve` the folder is created. Only one caller can do that, also on NFS and SMB, so no two get the same version.
+    """
+    folder = _split(output)[0]
+    try:
+        names = os.listdir(folder) if folder.exists() else []
+        number = max((int(found[1]) for found in map(_VERSION.fullmatch, names) if found), default=0) + 1
+        while reserve and not _create(folder / f"v{number:03d}"):
+            number += 1
+    except OSError as error:
+        raise UnwritableFolder(folder=folder, reason=error.strerror) from error
+    return f"v{number:03d}"
+
+
+def in_version(output: str | None, version: str) -> str:
+    """Put the version folder before the file name: `out/shot.####` becomes `out/v003/shot.####`, and `out` becomes `out/v003/`.
+    This also works for the path of a movie."""
+    folder, name = _split(output)
+    return os.path.join(folder, version, name)
+
+
+def _split(output: str | None) -> tuple[Path, str]:
+    path = Path(output or DEFAULT_FOLDER)
+    return (path, "") if names_folder(output) else (path.parent, path.name)
+
+
+def _create(folder: Path) -> bool:
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        folder.mkdir()
+    except FileExistsError:
+        return False
+    return True
