@@ -25,7 +25,7 @@ from mesh.engines.protocol import (
 )
 from mesh.engines.sandbox.launch import CACHE
 from mesh.engines.support.memory import SceneTooLarge
-from mesh.engines.worker.child import Child
+from mesh.engines.worker.child import RendererChild
 from mesh.engines.worker.replay import answer as replay_answer
 from mesh.errors import ExitCode
 from mesh.model.traits import Picture
@@ -70,7 +70,7 @@ def test_a_scene_that_does_not_fit_is_refused_here_and_not_elsewhere(monkeypatch
         raise MemoryError
 
     opens_with(monkeypatch, too_large)
-    child = Child(job(), io.BytesIO(), answers := io.BytesIO())
+    child = RendererChild(job(), io.BytesIO(), answers := io.BytesIO())
 
     child.open()
     child.flush()
@@ -90,7 +90,7 @@ def test_a_scene_whose_need_is_foreseen_is_refused_before_it_is_read(
     gltf.json["accessors"][0] |= {"count": 60_000_000_000, "bufferView": 0}
     gltf.json["bufferViews"][0]["byteLength"] = 60_000_000_000 * need + 36
     (tmp_path / "hall.glb").write_bytes(gltf.glb())
-    child = Child(job(tmp_path), io.BytesIO(), answers := io.BytesIO())
+    child = RendererChild(job(tmp_path), io.BytesIO(), answers := io.BytesIO())
 
     child.open()
     child.flush()

@@ -14,7 +14,7 @@ from mesh.engines.builtin.frame import BuiltinRenderer
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.protocol import Open, OpenRefused, Unframer
 from mesh.engines.sandbox.launch import CACHE
-from mesh.engines.worker.child import Child
+from mesh.engines.worker.child import RendererChild
 from mesh.scenes import open_scene
 from mesh.scenes.errors import MissingFiles
 from mesh.scenes.folder import NotOfScene, scene_file
@@ -97,7 +97,7 @@ def test_a_renderer_opens_no_private_file_for_anybody(
     entry = private if what == "entry" else "triangle.glb"
     settings = RenderSettings(environment="" if what == "entry" else private)
     job = Open(traced_job(entry, settings), str(scene), "", (), 1)
-    child = Child(job, io.BytesIO(), answers := io.BytesIO())
+    child = RendererChild(job, io.BytesIO(), answers := io.BytesIO())
 
     child.open()
     child.flush()

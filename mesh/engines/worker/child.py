@@ -70,7 +70,7 @@ class NotWritten(FailedHere):
 class Attempt:
     """One unit in this process, waiting or running: how the reader thread steers it."""
 
-    def __init__(self, request: RenderUnit, child: Child) -> None:
+    def __init__(self, request: RenderUnit, child: RendererChild) -> None:
         self.request = request
         self._child = child
         self._limit = request.unit.stop
@@ -92,7 +92,7 @@ class Attempt:
         self._limit = min(self._limit, said.stop if isinstance(said, Shorten) else 0)
 
 
-class Child:
+class RendererChild:
     def __init__(self, job: Open, requests: BinaryIO, answers: BinaryIO) -> None:
         self._job = job
         self._requests = requests
@@ -259,7 +259,7 @@ def render() -> NoReturn:
     if not isinstance(job, Open):
         os._exit(0)  # the node has ended, or had no need of this process
     confine_to(job)
-    child = Child(job, sys.stdin.buffer, answers)
+    child = RendererChild(job, sys.stdin.buffer, answers)
     try:
         child.run()
     except BaseException:  # noqa: BLE001 - the process ends; an orderly end would wait for the reader
