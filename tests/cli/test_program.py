@@ -29,7 +29,14 @@ def test_help_lists_every_command_without_loading_one() -> None:
     done = subprocess.run([sys.executable, "-c", program_text], capture_output=True, text=True, check=True)
     assert all(name in done.stdout for name in COMMANDS)
     assert done.stdout.splitlines()[-1].split() == [
-        *("mesh.cli", "mesh.cli.app", "mesh.cli.shared.misuse", "mesh.cli.shared.pipes", "mesh.errors"),
+        *(
+            "mesh.cli",
+            "mesh.cli.app",
+            "mesh.cli.shared",
+            "mesh.cli.shared.misuse",
+            "mesh.cli.shared.pipes",
+            "mesh.errors",
+        ),
         *("mesh.system", "mesh.system.posix", "mesh.system.posix.console"),
     ]
 

@@ -4,39 +4,20 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
 from mesh.api.errors import NodeGone, RefusedByNode
 from mesh.control.client import Client
-from mesh.engines.protocol import Existing
-from mesh.jobs.results.outputs import DEFAULT_FOLDER, Format, OutputPattern
+from mesh.jobs.results.outputs import OutputPattern
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, parse_frames
-from mesh.model.look import Look
 from mesh.model.status import JobStatus
 
 _REPORT_SECONDS = 2.0
 """The minimum time between two reports of a command that is still writing."""
-
-
-def destination_of(
-    output: str | None, formats: Sequence[Format], look: Look, existing: Existing, frames: str = ""
-) -> Destination:
-    """The user's output options with absolute paths, because the node has another working directory."""
-    if look.ocio is not None and os.path.isfile(look.ocio.config):
-        look = replace(look, ocio=replace(look.ocio, config=os.path.abspath(look.ocio.config)))
-    return Destination(
-        os.path.join(os.getcwd(), output or DEFAULT_FOLDER),  # this keeps a trailing slash
-        tuple(one.value for one in formats),
-        look,
-        overwrite=existing is Existing.OVERWRITE,
-        skip_existing=existing is Existing.SKIP,
-        frames=frames,
-    )
 
 
 class WrittenReporter:

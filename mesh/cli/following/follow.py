@@ -13,7 +13,7 @@ import click
 
 from mesh.api.bodies.core import JobAction, SubmitReceipt
 from mesh.api.errors import NodeGone
-from mesh.cli.following.delivering import WrittenReporter, destination_of, remembered
+from mesh.cli.following.delivering import WrittenReporter, remembered
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
 from mesh.cli.following.reports import Closing, JsonReport, Report
 from mesh.cli.shared.pipes import drop_output
@@ -23,6 +23,7 @@ from mesh.engines.output.writer_client import NameTaken, WriterClient, WriterDie
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.collection import Collector, FrameWritten, Looked, PayloadsLost
+from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import FolderLost, Format, OutputDiskFull, OutputPattern, work_folder
 from mesh.model.delivery import Destination
 from mesh.model.frames import frames_in_words

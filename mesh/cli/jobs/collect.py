@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import click
 
-from mesh.cli.following.delivering import WrittenReporter, destination_of, remembered
+from mesh.cli.following.delivering import WrittenReporter, remembered
 from mesh.cli.options.look import check_look, look_options, read_look
 from mesh.cli.shared.common import connect
 from mesh.cli.shared.completers import complete_files, complete_jobs, list_of, one_of
@@ -17,6 +17,7 @@ from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.volume_paths import translate_paths
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
+from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, parse_output
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, parse_frames

@@ -30,10 +30,10 @@ from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish
 from mesh.jobs.progressive import with_default_total
+from mesh.jobs.results.destination import check_within
 from mesh.jobs.results.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
 from mesh.jobs.submission import JobWish, engine_of, find_build, job_name, prepare
 from mesh.migration.formats import check_formats
-from mesh.services.delivery.place import check_within
 
 
 class NoNodeToDetach(MeshError):

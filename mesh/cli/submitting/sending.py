@@ -8,7 +8,7 @@ from dataclasses import replace
 import click
 
 from mesh.api.bodies.core import SubmitReceipt
-from mesh.cli.following.delivering import destination_of, where_frames_go
+from mesh.cli.following.delivering import where_frames_go
 from mesh.cli.following.movies import report_submitted
 from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs
 from mesh.cli.jobs.collect import nothing_to_write
@@ -23,6 +23,7 @@ from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.destination import destination_of
 from mesh.model.ids import JobId, short
 
 

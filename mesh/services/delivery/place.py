@@ -12,6 +12,7 @@ from pathlib import Path
 
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.destination import check_within
 from mesh.jobs.results.outputs import (
     BadOutput,
     Format,
@@ -37,27 +38,6 @@ class NotMounted(MeshError):
     """{mount} is not mounted, so frames cannot be written to {folder}."""
 
     kind = "NotMounted"
-
-
-class LeadsOutside(MeshError):
-    """{path} leads outside {folder}, where this job must write its files. Choose a place inside, without links that leave it."""
-
-    kind = "LeadsOutside"
-
-
-def check_within(output: Path, folder: str | Path) -> None:
-    """Raises LeadsOutside if the `output` folder, a folder below it or an unfinished file in it is a link out of `folder`."""
-    real = os.path.realpath(folder)
-
-    def check(path: str | Path) -> None:
-        if not Path(os.path.realpath(path)).is_relative_to(real):
-            raise LeadsOutside(path=path, folder=folder)
-
-    check(output)
-    for place, folders, names in os.walk(output):
-        # A finished file replaces a link of its name. Only those in a work folder are opened for writing.
-        for name in (*folders, *(names if os.path.basename(place).startswith(".mesh-") else ())):
-            check(os.path.join(place, name))
 
 
 @dataclass(frozen=True, slots=True)

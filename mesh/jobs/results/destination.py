@@ -1,0 +1,51 @@
+"""Builds the destination that a node gets for a job, and keeps it inside a folder."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.engines.protocol import Existing
+from mesh.errors import MeshError
+from mesh.jobs.results.outputs import DEFAULT_FOLDER, Format
+from mesh.model.delivery import Destination
+from mesh.model.look import Look
+
+
+class LeadsOutside(MeshError):
+    """{path} leads outside {folder}, where this job must write its files. Choose a place inside, without links that leave it."""
+
+    kind = "LeadsOutside"
+
+
+def check_within(output: Path, folder: str | Path) -> None:
+    """Raises LeadsOutside if the `output` folder, a folder below it or an unfinished file in it is a link out of `folder`."""
+    real = os.path.realpath(folder)
+
+    def check(path: str | Path) -> None:
+        if not Path(os.path.realpath(path)).is_relative_to(real):
+            raise LeadsOutside(path=path, folder=folder)
+
+    check(output)
+    for place, folders, names in os.walk(output):
+        # A finished file replaces a link of its name. Only those in a work folder are opened for writing.
+        for name in (*folders, *(names if os.path.basename(place).startswith(".mesh-") else ())):
+            check(os.path.join(place, name))
+
+
+def destination_of(
+    output: str | None, formats: Sequence[Format], look: Look, existing: Existing, frames: str = ""
+) -> Destination:
+    """The user's output options with absolute paths, because the node has another working directory."""
+    if look.ocio is not None and os.path.isfile(look.ocio.config):
+        look = replace(look, ocio=replace(look.ocio, config=os.path.abspath(look.ocio.config)))
+    return Destination(
+        os.path.join(os.getcwd(), output or DEFAULT_FOLDER),  # this keeps a trailing slash
+        tuple(one.value for one in formats),
+        look,
+        overwrite=existing is Existing.OVERWRITE,
+        skip_existing=existing is Existing.SKIP,
+        frames=frames,
+    )
