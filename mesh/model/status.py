@@ -293,6 +293,8 @@ class JobStatus:
     """The text by which the submitting program recognises the job."""
     progressive: ProgressiveStatus | None = None
     """Set for a progressive still. Its `shares` and activities then count samples instead of buckets."""
+    successor: str = ""
+    """If the job was resubmitted, the ID of the newest job that replaces it."""
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:

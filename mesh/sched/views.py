@@ -29,7 +29,7 @@ from mesh.sched.state.constraints import (
     tags_of,
 )
 from mesh.sched.state.core import Core
-from mesh.sched.state.dependencies import dependencies, dependents
+from mesh.sched.state.dependencies import dependencies, dependents, lineage_of
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
@@ -141,6 +141,10 @@ class Views:
     def dependents(self, job_id: JobId) -> tuple[JobId, ...]:
         """The unfinished jobs that come after a job."""
         return tuple(job.id for job in dependents(self._core, job_id))
+
+    def successors(self, job_id: JobId) -> tuple[JobId, ...]:
+        """The known jobs that have replaced a job, each resubmitted from the one before it."""
+        return tuple(one for one in lineage_of(self._core, job_id)[1:] if one in self._core.jobs)
 
     def rerenders(self, job_id: JobId) -> tuple[Rerender, ...]:
         """The requests to render frames of a job again, oldest first."""

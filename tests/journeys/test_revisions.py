@@ -49,6 +49,15 @@ def test_a_resubmitted_job_takes_over_the_dependents_of_every_submitter(studio):
         lays = [(job.state, job.priority) for job in client.jobs() if job.name == "lay"]
     assert lays == [("done", 3), ("cancelled", 3)]
 
+    # The name follows the chain of resubmissions on every machine, also from a finished job.
+    third = json.loads(admin.does("mesh resubmit lay --json"))["job"]
+    with desk.client() as client:
+        wait_for(
+            client,
+            lambda status: [job.successor for job in status.jobs if job.name == "lay"] == ["", third, third],
+        )
+        assert client.job("lay").status.job == third
+
     for command in ("delete grade", "rerender grade --frames 1"):
         assert "Only that node and admin nodes" in desk.types(f"mesh {command}").text
 

@@ -324,6 +324,7 @@ def job_status(
         has_added_files=view.has_added_files,
         warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
         progressive=still_status(view, node.directory.node_name),
+        successor="".join(one.hex() for one in node.core.scheduler.views.successors(view.job)[-1:]),
     )
 
 

@@ -11,7 +11,7 @@ from mesh.wire.jobs import EditName
 
 def dependencies(core: Core, job: Job) -> tuple[JobId, ...]:
     """The jobs that must be done before `job` starts."""
-    return tuple(dict.fromkeys(_lineage(core, other)[-1] for other in after_of(job)))
+    return tuple(dict.fromkeys(lineage_of(core, other)[-1] for other in after_of(job)))
 
 
 def dependents(core: Core, job_id: JobId) -> list[Job]:
@@ -19,11 +19,11 @@ def dependents(core: Core, job_id: JobId) -> list[Job]:
     return [
         job
         for job in core.jobs.values()
-        if not job.ended and any(job_id in _lineage(core, other) for other in after_of(job))
+        if not job.ended and any(job_id in lineage_of(core, other) for other in after_of(job))
     ]
 
 
-def _lineage(core: Core, job_id: JobId) -> list[JobId]:
+def lineage_of(core: Core, job_id: JobId) -> list[JobId]:
     """A job, followed by each job that replaced the one before it. A cycle ends the list."""
     lineage = [job_id]
     while (job := core.jobs.get(lineage[-1])) and (edit := job.edits.get(EditName.SUCCESSOR)):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 
 from mesh.config.names import composed
@@ -101,11 +101,17 @@ def _job_ids(node: Node, pending: PendingJobs) -> dict[JobId, JobId]:
 
 
 def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
-    jobs = node.core.scheduler.views.jobs()
+    """A job passes its name on to the job that replaces it."""
+    views = node.core.scheduler.views
+    jobs = views.jobs()
+
+    def newest(found: Iterable[JobId]) -> list[JobId]:
+        return list(dict.fromkeys((job, *views.successors(job))[-1] for job in found))
+
     return (
-        _listed_first(node, [job for job in jobs if node.directory.job_name(job) == text])
+        _listed_first(node, newest(job for job in jobs if node.directory.job_name(job) == text))
         or [job for job in pending.ids() if pending.name(job) == text]
-        or [job for job in jobs if _is_scene_of(node, job, text)]
+        or newest(job for job in jobs if _is_scene_of(node, job, text))
     )
 
 

@@ -93,8 +93,6 @@ class NodeJobOperations:
 
     def _replace(self, old: JobView, new: JobId) -> list[str]:
         """Cancel the old job, and name its successor for dependents that this node does not know or may not edit."""
-        if old.state is JobState.DONE:
-            return []
         try:
             self._check_right(old, "cancel")
         except NotYourJob as error:
