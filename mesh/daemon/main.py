@@ -14,12 +14,16 @@ from mesh.blocks.errors import DiskFull
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.daemon.node_service import NodeService
+from mesh.daemon.service_list import services_of
+from mesh.daemon.supervisor import supervise
+from mesh.errors import MeshError
 from mesh.identity.identity import Identity
 from mesh.migration.upgrade import upgrade_jobs
 from mesh.net.errors import NoSuchAddress
 from mesh.net.transport.endpoint import Endpoint, open_endpoint
 from mesh.node.errors import HomeFull
 from mesh.node.membership.local_member import check_member
+from mesh.node.monitoring.service_health import first_error
 from mesh.node.network.monitor import POLL_SECONDS
 from mesh.node.runtime import Node
 from mesh.node.storage.data_folder import (
@@ -31,11 +35,6 @@ from mesh.node.storage.data_folder import (
 )
 from mesh.node.storage.folder_lock import wait_until_unused
 from mesh.orders.events import ServesOneCommand
-from mesh.server.control_socket import serve_control
-from mesh.services.cloud.pool import CloudPool
-from mesh.services.cloud.temporary import stop_when_idle
-from mesh.services.delivery.direct import DirectWriter
-from mesh.services.watchers import watch_folder
 from mesh.system import pipes, processes, resources
 from mesh.wire.effects import Address
 
@@ -86,7 +85,12 @@ def run_node(
         remember_peers(paths.identity, tuple(known))
         known.update(dict.fromkeys((*config.seeds, *(link.url for link in config.site.links))))
     check_member(identity)
-    restarts = trio.run(partial(_run, config, paths, identity, tuple(known), life, ready))
+    try:
+        restarts = trio.run(partial(_run, config, paths, identity, tuple(known), life, ready))
+    except ExceptionGroup as errors:
+        if errors.split(MeshError)[1] is None:  # users get its message, not "ExceptionGroup"
+            raise first_error(errors) from None
+        raise
     check_member(identity)
     return restarts
 
@@ -116,25 +120,9 @@ async def _run(
             if life.leaves:
                 node.feed(ServesOneCommand())
             await nursery.start(node.run)
-            service = NodeService(node, paths.pending)
-            await nursery.start(service.pending.run)
-            await nursery.start(partial(service.previews.run, in_background=not (life.solo or life.leaves)))
-            await nursery.start(service.live.run)
-            nursery.start_soon(service.monitoring.run)
-            if config.site.cloud.start or config.site.cloud.stop:
-                nursery.start_soon(CloudPool(node, service.monitoring.journal, service.administration).run)
-            if config.site.cloud.temporary:
-                nursery.start_soon(stop_when_idle, node, service.machines)
-            nursery.start_soon(service.supplier.run)
-            nursery.start_soon(service.extensions.run)
-            await nursery.start(service.projects.run)
-            await nursery.start(service.web.run)
-            await nursery.start(serve_control, service, paths, config)
-            nursery.start_soon(service.deliveries.run)
-            nursery.start_soon(DirectWriter(node).run)
-            if not (life.solo or life.leaves):  # a temporary node would not stay to write the frames
-                for folder in config.watch:
-                    nursery.start_soon(watch_folder, folder, node.event_log)
+            api = NodeService(node, paths.pending)
+            for service in services_of(node, api, stays=not (life.solo or life.leaves)):
+                await nursery.start(supervise, service, node.health)
             ready(node.network_monitor.address)
             await node.stopping.wait()
             nursery.cancel_scope.cancel()
@@ -183,6 +171,7 @@ async def _leave_on_signal(node: Node, scope: trio.CancelScope) -> None:
         async with trio.open_nursery() as nursery:
             async for _ in signals:
                 if nursery.child_tasks:
+                    node.stopping.set()
                     scope.cancel()
                 nursery.start_soon(node.leave)
 

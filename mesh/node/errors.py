@@ -30,6 +30,13 @@ class HomeFull(HomeUnwritable):
     kind = "HomeFull"
 
 
+class ServiceDown(MeshError):
+    """This node's service for {service} is not running. It restarts by itself, so try again in a minute. `mesh doctor`
+    shows why it has failed."""
+
+    kind = "ServiceDown"
+
+
 class JobTooNew(MeshError):
     """The job {name} needs {features}, which release {release} on this machine does not have. Upgrade this machine, or run
     the command on {submitter}."""

@@ -45,6 +45,7 @@ from mesh.node.monitoring.event_messages import EventFormatter
 from mesh.node.monitoring.internal_errors import InternalErrors
 from mesh.node.monitoring.progress import ProgressSmoother
 from mesh.node.monitoring.revision import Revision
+from mesh.node.monitoring.service_health import ServiceHealth
 from mesh.node.network.isolation import IsolationDetector
 from mesh.node.network.monitor import NetworkMonitor
 from mesh.node.network.reachability import ReachabilityProber
@@ -187,6 +188,7 @@ class NodeParts(ABC):
         """Create the event log and the components that report to users."""
         self.event_log = EventLog()
         self._internal_errors = InternalErrors(self.event_log, self.directory.node_name)
+        self.health = ServiceHealth(self.event_log)
         self.progress = ProgressSmoother()
         self.event_formatter = EventFormatter(
             self.event_log,

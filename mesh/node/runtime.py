@@ -7,7 +7,7 @@ and the returned effects are started immediately, in order. All decisions are ma
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from itertools import count
 
@@ -65,20 +65,25 @@ class Node(NodeParts):
             nursery.start_soon(self._timers.run)
             nursery.start_soon(self._stores.run)
             self._begin()
-            nursery.start_soon(self._beacons.serve)
-            nursery.start_soon(self._every_second)
-            nursery.start_soon(self._look_around)
-            nursery.start_soon(self._renewer.run)
-            nursery.start_soon(self._engine_discovery.run)
             nursery.start_soon(self.prober.run)
-            nursery.start_soon(self.orders.run, self.leave)
-            if self.config.keep_awake:
-                nursery.start_soon(
-                    keep_awake, self.rendering.is_working, partial(self.event_log.warn, "may-sleep")
-                )
             task_status.started()
             await self.stopping.wait()
             nursery.cancel_scope.cancel()
+
+    def background_tasks(self) -> dict[str, Callable[[], Awaitable[None]]]:
+        """The tasks to run beside `run`, by name. Each can be run again after it has failed."""
+        tasks: dict[str, Callable[[], Awaitable[None]]] = {
+            "discovery": self._beacons.serve,
+            "housekeeping": self._every_second,
+            "network checks": self._look_around,
+            "certificate renewal": self._renewer.run,
+            "finding renderers": self._engine_discovery.run,
+            "machine orders": partial(self.orders.run, self.leave),
+        }
+        if self.config.keep_awake:
+            warn = partial(self.event_log.warn, "may-sleep")
+            tasks["staying awake"] = partial(keep_awake, self.rendering.is_working, warn)
+        return tasks
 
     def _begin(self) -> None:
         if withheld := self.permission.withheld:
@@ -116,7 +121,8 @@ class Node(NodeParts):
     async def wind_down(self) -> None:
         """Let the services that run beside the node complete what they have begun."""
         for finish in self.before_leaving:
-            await finish()
+            with self.survived(finish):  # the node must still stop
+                await finish()
 
     # --- events in, effects out -----------------------------------------------------------------------
 
@@ -135,11 +141,11 @@ class Node(NodeParts):
 
     def _tell_listeners(self, events: Sequence[object]) -> None:
         for event in events:
-            try:
-                for listener in self.listeners:
+            for listener in self.listeners:
+                try:
                     listener(event)
-            except Exception as error:  # noqa: BLE001 - any bug must cost only this event
-                self._survive(error, event)
+                except Exception as error:  # noqa: BLE001 - any bug must cost only this listener this event
+                    self._survive(error, event)
 
     def _notice(self, news: object) -> None:
         self._tell_listeners((news,))
@@ -197,5 +203,4 @@ class Node(NodeParts):
     async def _look_around(self) -> None:
         while True:
             await trio.sleep(POLL_SECONDS)
-            with self._internal_errors.survived(self.network_monitor):
-                await self.network_monitor.look()
+            await self.network_monitor.look()

@@ -53,12 +53,14 @@ class ExtensionBuilds:
 
     async def run(self) -> None:
         async for platform in self._requests:
+            failure = "The build was interrupted. Try again."
             try:
                 failure = await self._build(platform)
             except (OSError, ValueError) as error:
                 failure = f"The build failed: {error}."
-            if failure:
-                self._builds[platform] = ExtensionBuild(platform, ExtensionState.FAILED, failure)
+            finally:
+                if failure:
+                    self._builds[platform] = ExtensionBuild(platform, ExtensionState.FAILED, failure)
 
     async def _build(self, platform: AddonPlatform) -> str:
         """Return an error message if it fails."""

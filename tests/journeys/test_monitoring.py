@@ -126,6 +126,7 @@ min_free = 1
             "sandbox",
             "disk",
             "certificates",
+            "services",
         }
         for name in ("ada", "grace", "linus"):
             assert {one["check"] for one in report if one["machine"] == name} >= checks

@@ -6,6 +6,7 @@ from PIL import Image
 
 from mesh.engines.display_protocol import IMAGE_FILE, MergeImages
 from mesh.model.ids import JobId
+from mesh.node.errors import ServiceDown
 from mesh.node.previews.decoder import FrameDecoder
 from mesh.node.previews.errors import PreviewFailed
 from mesh.node.previews.playback import Playbacks
@@ -43,7 +44,7 @@ def test_a_request_that_comes_while_the_node_stops_is_refused(tmp_path):
         async with trio.open_nursery() as nursery:
             await nursery.start(decoder.run)
             nursery.cancel_scope.cancel()
-        with pytest.raises(PreviewFailed, match="is stopping"):
+        with pytest.raises(ServiceDown, match="previews is not running"):
             await decoder.ask(MergeImages(()), tmp_path, (IMAGE_FILE,))
 
     trio.run(main)

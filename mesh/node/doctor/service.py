@@ -24,6 +24,7 @@ from mesh.node.doctor.probes import PortProber
 from mesh.node.journal.sending import check_urls
 from mesh.node.journal.service import JournalService
 from mesh.node.journal.writer import unix_ms
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.runtime import Node
 from mesh.node.status.site_check import check_other_sites
 from mesh.system import commands
@@ -58,16 +59,14 @@ class Doctor:
         self._beacon_at, self._beacon = -math.inf, trio.Event()
         self._urls: tuple[SendResult, ...] | None = None
         self._checking = trio.Lock()
-        self._nursery: trio.Nursery
+        self._tasks = ServiceTasks("checkups")
+        node.listeners.append(self._listen)
 
     async def run(self) -> None:
-        """Answer other nodes until cancelled."""
-        async with trio.open_nursery() as self._nursery:
-            self._node.listeners.append(self._listen)
-            try:
-                await trio.sleep_forever()
-            finally:
-                self._node.listeners.remove(self._listen)
+        """Answer other nodes until cancelled. `examine` also works without this."""
+        self._askers.clear()
+        async with self._tasks.running():
+            await trio.sleep_forever()
 
     def _listen(self, event: object) -> None:
         match event:
@@ -77,9 +76,9 @@ class Doctor:
                 self._beacon_at = trio.current_time()
                 self._beacon.set()
             case MessageReceived(sender=sender, message=CheckupRequest() as request):
-                if sender not in self._askers and len(self._askers) < _MAX_ASKERS:
+                if self._tasks.is_running and sender not in self._askers and len(self._askers) < _MAX_ASKERS:
                     self._askers.add(sender)
-                    self._nursery.start_soon(self._answer, sender, request, unix_ms())
+                    self._tasks.start_soon(self._answer, sender, request, unix_ms())
             case MessageReceived(sender=sender, message=CheckupAnswer() as answer):
                 if asked := self._asked.get((sender, answer.number)):
                     asked.answer, asked.received_ms = answer, unix_ms()
@@ -137,7 +136,7 @@ class Doctor:
             results, opening = await trio.to_thread.run_sync(check, abandon_on_cancel=True)
         lines = tuple(
             CheckupLine(one.check, one.severity.value, clipped(one.message, 1024), clipped(one.fix, 1024))
-            for one in (*self._check_network(), *results)
+            for one in (*self._check_network(), *node.health.results(), *results)
         )
         tcp, udp, discovery = (clipped(command, 1024) for command in opening)
         return CheckupAnswer(

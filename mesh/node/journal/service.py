@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import logging
 import random
+from collections import deque
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from functools import partial
 
 import trio
@@ -19,6 +19,7 @@ from mesh.journal.table import JournalTable
 from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.features import Feature
 from mesh.model.status import NodeState
+from mesh.node.errors import ServiceDown
 from mesh.node.journal.job_watch import JobWatch
 from mesh.node.journal.machine_watch import MachineWatch
 from mesh.node.journal.sending import Notification, NotifyTarget, notification_for, send_to_all, targets_of
@@ -44,7 +45,10 @@ _MESSAGES = frozenset(JOURNAL_MESSAGES.values())
 
 
 class JournalService:
-    """Create it after the node has started, and then call `run` once."""
+    """Create it after the node has started, and then call `run` and `observe`.
+
+    Once it is loaded, the journal follows the farm even while these are down, so that their failure loses no alert.
+    """
 
     def __init__(self, node: Node) -> None:
         self._node = node
@@ -60,7 +64,9 @@ class JournalService:
         self._wake, self._save, self._idle = trio.Event(), trio.Event(), trio.Event()
         self._members_changed = True
         self._retrying = 0
-        self._nursery: trio.Nursery
+        self._due: deque[Notification] = deque()
+        self._became_due = trio.Event()
+        self._load_ended = trio.Event()
 
     @property
     def _expects_peers(self) -> bool:
@@ -68,26 +74,45 @@ class JournalService:
 
     async def run(self) -> None:
         """Serve until cancelled. The journal is read in a thread, so that a large one does not delay the node's start."""
-        node = self._node
         try:
-            self.journal = await trio.to_thread.run_sync(self._load)
-            writer = JournalWriter(self.journal, lambda entry: self.feed(events.WriteEntry(entry)))
-            self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
-            async with trio.open_nursery() as self._nursery:
-                self.feed(events.Start(unix_ms(), self._expects_peers))
-                node.listeners.append(self._listen)
-                node.before_leaving.append(self.finish)
-                self.loaded.set()
-                self._nursery.start_soon(self._timers.run)
-                self._nursery.start_soon(self._keep_saving)
-                self._nursery.start_soon(self._keep_updating)
-                self._nursery.start_soon(self._keep_polling)
+            if not self.loaded.is_set():
+                await self._start()
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._timers.run)
+                nursery.start_soon(self._keep_saving)
+                await self._keep_notifying(nursery)
         finally:
-            with suppress(ValueError):
-                node.listeners.remove(self._listen)
+            self._load_ended.set()
+            self._retrying = 0
             with trio.CancelScope(shield=True):
-                await self._write()
-            self._store.close()
+                try:
+                    await self._write()
+                finally:
+                    await trio.to_thread.run_sync(self._store.close)
+
+    async def _start(self) -> None:
+        node = self._node
+        self.journal = await trio.to_thread.run_sync(self._load)
+        writer = JournalWriter(self.journal, lambda entry: self.feed(events.WriteEntry(entry)))
+        self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
+        self.feed(events.Start(unix_ms(), self._expects_peers))
+        node.listeners.append(self._listen)
+        node.before_leaving.append(self.finish)
+        self.loaded.set()
+        self._load_ended.set()
+
+    async def ready(self) -> None:
+        """Wait until the journal is loaded. Raises ServiceDown."""
+        await self._load_ended.wait()
+        if not self.loaded.is_set():
+            raise ServiceDown(service="history and notifications")
+
+    async def observe(self) -> None:
+        """Enter what happens to jobs and machines into the journal, until cancelled."""
+        await self.loaded.wait()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._keep_updating)
+            await self._keep_polling()
 
     def _load(self) -> Journal:
         node, notify = self._node, self._node.config.notify
@@ -129,13 +154,12 @@ class JournalService:
 
     async def update(self) -> None:
         """Bring the journal up to date with the members and jobs that have changed."""
-        with self._node.survived(self):
-            self.feed(events.TimeOfDay(unix_ms()))
-            if self._members_changed:
-                self._members_changed = False
-                self.feed(events.JournalPeers(self._peers()))
-            self._machines.update()
-            await self._jobs.update()
+        self.feed(events.TimeOfDay(unix_ms()))
+        if self._members_changed:
+            self._members_changed = False
+            self.feed(events.JournalPeers(self._peers()))
+        self._machines.update()
+        await self._jobs.update()
 
     def _peers(self) -> tuple[events.JournalPeer, ...]:
         return tuple(
@@ -158,9 +182,8 @@ class JournalService:
         """Check the conditions that no event announces."""
         while True:
             await trio.sleep(POLL_SECONDS)
-            with self._node.survived(self):
-                self._jobs.poll()
-                await self._machines.poll()
+            self._jobs.poll()
+            await self._machines.poll()
             self._wake.set()
 
     def _feed_all(self, batch: Iterable[object]) -> None:
@@ -187,18 +210,24 @@ class JournalService:
                 self._save.set()
                 self._jobs.entry_changed(name)
             case events.SendAlerts(alerts=alerts, at_ms=at_ms):
-                self._nursery.start_soon(
-                    self._notify, notification_for(alerts, self._node.config.name, at_ms)
-                )
+                self._due.append(notification_for(alerts, self._node.config.name, at_ms))
+                self._became_due.set()
 
-    async def _notify(self, notification: Notification) -> None:
-        failed = await self._send(self.targets, notification)
-        accepted = len(failed) < len(self.targets)
-        self.feed(events.SendingEnded(accepted))
-        if not accepted or self._retrying >= _MAX_RETRYING:
-            return
-        # The farm now counts it as sent, so only this node can bring it to the remaining destinations.
-        self._retrying += 1
+    async def _keep_notifying(self, nursery: trio.Nursery) -> None:
+        """A notification stays due until it has been tried, so that the next run sends one that was interrupted."""
+        while True:
+            while not self._due:
+                self._became_due = trio.Event()
+                await self._became_due.wait()
+            failed = await self._send(self.targets, self._due[0])
+            notification, accepted = self._due.popleft(), len(failed) < len(self.targets)
+            self.feed(events.SendingEnded(accepted))
+            if failed and accepted and self._retrying < _MAX_RETRYING:
+                self._retrying += 1
+                nursery.start_soon(self._retry, failed, notification)
+
+    async def _retry(self, failed: Sequence[NotifyTarget], notification: Notification) -> None:
+        """The farm counts it as sent, so only this node can bring it to the remaining destinations."""
         for pause in _RETRY_SECONDS:
             if failed:
                 await trio.sleep(pause)

@@ -53,8 +53,10 @@ class JournalStore:
         return self._opened
 
     def close(self) -> None:
+        """The next use opens it again."""
         if self._opened is not None:
             self._opened.close()
+            self._opened = None
 
     def read(self) -> list[JournalEntry]:
         rows = self._database.run(

@@ -18,6 +18,7 @@ from mesh.model.ids import NodeId
 from mesh.node.live.renderer import SessionRenderer
 from mesh.node.machines.live_farm import CoreLiveFarm
 from mesh.node.machines.timers import TimerQueue
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.runtime import Node
 from mesh.orders.events import HoldChanged
 from mesh.roster.roster import RosterChanged
@@ -32,7 +33,7 @@ _FARM_CHANGES = (gossip.MemberUp, gossip.MemberDown, PeerVanished, HoldChanged, 
 
 
 class LiveService:
-    """Create it after the node has started, and then call `run` once."""
+    """Create it after the node has started, and then call `run`."""
 
     def __init__(self, node: Node) -> None:
         self._node = node
@@ -46,24 +47,27 @@ class LiveService:
         self._renderers: dict[LiveId, SessionRenderer] = {}
         self._events: deque[object] = deque()
         self._listed: object = []
-        self._nursery: trio.Nursery
-
-    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve until cancelled."""
-        node = self._node
-        await trio.to_thread.run_sync(files.remove_tree, self._spool)
+        self.tasks = ServiceTasks("live views")
         node.listeners.append(self._listen)
         node.before_leaving.append(self._close_sessions)
         node.rendering.live_folders = self._scene_folders
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Serve until cancelled. If the node continues without this service, all sessions end."""
+        await trio.to_thread.run_sync(files.remove_tree, self._spool)
         try:
-            async with trio.open_nursery() as self._nursery:
+            async with self.tasks.running():
                 task_status.started()
                 await self._timers.run()
         finally:
-            node.listeners.remove(self._listen)
+            if not self._node.stopping.is_set():
+                for effect in self._restart():
+                    self._perform(effect)
 
     def feed(self, event: object) -> None:
         """An effect may cause another event, which then waits until the earlier effects have been started."""
+        if not self.tasks.is_running:
+            return
         self._events.append(event)
         if len(self._events) > 1:
             return
@@ -109,7 +113,7 @@ class LiveService:
                 if session not in self._renderers:
                     spool = self._spool / str(next(self._folders))
                     self._renderers[session] = SessionRenderer(self._node, session, spool, self.feed)
-                    self._nursery.start_soon(self._renderers[session].run)
+                    self.tasks.start_soon(self._renderers[session].run)
                 self._renderers[session].open(effect)
             case ev.RenderLive(session) | ev.DenoiseLive(session):
                 self._renderers[session].render(effect)

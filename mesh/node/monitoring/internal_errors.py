@@ -23,11 +23,17 @@ _MAX_LOCATIONS = 256
 """Maximum number of source locations reported, so that a hostile member cannot flood the log."""
 
 
+def origin_of(error: BaseException) -> str:
+    """Return an exception's type and the line that raised it."""
+    last = traceback.extract_tb(error.__traceback__)[-1]
+    return f"{type(error).__name__} in {last.filename.rpartition('/mesh/')[2]}, line {last.lineno}"
+
+
 class InternalErrors:
     def __init__(self, event_log: EventLog, node_name: Callable[[NodeId], str]) -> None:
         self._event_log = event_log
         self._node = node_name
-        self._told: set[tuple[str, int | None]] = set()
+        self._told: set[str] = set()
 
     @contextmanager
     def survived(self, of: object) -> Iterator[None]:
@@ -45,12 +51,10 @@ class InternalErrors:
         if isinstance(of, Together):
             logger.info("Internal error in a batch of events; retrying them one at a time.", exc_info=error)
             return
-        last = traceback.extract_tb(error.__traceback__)[-1]
-        place = (last.filename, last.lineno)
-        if place in self._told or len(self._told) >= _MAX_LOCATIONS:
+        cause = origin_of(error)
+        if cause in self._told or len(self._told) >= _MAX_LOCATIONS:
             return
-        self._told.add(place)
-        cause = f"{type(error).__name__} in {last.filename.rpartition('/mesh/')[2]}, line {last.lineno}"
+        self._told.add(cause)
         what = type(of).__name__
         if isinstance(of, MessageReceived):
             what = f"{type(of.message).__name__} from {self._node(of.sender)}"

@@ -13,6 +13,7 @@ from mesh.engines.hosting.host import IDLE_SECONDS
 from mesh.engines.hosting.renderer import Renderer
 from mesh.engines.hosting.starter_client import Starter
 from mesh.engines.protocol import WriteFailed
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.previews.errors import PreviewFailed
 from mesh.system import files, resources, sandbox
 from mesh.wire.base import Message
@@ -33,8 +34,7 @@ class FrameDecoder:
         self._numbers = count()
         self._starter: Starter | None = None
         self._used_at = 0.0
-        self._has_stopped = False
-        self._nursery: trio.Nursery
+        self._tasks = ServiceTasks("previews")
 
     @property
     def is_usable(self) -> bool:
@@ -43,7 +43,7 @@ class FrameDecoder:
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. The fork server starts with the first request, and ends when there are no more."""
         await trio.to_thread.run_sync(files.remove_tree, self._folder)
-        async with trio.open_nursery() as self._nursery:
+        async with self._tasks.running():
             task_status.started()
             try:
                 while True:
@@ -51,7 +51,6 @@ class FrameDecoder:
                     if not self.turn.borrowed_tokens and trio.current_time() - self._used_at > IDLE_SECONDS:
                         self._end_starter()
             finally:
-                self._has_stopped = True
                 self._end_starter()
 
     @asynccontextmanager
@@ -68,11 +67,10 @@ class FrameDecoder:
                 await trio.to_thread.run_sync(files.remove_tree, folder)
 
     async def ask(self, request: Message, scratch: Path, outputs: Sequence[str]) -> Message:
-        """Give a new process the files in `scratch`, and move its `outputs` there. Raises PreviewFailed."""
+        """Give a new process the files in `scratch`, and move its `outputs` there. Raises PreviewFailed, ServiceDown."""
         if not self.is_usable:
             raise PreviewFailed(reason="this machine has no sandbox in which images can be decoded")
-        if self._has_stopped:  # nothing would end a new fork server, which cannot be cancelled
-            raise PreviewFailed(reason="the node is stopping")
+        self._tasks.check()  # nothing would end a new fork server, which cannot be cancelled
         process = Renderer(self._new_folder(), self._running_starter(), resources.machine_memory() // 2)
         answers: list[Message] = []
 
@@ -104,7 +102,7 @@ class FrameDecoder:
         if self._starter is None or not self._starter.usable:
             self._end_starter()
             self._starter = Starter("", self._new_folder(), _ONE_THREAD, "mesh.engines.output.display")
-            self._nursery.start_soon(self._starter.run)
+            self._tasks.start_soon(self._starter.run)
         return self._starter
 
     def _end_starter(self) -> None:

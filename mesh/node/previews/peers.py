@@ -14,6 +14,7 @@ from mesh.gossip.events import Member, MemberDown
 from mesh.model.features import Feature
 from mesh.model.ids import Digest, NodeId
 from mesh.model.status import NodeState
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.previews.errors import PreviewFailed
 from mesh.node.runtime import Node
 from mesh.node.storage.disk import at_most
@@ -77,16 +78,19 @@ class PreviewPeers:
             raise PreviewFailed(reason=reason)
         return await at_most(MAX_ANSWER, self._node.disk.read_blob(blob))
 
-    def hear(self, event: object, nursery: trio.Nursery) -> None:
+    def hear(self, event: object, tasks: ServiceTasks) -> None:
         match event:
             case MessageReceived(sender=sender, message=PreviewAnswer() as answer):
                 if waiting := self._waiting.get((sender, answer.number)):
                     waiting.answer = answer
                     waiting.done.set()
             case MessageReceived(sender=sender, message=request) if isinstance(request, PreviewRequest):
-                if self._served.total() < _MAX_SERVED and self._served[sender] < _MAX_SERVED_FOR_ONE:
+                if not tasks.is_running:
+                    refusal = PreviewAnswer(request.number, error="the service for previews is not running")
+                    self._node.transport.send(sender, refusal)
+                elif self._served.total() < _MAX_SERVED and self._served[sender] < _MAX_SERVED_FOR_ONE:
                     self._served[sender] += 1
-                    nursery.start_soon(self._serve, sender, request)
+                    tasks.start_soon(self._serve, sender, request)
                 else:
                     self._node.transport.send(
                         sender, PreviewAnswer(request.number, error="too many requests")
@@ -100,9 +104,11 @@ class PreviewPeers:
                         waiting.done.set()
 
     async def _serve(self, asker: NodeId, request: PreviewRequest) -> None:
-        with self._node.survived(request):
-            self._node.transport.send(asker, await self._answer(request))
-        self._served -= Counter((asker,))
+        try:
+            with self._node.survived(request):
+                self._node.transport.send(asker, await self._answer(request))
+        finally:
+            self._served -= Counter((asker,))
 
     async def _answer(self, request: PreviewRequest) -> PreviewAnswer:
         try:

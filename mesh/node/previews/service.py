@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
-from functools import partial
 
 import trio
 
@@ -14,6 +13,7 @@ from mesh.model.ids import JobId, short
 from mesh.model.previews import LatestFrame
 from mesh.model.status import JobState, JobStatus
 from mesh.node.errors import UnknownJob
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.previews.background import ThumbnailQueue
 from mesh.node.previews.decoder import FrameDecoder
 from mesh.node.previews.images import THUMBNAIL, FrameImages
@@ -35,23 +35,22 @@ class PreviewService:
         self.playbacks = Playbacks(node, self.peers)
         self.decoder = FrameDecoder(node.paths.spool / "previews", unconfined=lambda: node.permission.answer)
         self.images = FrameImages(node, self.peers, self.playbacks, self.decoder, self.sheet)
+        self._tasks = ServiceTasks("previews")
+        self._queue: ThumbnailQueue | None = None
+        node.listeners.append(self._listen)
 
     async def run(
         self, *, in_background: bool, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
         """Serve until cancelled. Unless thumbnails are made `in_background`, they are made only on demand."""
-        async with trio.open_nursery() as nursery:
-            await nursery.start(self.decoder.run)
-            queue = ThumbnailQueue(self._node, self._make_thumbnail) if in_background else None
-            if queue is not None:
-                nursery.start_soon(queue.run)
-            listener = partial(self._listen, nursery, queue)
-            self._node.listeners.append(listener)
-            try:
-                task_status.started()
-                await trio.sleep_forever()
-            finally:
-                self._node.listeners.remove(listener)
+        if in_background and self._queue is None:
+            self._queue = ThumbnailQueue(self._node, self._make_thumbnail)
+        async with self._tasks.running():
+            await self._tasks.start(self.decoder.run)
+            task_status.started()
+            if self._queue is not None:
+                await self._queue.run()
+            await trio.sleep_forever()
 
     def sheet(self, job: JobId) -> Sheet:
         """Raises UnknownJob."""
@@ -80,17 +79,17 @@ class PreviewService:
         is_working = any(one.node == self._node.me for one in self._views.activities_of(job))
         return self._node.rendering.host.log.encode()[-MAX_FRAME_LOG:] if is_working else b""
 
-    def _listen(self, nursery: trio.Nursery, queue: ThumbnailQueue | None, event: object) -> None:
+    def _listen(self, event: object) -> None:
         if isinstance(event, ResultKnown):
             self._result_ms[event.job] = time.time_ns() // 1_000_000
-            if queue is not None:
-                queue.hear(event)
+            if self._queue is not None:
+                self._queue.hear(event)
         elif isinstance(event, JobDropped):
             self._sheets.pop(event.job, None)
             self._result_ms.pop(event.job, None)
             self.playbacks.forget(event.job)
         else:
-            self.peers.hear(event, nursery)
+            self.peers.hear(event, self._tasks)
 
     async def _make_thumbnail(self, job: JobId, number: int) -> None:
         sheet = self.sheet(job)

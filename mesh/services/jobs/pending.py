@@ -30,6 +30,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import DIGEST_SIZE, JobId, short
 from mesh.model.status import FrameStatus, JobState, JobStatus
 from mesh.node.errors import HomeUnwritable, JobHasEnded
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.scenes.arrival import SETTLE_SECONDS, Arrival
 from mesh.scenes.pack import SceneFile, SceneNames
 from mesh.services.jobs.pending_shelf import PendingRecord, PendingShelf
@@ -93,7 +94,7 @@ class PendingJobs:
         self._pauses = pauses or Pauses()
         self._waiting: dict[JobId, str] = {}
         """Why each that waits does so."""
-        self._nursery: trio.Nursery | None = None
+        self._tasks = ServiceTasks("waiting jobs")
         self._keep_ms = round(keep_days * 86_400_000)
         self._records = {record.job: record for record in self._shelf.stored()}
         self._deleted_shelf = PendingShelf(folder / "deleted", logger.warning)
@@ -182,11 +183,11 @@ class PendingJobs:
 
     async def add(self, request: PendingRequest) -> JobId:
         """Returns its id, once it is safe on the disk and its files were looked at. Raises HomeUnwritable."""
+        self._tasks.check()
         job = JobId(os.urandom(DIGEST_SIZE))
         self._forget_old()
         self._keep(PendingRecord(job, _now_ms(), request))
-        assert self._nursery is not None, "run() serves before anybody can ask"
-        await self._nursery.start(self._wait, job)
+        await self._tasks.start(self._wait, job)
         return job
 
     def check_begun(self, job: JobId) -> None:
@@ -227,10 +228,10 @@ class PendingJobs:
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled."""
         self._forget_old()
-        async with trio.open_nursery() as self._nursery:
+        async with self._tasks.running():
             for job, record in self._records.items():
                 if not record.ended_ms:
-                    self._nursery.start_soon(self._wait, job)
+                    self._tasks.start_soon(self._wait, job)
             task_status.started()
             await trio.sleep_forever()
 

@@ -44,6 +44,7 @@ class NodeLive:
         self._node, self._opening, self._decoder = node, opening, decoder
         self._service = LiveService(node)
         self._colors: dict[Manifest, SceneColors] = {}
+        self._held: set[Digest] = set()
         self._finding_colors = trio.Lock()
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -51,15 +52,14 @@ class NodeLive:
         async with trio.open_nursery() as nursery:
             await nursery.start(self._service.run)
             task_status.started()
-            held: set[Digest] = set()
             while True:
                 changed = self._service.changed
                 manifests = [one.scene.manifest for one in self._sessions.values()]
                 roots = {one.scene_root for one in manifests}
-                if roots != held:
-                    held = roots
+                if roots != self._held:
                     self._colors = {one: colors for one, colors in self._colors.items() if one in manifests}
                     await trio.to_thread.run_sync(self._node.disk.store.hold, self, roots)
+                    self._held = roots
                 await changed.wait()
 
     @property
@@ -98,6 +98,7 @@ class NodeLive:
 
     async def open(self, request: SubmitRequest) -> LiveStatus:
         scene = await self._scene(secrets.randbits(48), request)
+        self._service.tasks.check()
         if len(self._sessions) >= MAX_SESSIONS:
             raise TooManySessions(count=MAX_SESSIONS)
         self._service.feed(scene)

@@ -131,6 +131,7 @@ class Supplier:
     # --- what the node does by itself -----------------------------------------------------------------
 
     async def run(self) -> None:
+        self._checking.clear()
         async with trio.open_nursery() as nursery:
             while True:
                 revision = self._node.revision.number
@@ -153,7 +154,7 @@ class Supplier:
             except (MeshError, OSError) as error:
                 self._say(job, f"its missing files cannot be dealt with yet: {error}")
                 await trio.sleep(_AGAIN_SECONDS)
-            except Exception:  # whatever a reported path causes here, the node keeps running
+            except Exception:  # a path that another node reports must not stop the checks of other jobs
                 logger.exception("the missing files of %s cannot be checked", short(job))
                 await trio.sleep(_AGAIN_SECONDS)
         del self._checking[job]

@@ -12,6 +12,7 @@ from contextlib import suppress
 import h11
 import trio
 
+from mesh.node.errors import ServiceDown
 from mesh.services.monitoring.interface import METRICS_TYPE
 
 MAX_CONNECTIONS = 16
@@ -40,7 +41,13 @@ async def _answer(stream: trio.SocketStream, metrics: Callable[[], Awaitable[str
     if not isinstance(request, h11.Request):
         return
     found = request.method == b"GET" and request.target.partition(b"?")[0] == b"/metrics"
-    body = (await metrics() if found else "This port serves only GET /metrics.\n").encode()
+    status, text = 404, "This port serves only GET /metrics.\n"
+    if found:
+        try:
+            status, text = 200, await metrics()
+        except ServiceDown as error:
+            status, text = 503, f"{error}\n"
+    body = text.encode()
     headers = [("Content-Type", METRICS_TYPE), ("Content-Length", str(len(body))), ("Connection", "close")]
-    head = http.send(h11.Response(status_code=200 if found else 404, headers=headers))
+    head = http.send(h11.Response(status_code=status, headers=headers))
     await stream.send_all(head if request.method == b"HEAD" else head + body)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 
 import trio
 
@@ -35,17 +36,10 @@ class NodeMonitoring:
     ) -> None:
         self._node, self._find_node, self._status = node, find_node, status
         self.journal = JournalService(node)
-        self._doctor = Doctor(node, self.journal)
+        self.checkups = Doctor(node, self.journal)
         self._scraping = trio.Lock()
 
-    async def run(self) -> None:
-        """Serve until cancelled."""
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(self.journal.run)
-            nursery.start_soon(self._doctor.run)
-            nursery.start_soon(self._serve_metrics)
-
-    async def _serve_metrics(self) -> None:
+    async def serve_metrics(self) -> None:
         """A port that is in use does not keep the node from rendering."""
         node, address = self._node, self._node.config.metrics.address
         if address is None:
@@ -54,28 +48,26 @@ class NodeMonitoring:
             listeners = await open_listeners(address)
         except OSError as error:
             problem = cannot_listen(node.paths, "`address` under [metrics]", address, error)
-            self._doctor.port_problems.append(problem)
+            self.checkups.port_problems.append(problem)
             node.event_log.warn("metrics-port", f"{problem.message} {problem.fix}")
             return
-        await serve_metrics(listeners, self._scrape)
-
-    async def _scrape(self) -> str:
-        with self._node.survived(self):
-            return await self.metrics()
-        return ""  # type: ignore[unreachable]  # after an internal error
+        with ExitStack() as opened:  # the next run needs the port
+            for listener in listeners:
+                opened.enter_context(listener.socket)
+            await serve_metrics(listeners, self.metrics)
 
     async def history(self, wanted: HistoryFilter) -> FarmHistory:
-        await self.journal.loaded.wait()
+        await self.journal.ready()
         await self.journal.update()
         table = self.journal.journal.table
         entries = [*table.of_kind(EntryKind.JOB), *table.of_kind(EntryKind.CLOUD_RUN)]
         return await trio.to_thread.run_sync(farm_history, entries, wanted, unix_ms(), abandon_on_cancel=True)
 
     async def doctor(self, machines: Sequence[str]) -> DoctorReport:
-        return await self._doctor.examine([self._find_node(text) for text in machines])
+        return await self.checkups.examine([self._find_node(text) for text in machines])
 
     async def notifications(self) -> NotifyStatus:
-        await self.journal.loaded.wait()
+        await self.journal.ready()
         table, group = self.journal.journal.table, self._node.config.notify.group_number
         members = sorted(self._node.members.members(), key=lambda one: (one.boot, one.node))
         senders = [one for one in members if is_online(one) and one.meta.notify_events]
@@ -103,7 +95,7 @@ class NodeMonitoring:
     async def metrics(self) -> str:
         from mesh.services.monitoring.metrics import MetricsSnapshot, to_prometheus
 
-        await self.journal.loaded.wait()
+        await self.journal.ready()
         node = self._node
         async with self._scraping:
             disks = await trio.to_thread.run_sync(

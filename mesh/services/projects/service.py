@@ -27,6 +27,7 @@ from mesh.jobs.progressive import with_default_total
 from mesh.jobs.submission import Prepared, choose_build, submitter
 from mesh.model.frames import parse_frames
 from mesh.node.errors import MayNotSubmit
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.runtime import Node
 from mesh.scenes.pack import listed
 from mesh.services.farm import Farm
@@ -69,13 +70,15 @@ class ProjectUploads:
         self._uploads = uploads
         self._folder = node.paths.spool / "projects"
         self._projects: dict[str, _Project] = {}
+        self._tasks = ServiceTasks("uploads")
         self._workers = trio.CapacityLimiter(2)
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve until cancelled. First deletes what a killed node has left."""
+        """Serve until cancelled. First deletes what a killed node or a failed run has left."""
+        self._projects.clear()
         if self._folder.exists():
             await _remove(self._folder)
-        async with trio.open_nursery() as self._nursery:
+        async with self._tasks.running():
             task_status.started()
             await trio.sleep_forever()
 
@@ -101,8 +104,8 @@ class ProjectUploads:
                 reason=f"{MAX_PROJECTS} uploads are waiting. Submit or discard one, or wait an hour"
             )
         key = secrets.token_hex(16)
+        self._tasks.start_soon(self._keep, key)
         project = self._projects[key] = _Project(name, self._folder / key)
-        self._nursery.start_soon(self._keep, key)
         try:
             async with project.busy:
                 with _disk_errors():
@@ -111,7 +114,7 @@ class ProjectUploads:
         except BaseException:
             project.life.cancel()
             raise
-        project.life.deadline = trio.current_time() + KEEP_SECONDS
+        self._find(key).life.deadline = trio.current_time() + KEEP_SECONDS
         return UploadedProject(key, project.scenes, count, size)
 
     async def _store(self, project: _Project, chunks: AsyncIterator[bytes]) -> None:
@@ -150,6 +153,7 @@ class ProjectUploads:
         self._find(key).life.cancel()
 
     def _find(self, key: str) -> _Project:
+        self._tasks.check()
         project = self._projects.get(key)
         if project is None or project.life.cancel_called:
             raise UnknownProject

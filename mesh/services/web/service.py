@@ -20,6 +20,7 @@ from mesh.api.bodies.web import (
 )
 from mesh.api.errors import BadRequest
 from mesh.errors import MeshError
+from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.services.web.errors import (
     CannotServeWeb,
     NotShared,
@@ -50,12 +51,14 @@ class WebService:
         self.logins = LoginStore(host.folder / "logins.json", host.mesh, host.warn)
         self._sites: dict[bool, WebSite] = {}
         """The open ports, by whether they are shared."""
+        self._tasks = ServiceTasks("the web page")
         self._opening = trio.Lock()
         self._streams: dict[trio.CancelScope, Visitor] = {}
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. A port that cannot be opened does not keep the node from rendering."""
-        async with trio.open_nursery() as self._nursery:
+        self._sites.clear()
+        async with self._tasks.running():
             in_use = {
                 True: self.host.config.listen is not None,
                 False: any(not link.shared for link in self.logins.links()),
@@ -69,14 +72,15 @@ class WebService:
             await trio.sleep_forever()
 
     async def _site(self, shared: bool) -> WebSite:
-        """Open the port if it is not open yet. Raises NotShared, CannotServeWeb."""
+        """Open the port if it is not open yet. Raises NotShared, CannotServeWeb, ServiceDown."""
         file = self.host.paths.config_file
         if shared and self.host.config.listen is None:
             raise NotShared(file=file)
         async with self._opening:
+            self._tasks.check()
             if shared not in self._sites:
                 try:
-                    self._sites[shared] = await self._nursery.start(self._serve_site, shared)
+                    self._sites[shared] = await self._tasks.start(self._serve_site, shared)
                 except (OSError, ValueError) as error:
                     raise CannotServeWeb(reason=error, file=file) from error
         return self._sites[shared]

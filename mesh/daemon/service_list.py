@@ -1,0 +1,43 @@
+"""Lists the services of a node, in the order in which they start."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+from mesh.daemon.node_service import NodeService
+from mesh.daemon.supervisor import Service
+from mesh.node.runtime import Node
+from mesh.server.control_socket import serve_control
+from mesh.services.cloud.pool import CloudPool
+from mesh.services.cloud.temporary import stop_when_idle
+from mesh.services.delivery.direct import DirectWriter
+from mesh.services.watchers import watch_folder
+
+
+def services_of(node: Node, api: NodeService, *, stays: bool) -> Iterator[Service]:
+    """`stays` is false for a node that was started for one command."""
+    config, monitoring = node.config, api.monitoring
+    for name, run in node.background_tasks().items():
+        yield Service(name, run)
+    yield Service("waiting jobs", api.pending.run)
+    yield Service("previews", partial(api.previews.run, in_background=stays))
+    yield Service("live views", api.live.run)
+    yield Service("history and notifications", monitoring.journal.run)
+    yield Service("alerts", monitoring.journal.observe)
+    yield Service("checkups", monitoring.checkups.run)
+    if config.metrics.address is not None:
+        yield Service("metrics", monitoring.serve_metrics)
+    if config.site.cloud.start or config.site.cloud.stop:
+        yield Service("cloud machines", CloudPool(node, monitoring.journal, api.administration).run)
+    if config.site.cloud.temporary:
+        yield Service("stopping when idle", partial(stop_when_idle, node, api.machines))
+    yield Service("missing files", api.supplier.run)
+    yield Service("extension builds", api.extensions.run)
+    yield Service("uploads", api.projects.run)
+    yield Service("the web page", api.web.run)
+    yield Service("the control API", partial(serve_control, api, node.paths, config), required=True)
+    yield Service("delivery", api.deliveries.run)
+    yield Service("writing to volumes", DirectWriter(node).run)
+    for folder in config.watch if stays else ():  # a temporary node would not stay to write the frames
+        yield Service(f"watching {folder.folder}", partial(watch_folder, folder, node.event_log))

@@ -1,0 +1,79 @@
+"""Records which of the node's services have failed, for the log and for `mesh doctor`."""
+
+from __future__ import annotations
+
+import logging
+import os
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from mesh.errors import MeshError
+from mesh.model.doctor import CheckResult, failed, passed, warned
+from mesh.model.words import duration, plural
+from mesh.node.monitoring.event_log import EventLog
+from mesh.node.monitoring.internal_errors import STRICT, origin_of
+
+logger = logging.getLogger(__name__)
+
+SHOWN_SECONDS = 24 * 3600
+"""How long `mesh doctor` mentions a failure after which the service runs again."""
+_CHECK = "services"
+
+
+@dataclass(slots=True)
+class _Failures:
+    cause: str = ""
+    is_bug: bool = False
+    count: int = 0
+    last_at: float = 0.0
+    is_down: bool = False
+
+
+def first_error(error: BaseException) -> BaseException:
+    return first_error(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error
+
+
+class ServiceHealth:
+    def __init__(self, event_log: EventLog, clock: Callable[[], float] = time.monotonic) -> None:
+        self._event_log = event_log
+        self._clock = clock
+        self._failures: dict[str, _Failures] = {}
+
+    def started(self, name: str) -> None:
+        if name in self._failures:
+            self._failures[name].is_down = False
+
+    def failed(self, name: str, errors: Exception, pause: float) -> None:
+        """Log a failure, unless it repeats the last one. In strict mode, raise it if it is a bug."""
+        error = first_error(errors)
+        is_bug = not isinstance(error, MeshError)
+        if is_bug and os.environ.get(STRICT):
+            raise errors
+        # Other members read the cause, and the text of an arbitrary exception may contain a secret.
+        cause = origin_of(error) if is_bug else str(error).rstrip(".")
+        known, now = self._failures.setdefault(name, _Failures()), self._clock()
+        if cause != known.cause or now - known.last_at > 10 * max(pause, 60):
+            text = f"the service for {name} has failed, and restarts in {duration(pause)}: {cause}"
+            self._event_log.warn("service-failed", text)
+            if is_bug:
+                logger.error("Please report this internal error.", exc_info=errors)
+        self._failures[name] = _Failures(cause, is_bug, known.count + 1, now, is_down=True)
+
+    def results(self) -> Iterator[CheckResult]:
+        now = self._clock()
+        recent = {name: one for name, one in self._failures.items() if now - one.last_at < SHOWN_SECONDS}
+        if not recent:
+            yield passed(_CHECK, "No service has failed.")
+        for name, one in recent.items():
+            state = "is down" if one.is_down else "was restarted"
+            message = (
+                f"The service for {name} {state}. It has failed {plural(one.count, 'time')}, "
+                f"last {duration(now - one.last_at)} ago: {one.cause}."
+            )
+            fix = (
+                "The node restarts it by itself. Please report this bug, with the traceback in the node's log."
+                if one.is_bug
+                else "Correct that if it happens again. The node restarts the service by itself."
+            )
+            yield (failed if one.is_down else warned)(_CHECK, message, fix)
