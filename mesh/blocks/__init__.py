@@ -23,6 +23,7 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
     compaction                         removes second copies of blocks
     syncs, disk                        durability, and the file operations
     records                            the scheduler's durable records
+    record_file                        a file that holds one small record of any part of the node
     database, salvage                  SQLite access, and recovery from a damaged file
     meter                              the bytes, rate and time left of a transfer
     memory_cache                       recently transferred blocks

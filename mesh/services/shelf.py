@@ -1,20 +1,18 @@
-"""Keeps one small record for each job in a folder, so that it outlives the node's process.
-
-A file's first line is a checksum of the JSON that follows, because a number that the disk has changed is still valid JSON.
-"""
+"""Keeps the services' records as JSON files, so that they outlive the node's process."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
 from mesh.api.convert import from_json, to_json
 from mesh.blocks.recipe import digest_of
+from mesh.blocks.record_file import DamagedRecord, RecordFile
 from mesh.config.aside import set_aside
-from mesh.identity.files import make_private_folder, write_private
 from mesh.model.ids import JobId
 from mesh.node.errors import HomeUnwritable
 
@@ -24,10 +22,30 @@ class _OfJob(Protocol):
     def job(self) -> JobId: ...
 
 
+T = TypeVar("T")
 Record = TypeVar("Record", bound=_OfJob)
 
 
+def json_file(path: Path, kind: type[T]) -> RecordFile[T]:
+    return RecordFile(
+        path,
+        lambda record: json.dumps(to_json(record)).encode(),
+        lambda data: from_json(kind, json.loads(data), path.name),
+    )
+
+
+def write_record(file: RecordFile[T], record: T) -> None:
+    """Blocks until the record is on the disk. Raises HomeUnwritable."""
+    try:
+        file.write(record)
+    except OSError as error:
+        raise HomeUnwritable(home=file.path.parent, reason=error.strerror) from error
+
+
 class Shelf(Generic[Record]):
+    """A folder with one record for each job. A file's first line is a checksum, because a number that the disk has changed is
+    still valid JSON."""
+
     def __init__(self, kind: type[Record], folder: Path, warn: Callable[[str], None], loss: str) -> None:
         """`warn` gets a message for each damaged file. `loss` begins that message, and tells the user what is lost."""
         self._kind = kind
@@ -37,33 +55,27 @@ class Shelf(Generic[Record]):
 
     def stored(self) -> Iterator[Record]:
         """Reads all records. Damaged files are set aside."""
-        for file in sorted(self._folder.glob("*.json")):
+        for path in sorted(self._folder.glob("*.json")):
             try:
-                check, _, data = file.read_bytes().partition(b"\n")
-                if check != _check(data):
-                    raise ValueError("it is damaged")
-                yield from_json(self._kind, json.loads(data), file.name)
-            except (OSError, ValueError) as error:
-                left = file
+                if (record := self._file(path).read()) is not None:
+                    yield record
+            except DamagedRecord as error:
+                left = path
                 with suppress(OSError):
-                    left = set_aside(file)
+                    left = set_aside(path)
                 self._warn(f"{self._loss}. What is left of it is {left}: {error}")
 
     def keep(self, record: Record) -> None:
-        """Returns once the record is on the disk. Raises HomeUnwritable."""
-        try:
-            make_private_folder(self._folder)
-            data = json.dumps(to_json(record)).encode()
-            write_private(self._file(record.job), _check(data) + b"\n" + data)
-        except OSError as error:
-            raise HomeUnwritable(home=self._folder, reason=error.strerror) from error
+        """Blocks until the record is on the disk. Raises HomeUnwritable."""
+        write_record(self._file(self._path(record.job)), record)
 
     def forget(self, job: JobId) -> None:
-        self._file(job).unlink(missing_ok=True)
+        self._path(job).unlink(missing_ok=True)
 
-    def _file(self, job: JobId) -> Path:
+    def _path(self, job: JobId) -> Path:
         return self._folder / f"{job.hex()}.json"
 
-
-def _check(data: bytes) -> bytes:
-    return digest_of(data).hex().encode()
+    def _file(self, path: Path) -> RecordFile[Record]:
+        return replace(
+            json_file(path, self._kind), checksum=lambda data: f"{digest_of(data).hex()}\n".encode()
+        )

@@ -10,7 +10,7 @@ from mesh.errors import SeveralErrors
 from mesh.gossip.events import Member
 from mesh.model.features import SUPPORTED
 from mesh.model.status import NodeState
-from mesh.node.storage.order_file import load_orders, save_orders
+from mesh.node.storage.order_file import load_orders, order_file
 from mesh.services.machines.directory import KnownMachine, NoMachineChosen, select, wakers_for
 from mesh.services.machines.settings import NothingToSet, setting_texts
 from mesh.wire.gossip import Meta
@@ -91,7 +91,7 @@ def test_an_order_allows_exactly_the_devices_that_blender_s_settings_do():
 
 def test_a_damaged_file_or_that_of_another_mesh_counts_as_missing(tmp_path, caplog):
     saved = SavedOrders(profiles=(MachineProfile(name="desk"),))
-    save_orders(tmp_path, b"ours", saved)
+    order_file(tmp_path, b"ours").write(saved)
     assert (load_orders(tmp_path, b"ours"), load_orders(tmp_path, b"else")) == (saved, None)
     file = tmp_path / "orders"
     file.write_bytes(file.read_bytes().replace(b"desk", b"disk"))

@@ -8,14 +8,13 @@ from __future__ import annotations
 import json
 import logging
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 import click
 from click.core import ParameterSource
 
+from mesh.blocks.record_file import RecordFile
 from mesh.config.paths import Paths
-from mesh.identity.files import write_private
 from mesh.migration.formats import check_formats
 from mesh.system import commands
 
@@ -59,14 +58,14 @@ def settings_of(options: Mapping[str, Any]) -> dict[str, object]:
 
 def saved_settings(paths: Paths) -> dict[str, object]:
     """Return the settings that the next `mesh join` takes from its saved options."""
-    return settings_of(_read(_file(paths)))
+    return settings_of(_read(paths))
 
 
 def recall(ctx: click.Context, _option: click.Parameter, reset: bool) -> None:
     """Callback of the option that is read before all others: makes their defaults of what was said earlier, unless it is
     to be forgotten."""
     check_formats(Paths.locate().home)
-    ctx.default_map = {} if reset else _read(_file(Paths.locate()))
+    ctx.default_map = {} if reset else _read(Paths.locate())
 
 
 def recalled(ctx: click.Context) -> str:
@@ -82,22 +81,19 @@ def recalled(ctx: click.Context) -> str:
 def remember(ctx: click.Context, paths: Paths) -> None:
     """Keeps what counts now for later joins. On a disk that is full they do without."""
     said = {name: value for name in _KEPT if (value := ctx.params[name]) is not None and value is not False}
-    if said == _read(_file(paths)):
+    if said == _read(paths):
         return
     try:
-        write_private(_file(paths), json.dumps(said).encode())
+        _file(paths).write(said)
     except OSError as error:
         logger.warning("The options of this join cannot be saved in %s: %s.", paths.home, error.strerror)
 
 
-def _file(paths: Paths) -> Path:
-    return paths.home / "join.json"
+def _file(paths: Paths) -> RecordFile[object]:
+    return RecordFile(paths.home / "join.json", lambda said: json.dumps(said).encode(), json.loads)
 
 
-def _read(file: Path) -> dict[str, Any]:
+def _read(paths: Paths) -> dict[str, Any]:
     """Nothing where the file is missing or damaged."""
-    try:
-        said = json.loads(file.read_bytes())
-    except (OSError, ValueError):
-        return {}
+    said = _file(paths).read_if_intact()
     return {name: said[name] for name in _KEPT if name in said} if isinstance(said, dict) else {}

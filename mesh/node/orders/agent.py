@@ -21,7 +21,7 @@ from mesh.node.orders.usage import UsageMeter
 from mesh.node.orders.wake import local_adapters, send_magic_packets
 from mesh.node.presence.announcer import Announcer
 from mesh.node.rendering.executor import RenderExecutor
-from mesh.node.storage.order_file import save_orders
+from mesh.node.storage.order_file import order_file
 from mesh.orders import events as ev
 from mesh.sites.events import ReachChanged
 from mesh.wire.orders import Adapter, MachineOrder, MachineProfile
@@ -126,7 +126,7 @@ class OrderAgent:
         """If the disk is full, keep the content and try again later."""
         failed_before, self._unsaved = self._unsaved is not None, None
         try:
-            save_orders(self._home, self._mesh, news.saved)
+            order_file(self._home, self._mesh).write(news.saved)
         except OSError as error:
             self._unsaved = news
             if not failed_before:

@@ -5,16 +5,13 @@ A job's own file map cannot be trusted for this, because the node also signs job
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
 from mesh.api.bodies.missing import Source
-from mesh.api.convert import from_json, to_json
-from mesh.identity.files import make_private_folder, write_private
 from mesh.model.ids import Digest
-from mesh.node.errors import HomeUnwritable
+from mesh.services.shelf import json_file, write_record
 
 
 class Sources:
@@ -23,18 +20,11 @@ class Sources:
 
     def get(self, root: Digest) -> Source | None:
         """Return None also if the record is damaged. The user then decides about every file."""
-        try:
-            return from_json(Source, json.loads(self._file(root).read_bytes()), "source")
-        except (OSError, ValueError):
-            return None
+        return json_file(self._file(root), Source).read_if_intact()
 
     def put(self, root: Digest, source: Source) -> None:
-        """Raises HomeUnwritable."""
-        try:
-            make_private_folder(self._folder)
-            write_private(self._file(root), json.dumps(to_json(source)).encode())
-        except OSError as error:
-            raise HomeUnwritable(home=self._folder, reason=error.strerror) from error
+        """Blocks until it is on the disk. Raises HomeUnwritable."""
+        write_record(json_file(self._file(root), Source), source)
 
     def keep_only(self, roots: Collection[Digest]) -> None:
         for file in set(self._folder.glob("*.json")) - set(map(self._file, roots)):

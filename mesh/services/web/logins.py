@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import json
 import secrets
 import time
 from collections.abc import Callable, Collection, Iterable
@@ -11,9 +10,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from mesh.api.bodies.web import WebLink, WebLinkRequest, WebRole
-from mesh.api.convert import from_json, to_json
-from mesh.identity.files import make_private_folder, write_private
-from mesh.node.errors import HomeUnwritable
+from mesh.blocks.record_file import DamagedRecord
+from mesh.services.shelf import json_file, write_record
 from mesh.services.web.errors import BadLoginLink, TooManyWebLinks
 
 MAX_LINKS = 500
@@ -69,16 +67,14 @@ class LoginStore:
     def __init__(
         self, file: Path, mesh: str, warn: Callable[[str], None], clock: Callable[[], float] = time.time
     ) -> None:
-        self._file = file
+        self._file = json_file(file, StoredLogins)
         self._clock = clock
         self._stored = StoredLogins(mesh)
         try:
-            stored = from_json(StoredLogins, json.loads(file.read_bytes()), file.name)
-            if stored.mesh == mesh:
+            stored = self._file.read()
+            if stored is not None and stored.mesh == mesh:
                 self._stored = stored
-        except FileNotFoundError:
-            pass
-        except (OSError, ValueError) as error:
+        except DamagedRecord as error:
             warn(
                 f"{file} cannot be read, so all login links have ended. Create new ones with `mesh web`: {error}"
             )
@@ -168,11 +164,7 @@ class LoginStore:
         self._save(replace(self._stored, links=tuple(links)))
 
     def _save(self, stored: StoredLogins) -> None:
-        try:
-            make_private_folder(self._file.parent)
-            write_private(self._file, json.dumps(to_json(stored)).encode())
-        except OSError as error:
-            raise HomeUnwritable(home=self._file.parent, reason=error.strerror) from error
+        write_record(self._file, stored)
         self._stored = stored
 
     def _now_ms(self) -> int:
