@@ -41,6 +41,8 @@ class JobTerms:
     """Any text by which a program can find the job again on any node, for example if it was killed before it got the job's ID."""
     progressive: Progressive | None = None
     """Render a single frame as a progressive still with these limits. Its options must have been planned for that."""
+    part_of: str = ""
+    """The job that the same request created this one for, such as the shot of a movie. Operations on it reach this job too."""
 
 
 @dataclass(frozen=True, slots=True)

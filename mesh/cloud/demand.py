@@ -7,13 +7,17 @@ from dataclasses import dataclass
 
 from mesh.model.ids import JobId
 
+_ROUNDING = 1e-6
+"""Seconds. Without it, a rounding error could turn exactly one period into none."""
+
 
 @dataclass(frozen=True, slots=True)
 class JobDemand:
     """What is left of a job that cloud machines may render."""
 
     job: JobId
-    frames: int
+    machines: int
+    """How many machines can work on it at once."""
     seconds: float | None
     """The time that one machine would need, or None before anything has been rendered."""
     is_stranded: bool = False
@@ -24,8 +28,11 @@ def more_machines(demands: Sequence[JobDemand], *, local: int, cloud: int, perio
     """`local` machines are rendering, and `cloud` ones are running or starting. A new one needs `boot` seconds to join."""
     working = local + cloud
     measured = [one for one in demands if one.seconds is not None]
-    left = sum(one.seconds or 0.0 for one in measured) - working * boot
-    wanted = min(int(left // period), sum(one.frames for one in measured)) - working
+    # The long work of a job that one machine must do alone is no reason to start machines for other jobs.
+    left = sum(min(one.seconds or 0.0, one.machines * (period + boot)) for one in measured) - working * boot
+    wanted = min(int((left + _ROUNDING) // period), sum(one.machines for one in measured)) - working
     # Nothing is known about a job until one machine has begun it.
-    must_measure = cloud == 0 and any(one.seconds is None and one.is_stranded for one in demands)
+    must_measure = cloud == 0 and any(
+        one.seconds is None and one.is_stranded and one.machines for one in demands
+    )
     return max(wanted, int(must_measure))

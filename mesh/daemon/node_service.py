@@ -34,9 +34,9 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.site_status import SitesCheck, SitesStatus
-from mesh.model.status import ENDED, EventStatus, JobState, JobStatus, MeshStatus
+from mesh.model.status import EventStatus, JobStatus, MeshStatus
 from mesh.model.words import listed
-from mesh.node.errors import JobHasEnded, JobTooNew, MayNotSubmit, NotYourJob, UnknownFrame, UnknownJob
+from mesh.node.errors import JobTooNew, MayNotSubmit, UnknownFrame, UnknownJob
 from mesh.node.runtime import Node
 from mesh.node.status.report import failures, frame_statuses, job_status, mesh_status
 from mesh.node.status.site_check import check_sites
@@ -51,6 +51,7 @@ from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import check_destination
 from mesh.services.delivery.service import Deliveries
 from mesh.services.extension import ExtensionBuilds
+from mesh.services.jobs import actions
 from mesh.services.jobs.finding import find_job, find_member, find_node
 from mesh.services.jobs.history import attempt_list, result_page
 from mesh.services.jobs.opening import Opening
@@ -70,20 +71,12 @@ from mesh.services.stills.service import NodeStills
 from mesh.services.uploads import Uploads
 from mesh.services.web.host import WebHost
 from mesh.services.web.service import WebService
-from mesh.wire.jobs import EditName
 
 if TYPE_CHECKING:
     from mesh.services.web.site import WebSite
 
 FRAMES_PAGE = 3000
 """Frames that are looked at in one go: that takes some 20 ms."""
-_OVER = {
-    JobAction.CANCEL: ENDED,
-    JobAction.PAUSE: ENDED,
-    JobAction.RESUME: (JobState.DONE, JobState.CANCELLED),
-    JobAction.RETRY: (JobState.CANCELLED,),
-}
-"""States in which it is too late for an action."""
 
 
 class NodeService:
@@ -108,7 +101,7 @@ class NodeService:
                 lambda job: choose_build(job.engine, job.plan.options, job.plan.needs, mesh_status(node)),
                 self.uploads.store,
                 self._opening.check,
-                self._opening.open,
+                self._opening.open_late,
                 lambda kind, sentence, job: node.event_log.say(kind, sentence, job=job),
                 node.revision.bump,
                 partial(node.event_log.warn, "disk-damaged"),
@@ -117,7 +110,9 @@ class NodeService:
         )
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)
         self.previews = NodePreviews(node, self._understood, lambda job: self.pending.name(job) is not None)
-        self.stills = NodeStills(node, self._understood, self._check_steered, self.previews.images)
+        self.stills = NodeStills(
+            node, self._understood, partial(actions.check_right, node), self.previews.images
+        )
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.feed = StatusFeed(
@@ -166,7 +161,7 @@ class NodeService:
     def _new_steering(self, *, reading: bool) -> Steering:
         node = self._node
         nodes, jobs = partial(find_member, node, reading=reading), partial(self._find_begun, reading=reading)
-        return Steering(node.me, nodes, jobs, node.core.scheduler.views.after)
+        return Steering(node.me, nodes, jobs, node.jobs.after)
 
     def _find_begun(self, text: str, *, reading: bool) -> JobId:
         """As `find_job`, for a job to come after. Raises NothingToFollow for one that waits for its files, which other
@@ -183,9 +178,20 @@ class NodeService:
             return self.pending.detail(job)
         view = self._view(job)
         self._node.feed(sched.Watch(job))
-        done, failed = map(format_frames, self._node.core.scheduler.views.ended_frames(job))
+        done, failed = map(format_frames, self._node.jobs.ended_frames(job))
         status = self._describe(job_status(self._node, view))
-        return JobDetail(status, done, failed, failures(self._node, view), flagged=self.previews.flagged(job))
+        views = self._node.jobs
+        movies = tuple(
+            self._describe(job_status(self._node, self._view(one))) for one in views.graph.movies(job)
+        )
+        return JobDetail(
+            status,
+            done,
+            failed,
+            failures(self._node, view),
+            flagged=self.previews.flagged(job),
+            movies=movies,
+        )
 
     def frames(self, job: JobId, after: int) -> FramePage:
         if self.pending.name(job) is not None:
@@ -291,34 +297,15 @@ class NodeService:
         """Raises NotYourJob, JobHasEnded where it is too late, and NotBegun where it is too early."""
         if action is JobAction.CANCEL and self.pending.name(job) is not None:
             self.pending.cancel(job)
-            return
-        view = self._view(job)
-        if action is JobAction.RETRY and view.waits.on_others:
-            self._node.feed(sched.GoOnWithout(job))
-            if not self._node.rights.steers(view.submitter):
-                return
-        self._check_steered(view, action.value)
-        if view.state in _OVER[action]:
-            raise JobHasEnded(name=view.manifest.name, state=view.state, action=action.value)
-        match action:
-            case JobAction.CANCEL:
-                event: object = sched.ActOnJob(job, EditName.CANCELLED, number=1)
-            case JobAction.PAUSE:
-                event = sched.ActOnJob(job, EditName.PAUSED, number=1)
-            case JobAction.RESUME:
-                event = sched.ActOnJob(job, EditName.PAUSED, number=0)
-            case JobAction.RETRY:
-                event = sched.RetryJob(job)
-        self._opening.bakes.feed(event)
+        else:
+            actions.act(self._node, self._view(job), action)
 
     async def change(self, job: JobId, change: JobChange) -> None:
         """Raises NotYourJob, JobHasEnded where it is too late, and what `Steering.edits` raises."""
         view = self._view(job)
-        self._check_steered(view, "change")
-        if view.state in (JobState.DONE, JobState.CANCELLED):
-            raise JobHasEnded(name=view.manifest.name, state=view.state, action="change")
-        for event in self._new_steering(reading=False).edits(job, change, view.manifest.frames):
-            self._opening.bakes.feed(event)
+        actions.check_right(self._node, view, "change")
+        edits = self._new_steering(reading=False).edits(job, change, view.manifest.frames)
+        actions.edit(self._node, view, edits)
 
     async def leave(self) -> None:
         """Hand back claimed work, tell the others, and stop the node."""
@@ -328,12 +315,6 @@ class NodeService:
         """Raises MayNotSubmit."""
         if not self._node.identity.may(Right.SUBMIT):
             raise MayNotSubmit()
-
-    def _check_steered(self, view: JobView, action: str) -> None:
-        """Raises NotYourJob."""
-        if not self._node.rights.steers(view.submitter):
-            owner = self._node.directory.node_name(view.submitter)
-            raise NotYourJob(name=view.manifest.name, owner=owner, action=action)
 
     def _understood(self, job: JobId) -> JobView:
         """The job, for reading its scene or results. Raises JobTooNew if this release might misread them."""
@@ -349,7 +330,7 @@ class NodeService:
 
     def _view(self, job: JobId) -> JobView:
         self.pending.check_begun(job)
-        view = self._node.core.scheduler.views.job(job)
+        view = self._node.jobs.job(job)
         if view is None:
             raise UnknownJob(text=short(job))
         return view

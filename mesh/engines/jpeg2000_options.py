@@ -8,10 +8,11 @@ from typing import Annotated
 from mesh.media.settings import ViewTransform
 from mesh.model.bounds import Range
 from mesh.model.frames import MAX_FRAMES
+from mesh.model.kinds import PACKAGE_ENGINE
 from mesh.model.look import Look
 from mesh.packages.frame_format import FrameFormat
 
-ENGINE = "jpeg2000"
+ENGINE = PACKAGE_ENGINE
 READS_MOVIES = "pyav"
 """What a node offers if it can decode a movie."""
 MAX_GROUP = 24

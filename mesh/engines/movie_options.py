@@ -8,9 +8,10 @@ from typing import Annotated
 from mesh.media.settings import MovieSettings, ViewTransform
 from mesh.model.bounds import Range
 from mesh.model.frames import MAX_FRAME, MAX_FRAMES, MIN_FRAME
+from mesh.model.kinds import MOVIE_ENGINE
 from mesh.model.look import Look
 
-ENGINE = "movie"
+ENGINE = MOVIE_ENGINE
 
 
 @dataclass(frozen=True, slots=True)

@@ -61,6 +61,8 @@ class Feature(IntEnum):
     """The node renders and merges sums of sample ranges, for progressive stills."""
     LIVE = 1 << 21
     """The node renders and merges the pictures of live sessions (docs/design/live.md). No job needs this."""
+    JOB_GRAPH = 1 << 23
+    """The node knows which jobs belong together, and which are outdated (docs/design/job-graph.md). No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -252,3 +252,14 @@ def _format_range(frames: range) -> str:
     if len(frames) == 1:
         return str(frames.start)
     return f"{frames.start}-{frames[-1]}" + (f"x{frames.step}" if frames.step > 1 else "")
+
+
+def covers(frames: Sequence[int], wanted: Sequence[int]) -> bool:
+    """Whether `frames` include all of `wanted`."""
+    have = FrameSet.of(frames)
+    return all(
+        have.before(run.stop) - have.before(run.start) == len(run)
+        if run.step == 1
+        else all(frame in have for frame in run)
+        for run in FrameSet.of(wanted).ranges()
+    )

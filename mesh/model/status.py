@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.kinds import Kind
 from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
@@ -188,6 +189,22 @@ class ShareStatus:
 
 
 @dataclass(frozen=True, slots=True)
+class MovieStatus:
+    """A movie as a whole: the job that joins it, together with the job that encodes its segments."""
+
+    shot: str
+    """The ID of the job whose frames it shows. It is empty for a movie of a folder, and if that job is gone."""
+    state: JobState
+    frames: str
+    """The frames that it shows, as a frame set."""
+    frames_total: int
+    frames_encoded: int
+    fraction: float
+    waiting: str
+    """Why it does not continue. It is empty while the movie only follows the progress of its shot."""
+
+
+@dataclass(frozen=True, slots=True)
 class JobStatus:
     job: str
     """Full JobId in hex."""
@@ -295,6 +312,13 @@ class JobStatus:
     """Set for a progressive still. Its `shares` and activities then count samples instead of buckets."""
     successor: str = ""
     """If the job was resubmitted, the ID of the newest job that replaces it."""
+    kind: Kind = Kind.RENDER
+    part_of: str = ""
+    """The ID of the job that this one was submitted for: the shot of a bake or a movie, or the movie of its segments."""
+    outdated: str = ""
+    """Why the job was not made from the current frames of the jobs that it reads or comes after, and what to do."""
+    movie: MovieStatus | None = None
+    """Set if `kind` is `movie`."""
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:
@@ -316,7 +340,9 @@ class JobStatus:
 
     @property
     def hidden(self) -> bool:
-        """Whether lists for people leave the job out."""
+        """Whether lists for people leave the job out. A movie's row stands for its segments too."""
+        if self.kind is Kind.SEGMENTS and self.part_of:
+            return True
         return self.unlisted and self.state in (JobState.DONE, JobState.CANCELLED)
 
     @property

@@ -16,6 +16,7 @@ from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
+from mesh.sched.graph import JobGraph
 from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
@@ -29,7 +30,7 @@ from mesh.sched.state.constraints import (
     tags_of,
 )
 from mesh.sched.state.core import Core
-from mesh.sched.state.dependencies import dependencies, dependents, lineage_of
+from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
@@ -51,6 +52,8 @@ from mesh.wire.jobs import Edit, EditName, Participation
 from mesh.wire.records import Tombstone
 
 _FAILURES = 20
+_STORING_SECONDS = 60.0
+"""After files were added to a job, no node holds its new tree at first. For so long that is not a loss."""
 
 
 class Views:
@@ -58,10 +61,17 @@ class Views:
         """`core` is another one after a scheduler has begun anew."""
         self._find_core = core
         self._queue = Queue(core())
+        self._graph = JobGraph(core())
 
     @property
     def _core(self) -> Core:
         return self._find_core()
+
+    @property
+    def graph(self) -> JobGraph:
+        if self._graph.core is not self._core:
+            self._graph = JobGraph(self._core)
+        return self._graph
 
     def _before(self, job: Job) -> QueueView:
         if not self._queue.is_of(self._core):
@@ -144,7 +154,7 @@ class Views:
 
     def successors(self, job_id: JobId) -> tuple[JobId, ...]:
         """The known jobs that have replaced a job, each resubmitted from the one before it."""
-        return tuple(one for one in lineage_of(self._core, job_id)[1:] if one in self._core.jobs)
+        return self.graph.successors(job_id)
 
     def rerenders(self, job_id: JobId) -> tuple[Rerender, ...]:
         """The requests to render frames of a job again, oldest first."""
@@ -415,6 +425,9 @@ class Views:
             lost |= bool(
                 job.layout.positions(job.stored.parts.scene.frames_of(parts)).common(job.facts.missing)
             )
+        edit = job.edits.get(EditName.SCENE)
+        if edit is not None and core.alive(edit.author) and core.since(edit.counter) < _STORING_SECONDS:
+            lost = False
         after, limited = waits_for(core, job), not job.open_work()
         inputs = job.manifest.inputs
         free = not (job.paused or after or kept_out or lost or limited or inputs)

@@ -1,4 +1,4 @@
-"""How a job's delivery is shown in tables. A check mark always means that every frame was written to the disk."""
+"""How a job's delivery is shown in tables. A check mark always means that every frame was written, and is not outdated."""
 
 from __future__ import annotations
 
@@ -13,4 +13,9 @@ def delivered_cell(job: JobStatus) -> str:
     """`3/24` or `24/24 ✓`, and `-` if no frame was written and none is going to be."""
     if job.delivery is DeliveryState.NONE:
         return "-"
-    return f"{job.frames_delivered}/{job.frames_total}{_MARKS.get(job.delivery, '')}"
+    mark = _MARKS.get(job.delivery, "")
+    if job.outdated and job.delivery is DeliveryState.DELIVERED:
+        mark = ""
+    if job.movie:
+        return f"{'written' if job.frames_delivered else 'not yet'}{mark}"
+    return f"{job.frames_delivered}/{job.frames_total}{mark}"

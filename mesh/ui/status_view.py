@@ -25,6 +25,7 @@ from mesh.model.status import (
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
 from mesh.ui.delivered import STYLES, delivered_cell
+from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, name_cells, state_word
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
     ACCENT,
@@ -59,7 +60,12 @@ _EVENTS = 4
 
 
 def render_status(
-    status: MeshStatus, width: int, height: int | None = None, selected: str = ""
+    status: MeshStatus,
+    width: int,
+    height: int | None = None,
+    selected: str = "",
+    *,
+    with_reasons: bool = True,
 ) -> RenderableType:
     """The whole view for a terminal of `width` columns; with `height`, cut to fit into so many lines, the
     busiest nodes and newest jobs first. Without, everything is shown. `selected` is the id of the highlighted row."""
@@ -68,7 +74,9 @@ def render_status(
     live = live_lines(status.live, None if height is None else _REASONS)
     jobs, events = _listed_jobs(status), list(status.events)
     stills = _stills(jobs)
-    reasons = _reasons(jobs, width, None if height is None else max(_REASONS, height // 8))
+    reasons = _reasons(
+        jobs if with_reasons else (), width, None if height is None else max(_REASONS, height // 8)
+    )
     key_trouble = [node.key_trouble for node in nodes if node.key_trouble][
         : None if height is None else _EXPIRING
     ]
@@ -128,8 +136,10 @@ def rows_of(status: MeshStatus) -> list[NodeStatus | JobStatus]:
 
 
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
-    jobs = (job for job in status.jobs if not job.hidden)
-    return sorted(jobs, key=lambda job: job.state in ENDED and job.delivery not in UNDER_WAY)
+    jobs = [as_shown(job) for job in status.jobs if not job.hidden]
+    active = [job for job in jobs if job.state not in ENDED or job.delivery in UNDER_WAY]
+    first = {job.job for job in active} | {job.movie.shot for job in active if job.movie}
+    return below_their_shots(sorted(jobs, key=lambda job: job.job not in first))
 
 
 def _stills(jobs: Sequence[JobStatus]) -> list[str]:
@@ -144,7 +154,7 @@ def _stills(jobs: Sequence[JobStatus]) -> list[str]:
 def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[str]:
     """Why jobs are waiting, in at most `most` lines. Each reason is shown in full if it fits, since its remedy comes last."""
     lines: list[str] = []
-    for job in jobs:
+    for job in sorted(jobs, key=lambda job: not (job.waiting or job.delivery_waiting)):
         left = None if most is None else most - len(lines)
         if _reason(job) and left != 0:
             lines += textwrap.wrap(_reason(job), width - 1, max_lines=left, placeholder=" …")
@@ -154,7 +164,9 @@ def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[st
 def _reason(job: JobStatus) -> str:
     if job.waiting:
         return f"{job.name} is waiting: {job.waiting}"
-    return job.delivery_waiting and f"{job.name} is not delivered yet: {job.delivery_waiting}"
+    if job.delivery_waiting:
+        return f"{job.name} is not delivered yet: {job.delivery_waiting}"
+    return job.outdated and f"{job.name} is outdated: {job.outdated}"
 
 
 def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:
@@ -291,12 +303,12 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
         if delivers:
             table.add_column("delivered", no_wrap=True)
         table.add_column("left", justify="right", no_wrap=True)
-    for job in jobs:
-        style = JOB_STYLES[job.state]
-        frames = Text(f"{job.frames_done}/{job.frames_total}")
+    for job, name in zip(jobs, name_cells(jobs), strict=True):
+        style = "yellow" if job.outdated else JOB_STYLES[job.state]
+        frames = Text(frames_cell(job))
         if job.frames_failed:
             frames.append(f" {job.frames_failed} failed", "red")
-        cells: list[RenderableType] = [Text(job.short, QUIET), Text(job.name)]
+        cells: list[RenderableType] = [Text(job.short, QUIET), Text(name)]
         if wide:
             safe = Text("yes", "green") if job.durable else Text("not yet", "yellow")
             if job.state in ENDED and not job.durable:  # only the scenes of unfinished jobs are copied
@@ -304,14 +316,18 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
             cells += [Text(job.submitter), ", ".join(picture(job.width, job.height, job.samples)), safe]
         if width >= _WIDEST:
             cells.append(f"{job.usage:.1f}" if job.usage > 0 else "")
-        cells += [Text(job.state.value, style)]
+        cells += [Text(state_word(job), style)]
         if narrow:
             cells += [percent(job.fraction)]
         else:
             done = Text.assemble(
                 bar(job.fraction, 20 if wide else 6 if delivers else 12, style), " ", percent(job.fraction)
             )
-            delivered = [Text(delivered_cell(job), STYLES.get(job.delivery, ""))] if delivers else []
+            delivered = (
+                [Text(delivered_cell(job), "" if job.outdated else STYLES.get(job.delivery, ""))]
+                if delivers
+                else []
+            )
             cells += [done, frames, *delivered, duration(job.eta_seconds)]
         table.add_row(*cells, style="reverse" if job.job == selected else None)
     return _with_rest(widened(table, width), hidden, "job")
@@ -330,9 +346,8 @@ def print_once(console: Console, status: MeshStatus) -> None:
         console.print(render_status(status, console.width))
         return
     with console.capture() as shown:
-        jobs = tuple(replace(job, waiting="", delivery_waiting="") for job in status.jobs)
-        console.print(render_status(replace(status, events=(), jobs=jobs), console.width))
-        for job in status.jobs:
+        console.print(render_status(replace(status, events=()), console.width, with_reasons=False))
+        for job in _listed_jobs(status):
             if _reason(job):
                 console.print(Text(f" {_reason(job)}", "yellow"), soft_wrap=True)
         console.print()

@@ -138,6 +138,11 @@ def test_a_rendered_job_has_a_check_mark_only_once_it_is_delivered(
     assert (job_icon(job), delivery_words(job)) == (icon, words)
 
 
+def test_an_outdated_job_has_no_check_mark() -> None:
+    job = to_json(job_status(done=24, delivery="delivered", outdated="bg was rendered again"))
+    assert (job_icon(job), ended_words(job, 0).endswith(", outdated")) == ("ERROR", True)
+
+
 def test_finished_single_frames_are_not_listed_and_undelivered_jobs_come_first() -> None:
     jobs = (
         job_status("old still", 1, 1, unlisted=True),

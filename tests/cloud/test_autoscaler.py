@@ -40,6 +40,12 @@ def test_a_machine_is_wanted_if_its_share_of_the_work_fills_a_period(demand, loc
     assert more_machines([demand], local=local, cloud=cloud, period=HOUR, boot=BOOT) == expected
 
 
+def test_a_long_bake_starts_no_machines_for_a_short_job_beside_it():
+    demands = [JobDemand(JOB, 1, 100 * HOUR), JobDemand(JOB, 1000, 0.1 * HOUR)]
+
+    assert more_machines(demands, local=1, cloud=0, period=HOUR, boot=BOOT) == 0
+
+
 @pytest.mark.parametrize(
     ("minutes", "idle", "expected"),
     [(20, 900, False), (56, 900, True), (56, 10, False), (61, 900, False), (117, 60, True)],

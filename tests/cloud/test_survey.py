@@ -1,12 +1,16 @@
 """Which jobs count as work for cloud machines, and how much."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from mesh.config.cloud import CloudConfig
+from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
+from mesh.model.progressive import Progressive
 from mesh.model.status import JobState
+from mesh.model.traits import Picture, Traits
 from mesh.sched.view_types import ShareView, WaitView
 from mesh.services.cloud.survey import _demand, _may_use_cloud
 from tests.support.sched_bench import A, Bench
@@ -22,7 +26,7 @@ def job():
 
 
 def test_the_work_is_estimated_from_the_rendered_frames_and_respects_a_frame_limit(job):
-    assert (_demand(job).frames, _demand(job).seconds) == (90, 5400.0)
+    assert (_demand(job).machines, _demand(job).seconds) == (90, 5400.0)
     assert _demand(replace(job, limit="1-20,30")).seconds == 21 * 60
 
 
@@ -41,3 +45,35 @@ def test_the_work_is_estimated_from_the_rendered_frames_and_respects_a_frame_lim
 )
 def test_only_jobs_that_the_machines_may_render_count(job, changes, expected):
     assert _may_use_cloud(replace(job, **changes), CloudConfig(tags=("gpu",))) is expected
+
+
+VIDEO = Picture(256, 64, files=("*.mp4",))
+
+
+@pytest.mark.parametrize(
+    ("changes", "machines"),
+    [
+        ({"traits": Traits(in_order=True, chained=True)}, 1),
+        ({"traits": Traits(in_order=True)}, 1),
+        ({"engine": "movie", "picture": VIDEO, "inputs": Inputs(b"s" * 32, range(100), VIDEO)}, 1),
+    ],
+    ids=["bake", "simulation", "movie"],
+)
+def test_work_that_cannot_be_divided_uses_one_machine(job, changes, machines):
+    assert _demand(replace(job, manifest=replace(job.manifest, **changes))).machines == machines
+
+
+def test_a_progressive_still_uses_a_machine_for_each_range_of_samples(job):
+    still = replace(job.manifest, frames=(1,), traits=Traits(samples=1000), progressive=Progressive(step=16))
+
+    assert _demand(replace(job, manifest=still, still=SimpleNamespace(samples=200))).machines == 50
+
+
+@pytest.mark.parametrize(("group", "rendered", "machines"), [(1, 13, 3), (24, 240, 0), (24, 300, 2)])
+def test_a_job_uses_machines_only_for_frames_whose_inputs_exist(job, group, rendered, machines):
+    inputs = Inputs(b"s" * 32, range(100 * group), job.manifest.picture, group)
+    reader = replace(
+        job, manifest=replace(job.manifest, inputs=inputs), frames_done=10, waits=WaitView(source=inputs.job)
+    )
+
+    assert _demand(reader, lambda _job: replace(job, frames_done=rendered)).machines == machines

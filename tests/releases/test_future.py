@@ -42,9 +42,10 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
 
         # Nodes show each other's releases and features.
         _, ours, theirs = (" ".join(row.split()) for row in does(today, "nodes").splitlines())
-        assert f" {__version__} {' '.join(feature_names(SUPPORTED))} " in ours
-        assert "feature-40" not in ours
-        assert f" 9.0.0 {' '.join(feature_names(SUPPORTED))} feature-40 " in theirs
+        assert (f" {__version__} " in ours, " 9.0.0 " in theirs) == (True, True)
+        assert "rerender" not in ours + theirs  # the list would be too wide with them
+        features = " ".join(does(today, "nodes", "first").split())
+        assert f" {', '.join(feature_names(SUPPORTED))}, feature-40 " in features
 
         # A new field that needs no feature keeps no node from rendering.
         noted = submit(first, b"scene", PARTS, frames=2, category="noted")

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from mesh.api.bodies.core import JobAction
-from mesh.daemon.node_service import _OVER
 from mesh.model.status import JobState
 from mesh.node.errors import JobHasEnded, UnknownJob, UnknownNode
+from mesh.services.jobs.actions import _TOO_LATE
 
 
 @pytest.mark.parametrize(
@@ -19,12 +19,12 @@ from mesh.node.errors import JobHasEnded, UnknownJob, UnknownNode
     ],
 )
 def test_an_ended_job_says_how_it_ended(state: JobState, words: str) -> None:
-    assert state in _OVER[JobAction.CANCEL]
+    assert state in _TOO_LATE[JobAction.CANCEL]
     assert str(JobHasEnded("film", state, "cancel")) == words
 
 
 def test_a_failed_job_can_be_tried_again_and_not_be_cancelled_or_paused() -> None:
-    allowed = [action for action in JobAction if JobState.FAILED not in _OVER[action]]
+    allowed = [action for action in JobAction if JobState.FAILED not in _TOO_LATE[action]]
     assert allowed == [JobAction.RESUME, JobAction.RETRY]
 
 

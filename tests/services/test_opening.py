@@ -45,7 +45,9 @@ def test_a_scene_that_pushes_itself_out_of_the_cache_is_refused_by_size(tmp_path
             disk = NodeDisk(store, records, fed.append, lambda _sentence: None)
             node = SimpleNamespace(disk=disk, me=ME, feed=fed.append)
             opening = Opening(
-                cast(Node, node), cast(Steering, SimpleNamespace(policy=lambda terms: terms)), None
+                cast(Node, node),
+                cast(Steering, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)),
+                None,
             )
             files = []
             for number in range(FILES):
@@ -73,11 +75,12 @@ def test_who_has_submitted_all_that_others_remember_is_told_so(tmp_path: Path) -
         with RecordStore(tmp_path / "records.sqlite") as records:
             disk = NodeDisk(store, records, fed.append, lambda _sentence: None)
             views = SimpleNamespace(takes=lambda _manifest: False)
-            core = SimpleNamespace(scheduler=SimpleNamespace(views=views))
             config = SimpleNamespace(jobs=JobsConfig())
-            node = SimpleNamespace(disk=disk, me=ME, feed=fed.append, core=core, config=config)
+            node = SimpleNamespace(disk=disk, me=ME, feed=fed.append, jobs=views, config=config)
             opening = Opening(
-                cast(Node, node), cast(Steering, SimpleNamespace(policy=lambda terms: terms)), None
+                cast(Node, node),
+                cast(Steering, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)),
+                None,
             )
             root, size = await disk.put_stream(chunks(b"scene"))
             files = (SceneFile("shot.glb", root, size),)
@@ -91,7 +94,9 @@ def test_who_has_submitted_all_that_others_remember_is_told_so(tmp_path: Path) -
 
 def test_a_job_whose_scene_file_was_not_sent_is_none() -> None:
     node = SimpleNamespace()
-    opening = Opening(cast(Node, node), cast(Steering, SimpleNamespace(policy=lambda terms: terms)), None)
+    opening = Opening(
+        cast(Node, node), cast(Steering, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)), None
+    )
     files = (SceneFile("shot.glb", Digest(bytes(32)), 1),)
     request = SubmitRequest("shot", "ada", files, "../private.glb", (1,), **traced_parts(RenderSettings()))
     with pytest.raises(NotOfScene, match=r"'\.\./private\.glb' was not submitted with"):

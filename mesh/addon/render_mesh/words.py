@@ -125,7 +125,7 @@ def ended_words(job, now):
     sent = time.localtime(job["submitted_ms"] / 1000)
     when = time.strftime("%H:%M" if sent[:3] == time.localtime(now)[:3] else "%d %b %H:%M", sent)
     end = f"rendered in {duration(job['elapsed_seconds'])}" if job["state"] == "done" else job["state"]
-    return f"{when}, {end}"
+    return f"{when}, {'outdated' if job.get('outdated') else end}"
 
 
 def delivery_words(job):
@@ -134,13 +134,15 @@ def delivery_words(job):
     if state == "none":
         return "not delivered" if job["state"] == "done" else ""
     count = f"{job['frames_delivered']} of {job['frames_total']} delivered"
+    if job.get("movie"):
+        count = "movie delivered" if job["frames_delivered"] else "movie not delivered yet"
     return f"{count}, replaced by a newer job" if state == "replaced" else count
 
 
 def job_icon(job):
     """A check mark means that the files are on the disk."""
     delivery = job.get("delivery")
-    if delivery == "held":
+    if delivery == "held" or job.get("outdated"):
         return "ERROR"
     if job["state"] == "done" and delivery in ("delivered", "pending"):
         return "CHECKMARK" if delivery == "delivered" else "IMPORT"
@@ -150,6 +152,7 @@ def job_icon(job):
 def listed_jobs(jobs):
     """The jobs that the panel lists, unfinished ones first. Single frames are left out once they are done or cancelled."""
     shown = (job for job in jobs if not (job.get("unlisted") and job["state"] in ("done", "cancelled")))
+    shown = (job for job in shown if not (job.get("kind") == "segments" and job.get("part_of")))
     return sorted(shown, key=lambda job: job["state"] in ENDED and job.get("delivery") not in UNDER_WAY)
 
 

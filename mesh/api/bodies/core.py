@@ -225,6 +225,8 @@ class JobDetail:
     """An entry for each frame. None if the job has more than MAX_LISTED_FRAMES: read those page by page."""
     flagged: str = ""
     """The frames that look wrong, as a frame set."""
+    movies: tuple[JobStatus, ...] = ()
+    """The movies of its frames, oldest first."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,9 @@ class Resubmission:
     dependents: tuple[str, ...] = ()
     """The IDs of the jobs that waited for the old job, and now wait for the new one."""
     notes: tuple[str, ...] = ()
-    """What this node did not have the right to do, and where to do it."""
+    """What this node could not do, and which other jobs are now outdated."""
+    parts: tuple[str, ...] = ()
+    """The IDs of the other new jobs that replace those of the old job's request, such as its movie."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +42,8 @@ class RerenderReceipt:
     status: JobStatus
     frames: str
     """The job's frames that will be rendered again, as a frame set."""
+    notes: tuple[str, ...] = ()
+    """Which other jobs are now outdated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +58,10 @@ class DeletedJob:
     """The full ID in hex."""
     short: str
     name: str
+    parts: tuple[str, ...] = ()
+    """The jobs of the same request that were deleted with it, by name and short ID."""
+    warnings: tuple[str, ...] = ()
+    """Which results of these jobs had not been written to files."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -60,7 +60,6 @@ def nodes(node: str | None, as_json: bool) -> None:
             "frames",
             "offers",
             "release",
-            "features",
             *["system"] * is_mixed,
             "rendering",
         ),
@@ -77,14 +76,13 @@ def nodes(node: str | None, as_json: bool) -> None:
                 str(member.frames_done),
                 " ".join(sorted(frozenset().union(*(has for _, _, has in member.builds)))),
                 member.release,
-                " ".join(member.features),
                 *[member.system] * is_mixed,
                 _doing(member),
             )
             for member in everyone
         ],
         right=("threads", "load", "frames"),
-        spare=("features", "frames", "role", "id", "load", "offers", "threads", "release"),
+        spare=("frames", "role", "id", "load", "offers", "threads", "release"),
     )
     for member in everyone:
         for verdict in member.distrusted:

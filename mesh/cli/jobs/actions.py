@@ -19,9 +19,12 @@ from mesh.cli.shared.printed import steering_command
 from mesh.errors import Mistakes
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import frames_in_words
+from mesh.model.ids import JobId, short
 from mesh.model.progressive import SAMPLE_COLUMNS
-from mesh.model.status import ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
+from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
 from mesh.model.words import duration, listed, percent, picture, plural
+from mesh.ui.delivered import delivered_cell
+from mesh.ui.job_rows import as_shown, state_word
 
 
 @click.command(cls=MeshCommand)
@@ -88,10 +91,10 @@ def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> t
 
 
 def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail) -> None:
-    job = detail.status
+    job = as_shown(detail.status)
     submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
     facts = {
-        "state": f"{job.state.value}, {percent(job.fraction).strip()}",
+        "state": f"{state_word(job)}, {percent(job.fraction).strip()}",
         "id": job.job,
         "by": f"{job.submitter}, {submitted}",
         "image": ", ".join(
@@ -105,6 +108,18 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         "policy": treatment(job),
         "copies": "on other nodes too" if job.durable else "not yet on other nodes",
     }
+    if movie := job.movie:
+        facts["frames"] = f"{movie.frames} ({movie.frames_encoded} of {movie.frames_total} encoded)"
+        facts["delivered"] = _movie_delivered(job, delivery)
+        del facts["rendered"], facts["failed"]
+        if movie.shot:
+            facts["movie of"] = _short(movie.shot)
+    if movies := [as_shown(one) for one in detail.movies if not one.successor or job.successor]:
+        facts["movie"] = "; ".join(map(_movie_summary, movies))
+    if job.successor:
+        facts["replaced"] = f"by {_short(job.successor)}"
+    if job.outdated:
+        facts["outdated"] = job.outdated
     if still := job.progressive:
         more = f"; add more with: {steering_command('continue', job)}" if still.can_continue else ""
         facts["samples"] = still.summary + more
@@ -140,7 +155,7 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
     if job.sample_rows:
         click.echo()
         print_table(SAMPLE_COLUMNS, job.sample_rows, right=SAMPLE_COLUMNS[1:])
-    elif job.shares:
+    elif job.shares and not job.movie:
         click.echo()
         print_table(
             ("node", "frames", "buckets", "render time", "redone"),
@@ -167,7 +182,26 @@ def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
         return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
     if job.delivery is DeliveryState.REPLACED:
         return f"{text}; another job writes the other frames to the same files"
-    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED else text
+    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED and not job.outdated else text
+
+
+def _movie_delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
+    if job.delivery is DeliveryState.NONE:
+        return f"no; fetch it with: mesh collect {job.short}" if job.frames_done else "no"
+    if deleted_frames(delivery):
+        return f"written, but it can no longer be found; restore with: mesh collect {job.short} --deliver"
+    return delivered_cell(job)
+
+
+def _movie_summary(job: JobStatus) -> str:
+    """`review.mp4 (7f3a-91c2), done, written ✓`."""
+    state = state_word(job) if job.state in ENDED else f"{job.state.value}, {percent(job.fraction).strip()}"
+    written = f", {delivered_cell(job)}" if job.frames_delivered else ""
+    return f"{job.name} ({job.short}), {state}{written}"
+
+
+def _short(job: str) -> str:
+    return short(JobId(bytes.fromhex(job)))
 
 
 def _left(job: JobStatus) -> str:
@@ -184,12 +218,12 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
 
     def act(jobs: tuple[str, ...], as_json: bool) -> None:
         mistakes = Mistakes()
-        found: dict[str, JobStatus] = {}
+        found: dict[str, JobDetail] = {}
         with connect() as client:
             for name in jobs:
                 with mistakes:
-                    status = client.job(name, changing=True).status
-                    found[status.job] = status
+                    detail = client.job(name, changing=True)
+                    found[detail.status.job] = detail
             mistakes.tell()
             for job, before in found.items():
                 with mistakes:
@@ -197,7 +231,8 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
                     if as_json:
                         print_json(status)
                     else:
-                        click.echo(f"{status.name} ({status.short}) {done(before)}")
+                        for one in _affected(before, action):
+                            click.echo(f"{one.name} ({one.short}) {done(one)}")
         mistakes.tell()
 
     act.__doc__ = (
@@ -210,7 +245,20 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
     return click.command(action.value, cls=MeshCommand)(decorate(json_option(act)))
 
 
+def _affected(before: JobDetail, action: JobAction) -> list[JobStatus]:
+    """The job, and the movies of its request that the action changes. A job that has ended is left out in favour of those."""
+    states = {
+        JobAction.RETRY: (JobState.FAILED,),
+        JobAction.RESUME: (JobState.PAUSED,),
+    }.get(action, (JobState.WAITING, JobState.RUNNING, JobState.PAUSED))
+    job = before.status
+    movies = [one for one in map(as_shown, before.movies) if one.part_of == job.job and one.state in states]
+    return movies if movies and job.state in ENDED and job.state not in states else [job, *movies]
+
+
 def _again(job: JobStatus) -> str:
+    if job.movie and job.movie.state is JobState.FAILED:
+        return "is being encoded again."
     if not job.frames_failed:
         return "has no failed frames, and no longer waits for offline nodes."
     return f"is retrying {plural(job.frames_failed, 'failed frame')}, and no longer waits for offline nodes."

@@ -14,9 +14,11 @@ from mesh.cli.shared.common import connect, json_option, print_json, print_table
 from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.numbers import Whole
 from mesh.model.delivery import UNDER_WAY
+from mesh.model.kinds import RULES
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.words import duration, listed, percent, plural
 from mesh.ui.delivered import delivered_cell
+from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, name_cells, state_word
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -68,7 +70,10 @@ class States(click.ParamType[tuple[JobState, ...]]):
 )
 @click.option("--last", type=Whole(1), metavar="N", help="List only the newest N of the matching jobs.")
 @click.option(
-    "--all", "everything", is_flag=True, help="Also list finished single frames from the Blender add-on."
+    "--all",
+    "everything",
+    is_flag=True,
+    help="Also list finished single frames from the Blender add-on, finished bakes, and the segments of movies.",
 )
 @json_option
 def jobs(
@@ -88,7 +93,8 @@ def jobs(
     you add --all. --json always includes them.
 
     `rendered` counts the frames that the mesh has. `delivered` counts those that were written on the submitting machine, and
-    has a check mark once all are.
+    has a check mark once all are. A movie is listed below its shot. A job is `outdated` if frames that it depends on have
+    been replaced since.
 
     \b
     Examples:
@@ -106,14 +112,14 @@ def jobs(
         found = client.jobs(choice if as_json else replace(choice, last=0))
     hidden = 0
     if not (as_json or everything):
-        hidden = sum(job.hidden for job in found)
+        hidden = sum(job.hidden and not RULES[job.kind].is_intermediate for job in found)
         found = tuple(job for job in found if not job.hidden)
     found = found[:last]
     if as_json:
         print_json(found)
     elif found:
         shown = found if last or not sys.stdout.isatty() else _most_wanted(found)
-        _print_jobs(shown)
+        _print_jobs(below_their_shots(map(as_shown, shown)))
         if len(shown) < len(found):
             click.echo(
                 f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
@@ -139,16 +145,16 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
         [
             (
                 job.short,
-                job.name,
-                job.state.value,
+                name,
+                state_word(job),
                 percent(job.fraction),
-                f"{job.frames_done}/{job.frames_total}",
+                frames_cell(job),
                 delivered_cell(job),
                 str(job.frames_failed),
                 duration(job.eta_seconds),
                 job.submitter,
             )
-            for job in shown
+            for job, name in zip(shown, name_cells(shown), strict=True)
         ],
         right=("done", "rendered", "failed", "left"),
         spare=("by", "failed", "left", "done", "delivered", "rendered"),
@@ -162,6 +168,8 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
     for job in shown:
         if job.delivery_waiting:
             click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
+        if job.outdated:
+            click.echo(f"{_names([job])} is outdated: {job.outdated}")
 
 
 def _names(jobs: Sequence[JobStatus]) -> str:

@@ -30,8 +30,9 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
 
     A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
     build after an upgrade, `mesh jobs` reports it. This command submits the same scene and settings as a new job, and
-    cancels the old job if it is unfinished. Jobs that were waiting for the old job wait for the new one. You can still
-    collect the frames that the old job has rendered.
+    cancels the old job if it is unfinished. Jobs that were waiting for the old job wait for the new one, and a movie that
+    was submitted with it is made again. The job's name now refers to the new job. You can still collect the frames that the
+    old job has rendered, by its ID.
 
     JOB is a job ID, a prefix of one, or a job name.
 
@@ -43,6 +44,7 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
     with connect() as client:
         result = client.resubmit(job_to_change(client, job), frames, submitter())
         dependents = [client.job(one).status.name for one in result.dependents]
+        parts = [client.job(one).status for one in result.parts]
     new = result.status
     for note in result.notes:
         click.echo(f"Note: {note}", err=True)
@@ -53,6 +55,8 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
     moved = f" {listed(dependents)} will start after it." if dependents else ""
     command = collect_command(new.short, None, (), Look())
     click.echo(f"{new.name} was resubmitted as {new.short}.{moved} {where_frames_go(new, command)}")
+    for part in parts:
+        click.echo(f"{part.name} is made again from the new frames, as {part.short}.")
 
 
 @click.command(cls=MeshCommand)
@@ -85,6 +89,8 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
     with connect() as client:
         receipt = client.rerender(job_to_change(client, job), frames, exclude)
     status = receipt.status
+    for note in receipt.notes:
+        click.echo(f"Note: {note}", err=True)
     if as_json:
         print_json(status)
         return
@@ -92,9 +98,8 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
     command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
     command += f" --frames {receipt.frames}"
     frames = frames_in_words(frame for part in parse_ranges(receipt.frames) for frame in part)
-    click.echo(
-        f"Rendering {frames} of {status.name} ({status.short}) again. {where_frames_go(status, command)}"
-    )
+    doing = "Encoding" if status.movie else f"Rendering {frames} of"
+    click.echo(f"{doing} {status.name} ({status.short}) again. {where_frames_go(status, command)}")
 
 
 @click.command(cls=MeshCommand)
@@ -102,6 +107,8 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
 @json_option
 def delete(jobs: tuple[str, ...], as_json: bool) -> None:
     """Remove jobs from every node, keeping the files that were written.
+
+    A movie that was submitted with a job is deleted too, and so is a bake that no other job reads.
 
     An unfinished job stops. Frames that have not been delivered or collected are lost, and this cannot be undone. Machines
     that are off drop the jobs when they return. Run the command on the machine that submitted them, or on an admin's.
@@ -120,11 +127,14 @@ def delete(jobs: tuple[str, ...], as_json: bool) -> None:
                 ids.append(job_to_change(client, text))
         mistakes.tell()
         deleted = client.delete_jobs(*ids)
+    for warning in (warning for job in deleted for warning in job.warnings):
+        click.echo(f"Warning: {warning}", err=True)
     if as_json:
         print_json(deleted)
         return
     for job in deleted:
-        click.echo(f"{job.name} ({job.short}) is deleted.")
+        parts = f", together with {listed(job.parts)}" if job.parts else ""
+        click.echo(f"{job.name} ({job.short}) is deleted{parts}.")
 
 
 def _note_waiting(job: JobStatus) -> None:

@@ -34,6 +34,7 @@ from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status import transfers
 from mesh.node.status.offline import offline_candidates, offline_renderers
+from mesh.node.status.relations import with_relations
 from mesh.node.status.stills import still_status
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
 from mesh.sched.trust.convictions import case
@@ -252,7 +253,7 @@ def job_status(
         preparing = (scenes or transfers.SceneTransfers(node.core.membership.members())).text(
             manifest.scene_root
         )
-    return JobStatus(
+    status = JobStatus(
         job=view.job.hex(),
         short=short(view.job),
         name=manifest.name,
@@ -324,8 +325,8 @@ def job_status(
         has_added_files=view.has_added_files,
         warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
         progressive=still_status(view, node.directory.node_name),
-        successor="".join(one.hex() for one in node.core.scheduler.views.successors(view.job)[-1:]),
     )
+    return with_relations(status, view, node.core.scheduler.views, told)
 
 
 def _job(node: Node, job: JobId) -> str:

@@ -48,6 +48,9 @@ _WORDS = {
     EditName.TICKET: 1,
     EditName.LIMIT_REACHED: 2,
     EditName.CONTINUE: 2,
+    EditName.PART_OF: 1,
+    EditName.UNAFFECTED: MOST_JOBS,
+    EditName.OUTDATED: 1,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""

@@ -59,6 +59,8 @@ class Core:
         self.knows_others = False
         """Some are here, or were in earlier lives."""
         self.jobs: dict[JobId, Job] = {}
+        self.links = 0
+        """Counts the new jobs and the edits that link one job to another, so that the graph knows when to index them again."""
         self.allowance = Allowance(me, config.submitter_bytes)
         self.dropped: dict[JobId, int | None] = {}
         """Jobs that are not to be taken up again: since when each was over, by the time of day in milliseconds, before it was

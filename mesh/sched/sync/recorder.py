@@ -31,6 +31,7 @@ from mesh.wire.ledger import Entry, LogHead, LogRun
 from mesh.wire.records import EditsRecord, JobRecord
 
 _MAX_REFUSED = 256
+_LINKS = (EditName.AFTER, EditName.SUCCESSOR, EditName.PART_OF)
 
 
 class Intake(Enum):
@@ -85,6 +86,7 @@ class Recorder:
         )
         job.replica.worked(core.now)
         core.jobs[job.id] = job
+        core.links += 1
         core.touch(job)
         core.notify(JobKnown(job.id, job.manifest, job.submitter))
         job.edits.join(edits)
@@ -118,6 +120,7 @@ class Recorder:
         news = job.edits.join(edits, may)
         if news:
             self._core.allowance.weigh(job)
+            self._core.links += any(edit.name in _LINKS for edit in news)
             self._write_edits(job)
             _read_session(job)
             if any(edit.name in (EditName.RERENDER, EditName.CONTINUE) for edit in news):

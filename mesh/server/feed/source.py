@@ -25,6 +25,7 @@ from mesh.services.jobs.pending import PendingJobs
 from mesh.services.machines.directory import known_machine_ids
 from mesh.services.machines.service import MachineService
 from mesh.wire.gossip import Meta
+from mesh.wire.jobs import EditName
 
 RELIST_SECONDS = 10.0
 """The interval between searches for new records that no notification has announced, and between renewals of `Watch`."""
@@ -33,14 +34,15 @@ MAX_WATCHED = 12
 _SETTLING_MS = 30_000
 """A job that has ended is treated like a running one for this long, because its last frames are still being written."""
 
-_JOB_NEWS = (
-    sched.JobKnown,
-    sched.JobChanged,
-    sched.JobEdited,
-    sched.JobDropped,
-    sched.ResultKnown,
-    sched.UnitFailed,
+_JobNews = (
+    sched.JobKnown
+    | sched.JobChanged
+    | sched.JobEdited
+    | sched.JobDropped
+    | sched.ResultKnown
+    | sched.UnitFailed
 )
+_OUTDATING = (EditName.SUCCESSOR, EditName.RERENDER, EditName.CONTINUE, EditName.UNAFFECTED)
 _NODE_NEWS = (gossip.MemberUp, gossip.MemberDown, gossip.MemberSuspected, gossip.MemberCleared)
 
 
@@ -57,7 +59,7 @@ class NodeSource:
     ) -> None:
         """`describe` adds what only the control API's services know about a job."""
         self._node = node
-        self._views = node.core.scheduler.views
+        self._views = node.jobs
         self._pending = pending
         self._describe = describe
         self._live_sessions = live_sessions
@@ -104,7 +106,7 @@ class NodeSource:
         if time.monotonic() >= self._relist_at:
             self._relist_at = time.monotonic() + RELIST_SECONDS
             self._jobs.mark_new(self._views.jobs())
-            self._nodes.mark_new(member.node for member in self._node.core.membership.members())
+            self._nodes.mark_new(member.node for member in self._node.members.members())
             self._machines.mark_new(known_machine_ids(self._node))
             self._watched.clear()
         self._watch()
@@ -137,13 +139,15 @@ class NodeSource:
         return events
 
     def _listen(self, news: object) -> None:
-        if isinstance(news, _JOB_NEWS):
+        if isinstance(news, _JobNews):
             self._jobs.mark(news.job)
+            for job in self._related(news):
+                self._jobs.mark(job)
         elif isinstance(news, _NODE_NEWS):
             self._mark_machine(news.node)
         elif isinstance(news, gossip.MemberChanged):
             # Most of these report load or progress, which can wait for the node's turn.
-            member = self._node.core.membership.view(news.node)
+            member = self._node.members.view(news.node)
             if member is None or _settings(member.meta) != self._settings.get(news.node):
                 self._mark_machine(news.node)
         elif isinstance(news, OrdersLearned):
@@ -152,6 +156,15 @@ class NodeSource:
         elif isinstance(news, RosterChanged):
             for node in known_machine_ids(self._node) | self._node.roster.standing.removed.keys():
                 self._mark_machine(node)
+
+    def _related(self, news: _JobNews) -> tuple[JobId, ...]:
+        """The other jobs whose status depends on this one."""
+        graph = self._views.graph
+        if isinstance(news, sched.JobEdited):
+            return graph.downstream(news.job) if news.edit.name in _OUTDATING else ()
+        if isinstance(news, sched.JobKnown):
+            return *graph.predecessors(news.job), *graph.parts(news.job)
+        return graph.readers(news.job)
 
     def _mark_machine(self, node: NodeId) -> None:
         self._nodes.mark(node)
@@ -177,7 +190,7 @@ class NodeSource:
 
     def _member(self, key: bytes) -> NodeStatus | None:
         node = NodeId(key)
-        member = self._node.core.membership.view(node)
+        member = self._node.members.view(node)
         self._transferring.pop(node, None)
         if member is None:
             self._settings.pop(node, None)

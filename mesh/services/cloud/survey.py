@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from mesh.cloud.autoscaler import PoolSurvey, Sighting
 from mesh.cloud.demand import JobDemand
 from mesh.config.cloud import CloudConfig
 from mesh.gossip.events import Member
 from mesh.model.frames import parse_ranges
+from mesh.model.ids import JobId
+from mesh.model.kinds import usable_machines
 from mesh.model.sites import is_in
 from mesh.model.status import JobState, NodeState, Stage
 from mesh.node.runtime import Node
@@ -19,15 +21,15 @@ _PREPARING = (Stage.FETCHING, Stage.OPENING, Stage.COMPILING)
 
 def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
     """`started_ms` has the start time of each machine that the history shows as running."""
-    config, views = node.config.site.cloud, node.core.scheduler.views
-    names, members = set(config.names), node.core.membership.members()
+    config, views = node.config.site.cloud, node.jobs
+    names, members = set(config.names), node.members.members()
     # A name is reused by each new machine, so only its latest node counts.
     latest = {one.name: one for one in sorted(members, key=lambda one: one.boot) if one.name in names}
     seen = {name: found for name, one in latest.items() if (found := _sighting(one, started_ms.get(name, 0)))}
     jobs = filter(None, map(views.job, views.jobs()))
     return PoolSurvey(
         is_leader=_is_leader(node),
-        demands=tuple(_demand(job) for job in jobs if _may_use_cloud(job, config)),
+        demands=tuple(_demand(job, views.job) for job in jobs if _may_use_cloud(job, config)),
         local=sum(_is_present(one) and is_working(one) for one in members if one.name not in names),
         seen=seen,
         productive=frozenset(
@@ -53,7 +55,7 @@ def _sighting(member: Member, started_ms: int) -> Sighting | None:
 
 def _is_leader(node: Node) -> bool:
     """Of the admins with the same pool, the one that has run longest leads. A node that starts displaces none."""
-    rivals = filter(None, map(node.core.membership.view, node.directory.admins()))
+    rivals = filter(None, map(node.members.view, node.directory.admins()))
     pool = node.config.site.cloud.pool
     return node.identity.can_issue and not any(
         one.meta.cloud_pool == pool and _is_present(one) and (one.boot, one.node) < (node.boot, node.me)
@@ -72,7 +74,7 @@ def _may_use_cloud(job: JobView, config: CloudConfig) -> bool:
     )
 
 
-def _demand(job: JobView) -> JobDemand:
+def _demand(job: JobView, find: Callable[[JobId], JobView | None] = lambda _job: None) -> JobDemand:
     per_frame = job.manifest.grid.count
     left = job.buckets_total - job.buckets_done - job.buckets_failed
     if job.limit:
@@ -82,4 +84,10 @@ def _demand(job: JobView) -> JobDemand:
         seconds: float | None = left * sum(share.seconds for share in job.shares) / rendered
     else:
         seconds = None if job.eta is None else job.eta * len({one.node for one in job.activities})
-    return JobDemand(job.job, -(-left // per_frame), seconds, is_stranded=bool(job.waits.obstacles))
+    frames, inputs = -(-left // per_frame), job.manifest.inputs
+    if inputs is not None and job.waits.source is not None:  # only frames whose inputs exist can begin
+        source = find(inputs.job)
+        frames = max(0, min(frames, (source.frames_done if source else 0) // inputs.group - job.frames_done))
+    samples = max(1, job.manifest.traits.samples - job.still.samples) if job.still else 0
+    machines = usable_machines(job.manifest, frames=frames, samples=samples)
+    return JobDemand(job.job, machines, seconds, is_stranded=bool(job.waits.obstacles))

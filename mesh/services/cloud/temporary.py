@@ -25,7 +25,7 @@ async def stop_when_idle(node: Node, machines: MachineControl) -> None:
     worked = trio.current_time()
     while not billing.should_stop(time.time() - booted, trio.current_time() - worked, period):
         await trio.sleep(min(1.0, billing.margin(period) / 4))
-        me = node.core.membership.view(node.me)
+        me = node.members.view(node.me)
         if me is not None and (
             is_working(me) or me.meta.stage == Stage.EXPLORING or node.rendering.is_working()
         ):

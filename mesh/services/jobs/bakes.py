@@ -1,11 +1,11 @@
-"""Gives a render job the bake that it reads, and keeps the two together afterwards.
+"""Gives a render job the bake that it reads.
 
 This runs on the node, so it applies to every way of submitting, including `mesh resubmit` and jobs that waited for files.
 """
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 
 from mesh.api.bodies.core import SubmitRequest
@@ -25,12 +25,6 @@ from mesh.node.status.report import mesh_status
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
-from mesh.wire.jobs import EditName
-
-_SHARED_EDITS = (
-    *(EditName.PAUSED, EditName.PRIORITY, EditName.CATEGORY),
-    *(EditName.TAGS, EditName.ON, EditName.AFTER, EditName.EXCLUDED),
-)
 
 
 class BakeLinker:
@@ -39,7 +33,7 @@ class BakeLinker:
 
     @property
     def _views(self) -> Views:
-        return self._node.core.scheduler.views
+        return self._node.jobs
 
     async def open(
         self,
@@ -86,41 +80,6 @@ class BakeLinker:
         is_alike = (view.tags, view.on, view.after) == (policy.tags, policy.on, policy.after)
         is_running = view.state in (JobState.WAITING, JobState.RUNNING) and not view.frames_failed
         return view.state is JobState.DONE or (is_running and is_alike and not policy.paused)
-
-    def feed(self, event: object) -> None:
-        """Apply a user's action to a job, and to its unfinished bake unless that would hold up another job."""
-        if isinstance(event, sched.RetryJob | sched.ActOnJob) and (bake := self._unfinished_bake(event.job)):
-            if isinstance(event, sched.RetryJob):
-                is_shared = True
-            else:
-                is_resumed = event.name is EditName.PAUSED and not event.number
-                is_alone = set(self._readers(bake)) <= {event.job}
-                is_shared = is_resumed or (is_alone and event.name in _SHARED_EDITS)
-            if is_shared:
-                self._node.feed(replace(event, job=bake))
-        self._node.feed(event)
-
-    def _unfinished_bake(self, job: JobId) -> JobId | None:
-        """Any member can name any job as an input, so a bake counts only if it has the job's own submitter."""
-        manifest = self._views.manifest(job)
-        if manifest is None or manifest.inputs is None or not manifest.inputs.dedicated:
-            return None
-        reader, bake = self._views.job(job), self._views.job(manifest.inputs.job)
-        if reader is None or bake is None or bake.submitter != reader.submitter:
-            return None
-        is_over = bake.state in (JobState.DONE, JobState.CANCELLED)
-        return bake.job if not is_over and self._node.rights.steers(bake.submitter) else None
-
-    def _readers(self, bake: JobId) -> Iterator[JobId]:
-        for job in self._views.jobs():
-            manifest = self._views.manifest(job)
-            if (
-                manifest
-                and manifest.inputs
-                and manifest.inputs.job == bake
-                and not self._views.cancelled(job)
-            ):
-                yield job
 
 
 def _covers(earlier: Manifest, wanted: Manifest) -> bool:

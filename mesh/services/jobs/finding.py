@@ -23,7 +23,7 @@ _SHORT_ID = 8
 def find_node(node: Node, text: str) -> NodeId:
     """Find a node that gossip knows, in order to report on it. Raises UnknownNode, AmbiguousNode."""
     found = find_member(node, text, reading=True)
-    members = {one.node: one.name for one in node.core.membership.members()}
+    members = {one.node: one.name for one in node.members.members()}
     if found not in members:
         raise UnknownNode(text, members.values())
     return found
@@ -32,7 +32,7 @@ def find_node(node: Node, text: str) -> NodeId:
 def find_member(node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False) -> NodeId:
     """Find a member, even if it has been off for long or is in `removed`. Raises UnknownNode, AmbiguousNode."""
     text, standing = composed(text), node.roster.standing
-    gossiped = {one.node: one.name for one in node.core.membership.members()}
+    gossiped = {one.node: one.name for one in node.members.members()}
     admitted = [one for one in standing.admitted if one in removed or one not in standing.removed]
     names = {one: node.directory.node_name(one) for one in admitted} | gossiped
     named = [one for one, name in gossiped.items() if name == text]
@@ -63,7 +63,7 @@ def removed_names(node: Node) -> set[str]:
 
 def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = False) -> JobId:
     """Raises UnknownJob, JobWasDeleted, AmbiguousJob."""
-    views = node.core.scheduler.views
+    views = node.jobs
     if _FULL_ID.fullmatch(text) and views.manifest(job := JobId(bytes.fromhex(text))):
         return job  # the web page asks this way, many times a second
     jobs, waiting, tombstones = views.jobs(), pending.ids(), views.tombstones()
@@ -90,7 +90,7 @@ def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = Fal
 
 def _job_ids(node: Node, pending: PendingJobs) -> dict[JobId, JobId]:
     """Map every id to its job. A job had another one in data format 1, and while it waited for its files."""
-    views = node.core.scheduler.views
+    views = node.jobs
     ids = {job: job for job in views.jobs()}
     for job in views.jobs():
         if (manifest := views.manifest(job)) and (former := former_id(manifest)):
@@ -102,11 +102,11 @@ def _job_ids(node: Node, pending: PendingJobs) -> dict[JobId, JobId]:
 
 def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
     """A job passes its name on to the job that replaces it."""
-    views = node.core.scheduler.views
+    views = node.jobs
     jobs = views.jobs()
 
     def newest(found: Iterable[JobId]) -> list[JobId]:
-        return list(dict.fromkeys((job, *views.successors(job))[-1] for job in found))
+        return list(dict.fromkeys(map(views.graph.newest, found)))
 
     return (
         _listed_first(node, newest(job for job in jobs if node.directory.job_name(job) == text))
@@ -117,7 +117,7 @@ def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
 
 def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
     """Whether the job is named after the file `text` and one of its scenes, as `shot-Night` is for `shot`."""
-    manifest = node.core.scheduler.views.manifest(job)
+    manifest = node.jobs.manifest(job)
     return (
         manifest is not None
         and PurePosixPath(manifest.entry).stem == text
@@ -127,12 +127,12 @@ def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
 
 def _listed_first(node: Node, jobs: list[JobId]) -> list[JobId]:
     """Finished single frames from the add-on have the name of their animation, and must not make it ambiguous."""
-    views = (node.core.scheduler.views.job(job) for job in jobs)
+    views = (node.jobs.job(job) for job in jobs)
     return [view.job for view in views if view and not (view.unlisted and view.state in ENDED)] or jobs
 
 
 def _candidate(node: Node, pending: PendingJobs, job: JobId) -> str:
     """Describe one of several jobs that a word matches, as in `7f3a-91c2 (010, running)`."""
-    view = node.core.scheduler.views.job(job)
+    view = node.jobs.job(job)
     state = JobState.WAITING if view is None else view.state
     return f"{short(job)} ({pending.name(job) or node.directory.job_name(job)}, {state.value})"

@@ -16,7 +16,7 @@ from mesh.sched.view_types import JobView
 
 def result_page(node: Node, view: JobView, after: int) -> ResultPage:
     """The next results after the cursor `after`."""
-    views, picture = node.core.scheduler.views, view.manifest.picture
+    views, picture = node.jobs, view.manifest.picture
     cursor, results = views.results(view.job, after)
     entries = tuple(
         ResultEntry(
@@ -56,7 +56,7 @@ def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:
             one.forgiven,
             last_step=manifest.picture.has_last_step or manifest.is_progressive,
         )
-        for one in node.core.scheduler.views.attempts(view.job, frame)
+        for one in node.jobs.attempts(view.job, frame)
     )
     return AttemptList(attempts, tuple(_running(node, view.job, frame)))
 

@@ -65,6 +65,13 @@ class Opening:
         time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         return await self.bakes.open(request, submitted_ms, self._open)
 
+    async def open_late(self, request: SubmitRequest, submitted_ms: int) -> JobId:
+        """Like `open`, for a job that has waited for its files. Changes to other jobs during that time do not outdate it."""
+        job = await self.open(request, submitted_ms)
+        if request.terms.after:
+            self._node.feed(sched.ActOnJob(job, EditName.OPENED))
+        return job
+
     async def manifest_of(
         self, request: SubmitRequest, policy: JobPolicy, submitted_ms: int
     ) -> tuple[Manifest, SceneParts | None]:
@@ -112,6 +119,7 @@ class Opening:
     async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
         node = self._node
         policy = self.check(request)
+        owner = self._steering.jobs((request.terms.part_of,) if request.terms.part_of else ())
         manifest, parts = await self.manifest_of(request, policy, submitted_ms)
         if (baked := self.bakes.existing(manifest, policy)) is not None:
             return baked
@@ -119,7 +127,7 @@ class Opening:
             job = job_id(manifest)
         except Unencodable as error:
             raise BadTerms(reason=str(error)) from None
-        if not node.core.scheduler.views.takes(manifest):
+        if not node.jobs.takes(manifest):
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         async with self._deliveries.opening(job, manifest, request.terms.destination):
             if request.source is not None:
@@ -128,6 +136,8 @@ class Opening:
             node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
+            if owner:
+                node.feed(sched.ActOnJob(job, EditName.PART_OF, words=(owner[0].hex(),)))
             for name, words in _provenance(request.terms).items():
                 node.feed(sched.ActOnJob(job, name, words=words))
         await node.disk.records_written()
@@ -135,7 +145,7 @@ class Opening:
 
     def _check_inputs(self, request: SubmitRequest, inputs: Inputs) -> None:
         """Raises UnknownJob, BadTerms."""
-        source = self._node.core.scheduler.views.job(inputs.job)
+        source = self._node.jobs.job(inputs.job)
         if source is None:
             raise UnknownJob(text=short(inputs.job))
         name, picture = source.manifest.name, request.picture

@@ -59,7 +59,7 @@ class Steering:
         with mistakes:
             policy = replace(policy, on=self._nodes(terms.on))
         with mistakes:
-            policy = replace(policy, after=self._jobs(terms.after))
+            policy = replace(policy, after=self.jobs(terms.after))
         with mistakes:
             policy = replace(policy, chunk=_chunk(terms.chunk), memory_bytes=_memory(terms.memory_bytes))
         mistakes.tell()
@@ -89,7 +89,7 @@ class Steering:
                 edits.append(sched.ActOnJob(job, EditName.LIMIT, words=_limit(change.frames, frames)))
         with mistakes:
             if change.after is not None:
-                others = self._jobs(change.after)
+                others = self.jobs(change.after)
                 if self._leads_to(job, others):
                     raise BadTerms(reason="it cannot start after itself, or after a job that comes after it")
                 words = tuple(other.hex() for other in others)
@@ -108,7 +108,7 @@ class Steering:
             raise BadTerms(reason="no change was requested")
         return edits
 
-    def _jobs(self, names: tuple[str, ...]) -> tuple[JobId, ...]:
+    def jobs(self, names: tuple[str, ...]) -> tuple[JobId, ...]:
         if len(names) > MOST_JOBS:
             raise BadTerms(reason=f"it can wait for at most {MOST_JOBS} jobs")
         return _each(self._find_job, names)

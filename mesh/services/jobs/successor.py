@@ -3,17 +3,30 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from mesh.api.bodies.core import JobPlan, SubmitRequest
 from mesh.api.bodies.jobs import ResubmitRequest
 from mesh.api.terms import JobTerms
-from mesh.engines.options import unpack
+from mesh.engines.movie_options import MovieOptions
+from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
+from mesh.errors import MeshError
 from mesh.jobs.submission import choose_build, picture_for, submitter
-from mesh.model.frames import parse_frames
+from mesh.model.frames import covers, format_frames, parse_frames
 from mesh.model.ids import JobId
+from mesh.model.kinds import Kind, kind_of
+from mesh.model.manifest import Manifest
 from mesh.model.status import MeshStatus
+from mesh.model.traits import MAX_PIECES
 from mesh.sched.view_types import JobView
+
+
+class FramesNotReplaced(MeshError):
+    """{name} reads frames {wanted} of {source}, but the job that replaces it has only frames {frames}. Encode the folder
+    that has all frames instead."""
+
+    kind = "FramesNotReplaced"
 
 
 def successor_request(
@@ -56,4 +69,40 @@ def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:
         memory_bytes=old.policy.memory_bytes,
         source=old.source,
         progressive=old.manifest.progressive,
+    )
+
+
+def reading(request: SubmitRequest, old: Manifest, source: JobView, *, is_whole: bool) -> SubmitRequest:
+    """Make the successor of `old` read another job. A movie that showed its whole shot grows with it.
+
+    Raises FramesNotReplaced.
+    """
+    assert old.inputs is not None
+    frames = source.manifest.frames
+    if not covers(frames, old.inputs.frames):
+        wanted = format_frames(old.inputs.frames)
+        name = old.name.removesuffix(" segments")
+        raise FramesNotReplaced(
+            name=name, wanted=wanted, source=source.manifest.name, frames=format_frames(frames)
+        )
+    inputs = replace(old.inputs, job=source.job, picture=source.manifest.picture)
+    has_gaps = len(frames) != frames[-1] - frames[0] + 1
+    if kind_of(old) is not Kind.SEGMENTS or has_gaps or not is_whole:
+        return replace(request, inputs=inputs)
+    inputs = replace(inputs, frames=frames, group=max(inputs.group, -(-len(frames) // MAX_PIECES)))
+    options = unpack(MovieOptions, request.options, request.engine)
+    options = replace(options, first=frames[0], count=len(frames), segment=inputs.group)
+    return replace(request, frames=tuple(inputs.units), options=pack(options), inputs=inputs)
+
+
+def joining(request: SubmitRequest, segments: JobView) -> SubmitRequest:
+    """Make the successor of a movie join other segments."""
+    assert request.inputs is not None
+    units = segments.manifest.frames
+    cut = unpack(MovieOptions, segments.manifest.options, request.engine)
+    options = unpack(MovieOptions, request.options, request.engine)
+    return replace(
+        request,
+        options=pack(replace(options, first=cut.first, count=cut.count, segment=cut.segment)),
+        inputs=replace(request.inputs, job=segments.job, frames=units, group=len(units)),
     )

@@ -113,7 +113,7 @@ class NodeMovies:
 
     async def open(self, job: JobId) -> StoredMovie:
         """Fetch the movie to this node if necessary. Raises UnknownMovie, MovieNotReady, and what `Payloads.read` raises."""
-        views = self._node.core.scheduler.views
+        views = self._node.jobs
         view = self._view(playable_movie(views, job) or job)
         name, settings = view.manifest.name, _movie_settings(view.manifest)
         if settings is None:

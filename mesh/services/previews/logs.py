@@ -47,7 +47,7 @@ async def frame_log(node: Node, previews: PreviewService, view: JobView, frame: 
         attempts[index] = replace(attempts[index], text=text)
 
     running = [*dict.fromkeys(one.node for one in view.activities if one.unit.frame == frame)][:MAX_ATTEMPTS]
-    ended = _merged(node.core.scheduler.views.attempts(view.job, frame))[::-1][: MAX_ATTEMPTS - len(running)]
+    ended = _merged(node.jobs.attempts(view.job, frame))[::-1][: MAX_ATTEMPTS - len(running)]
     attempts = [LoggedAttempt(name(one), True, 0.0, None, "") for one in running]
     attempts += [LoggedAttempt(name(one.node), False, one.seconds, one.failure, "") for one in ended]
     readers = [*(partial(live, one) for one in running), *(partial(stored, one) for one in ended)]

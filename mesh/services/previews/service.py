@@ -62,7 +62,7 @@ class NodePreviews:
     ) -> None:
         """`view` raises the error for a job that is unknown, has not started or needs a newer release."""
         self._node, self._view, self._is_pending = node, view, is_pending
-        self._views, self._name = node.core.scheduler.views, node.directory.node_name
+        self._views, self._name = node.jobs, node.directory.node_name
         self._previews = PreviewService(node)
         self._rendering: dict[JobId, tuple[float, tuple[RenderingFrame, ...]]] = {}
         self.images = self._previews.images

@@ -1,7 +1,7 @@
 /** Finds the problems of jobs and machines that somebody should look at. */
 
 import { farm } from "./farm.js";
-import { hasEnded } from "./job_status.js";
+import { hasEnded, isHidden, shown } from "./job_status.js";
 import { count } from "./lib/format.js";
 
 /** @typedef {{tone: "warn" | "bad", subject: string, path: string, text: string}} Problem */
@@ -24,13 +24,14 @@ export function attention() {
 /** @param {Api.JobStatus} job */
 function jobProblems(job) {
   const path = `/jobs/${job.job}`;
-  const stuck = job.state !== "paused" && job.after.length === 0 && job.waiting;
+  const stuck = job.state !== "paused" && job.after.length === 0 && !isHidden(job) && shown(job).waiting;
   const looks = job.frames_flagged === 1 ? "looks" : "look";
   return listed(job.name, [
     ["bad", `${path}?show=failed`, job.frames_failed && `${count(job.frames_failed, "frame")} failed.`],
     ["warn", `${path}?show=flagged`, job.frames_flagged && `${count(job.frames_flagged, "frame")} ${looks} wrong.`],
     ["warn", path, stuck],
     ["warn", path, job.delivery_waiting],
+    ["warn", path, !isHidden(job) && job.outdated && `It is outdated: ${job.outdated}`],
   ]);
 }
 

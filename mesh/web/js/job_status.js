@@ -1,5 +1,6 @@
 /** How a job's state and progress are shown wherever the job appears. */
 
+import { farm } from "./farm.js";
 import { url } from "./lib/api.js";
 import { capitalised, count, duration, number } from "./lib/format.js";
 import { Throttle } from "./lib/throttle.js";
@@ -17,27 +18,53 @@ export function hasEnded(job) {
 }
 
 /**
- * Whether lists leave the job out, as they do with the add-on's finished single frames.
+ * Whether lists leave the job out, as they do with the add-on's finished single frames. A movie's row stands for
+ * its segments too.
  * @param {Api.JobStatus} job
  */
 export function isHidden(job) {
+  if (job.kind === "segments" && job.part_of) return true;
   return job.unlisted && (job.state === "done" || job.state === "cancelled");
+}
+
+/**
+ * The state, progress and reason for waiting that people see. Those of a movie cover both of its jobs.
+ * @param {Api.JobStatus} job
+ */
+export function shown(job) {
+  return job.movie ?? job;
+}
+
+/** @type {WeakMap<Api.JobStatus[], Map<string, Api.JobStatus>>} */
+const indexes = new WeakMap();
+
+/**
+ * The job whose frames a movie shows.
+ * @param {Api.JobStatus} job
+ */
+export function shotOf(job) {
+  if (!job.movie) return undefined;
+  if (!indexes.has(farm.jobs)) indexes.set(farm.jobs, new Map(farm.jobs.map((one) => [one.job, one])));
+  return indexes.get(farm.jobs)?.get(job.movie.shot);
 }
 
 /** @param {Api.JobStatus} job */
 export function stateBadge(job) {
-  return badge(TONES[job.state], capitalised(job.state));
+  const { state } = shown(job);
+  return job.outdated && state === "done" ? badge("warn", "Outdated") : badge(TONES[state], capitalised(state));
 }
 
 /** @param {Api.JobStatus} job */
 export function jobProgress(job) {
   const failed = job.frames_failed / Math.max(1, job.frames_total);
-  const tone = job.state === "failed" ? "good" : TONES[job.state];
-  return progress(`Progress of ${job.name}`, [tone, Math.min(job.fraction, 1 - failed)], ["bad", failed]);
+  const { state, fraction } = shown(job);
+  const tone = job.outdated ? "warn" : state === "failed" ? "good" : TONES[state];
+  return progress(`Progress of ${job.name}`, [tone, Math.min(fraction, 1 - failed)], ["bad", failed]);
 }
 
 /** @param {Api.JobStatus} job */
 export function framesText(job) {
+  if (job.movie) return `Movie of ${count(job.movie.frames_total, "frame")}`;
   const failed = job.frames_failed ? `, ${number(job.frames_failed)} failed` : "";
   return `${number(job.frames_done)} of ${count(job.frames_total, "frame")}${failed}`;
 }

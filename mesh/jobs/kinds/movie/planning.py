@@ -53,15 +53,20 @@ class MoviePlan:
         terms = replace(source.terms, unlisted=True)
         return replace(request, name=f"{request.name} segments", terms=terms, inputs=inputs)
 
-    def joining(self, build: str, scene: StoredScene, segments: JobId) -> SubmitRequest:
-        """`scene` holds the entry and the sound."""
+    def joining(
+        self, build: str, scene: StoredScene, segments: JobId, *, attached: bool = False
+    ) -> SubmitRequest:
+        """`scene` holds the entry and the sound. An `attached` movie belongs to the request that created its shot."""
+        owner = self.source.job.hex() if attached and self.source.job else ""
         wish, request = self.wish, self._request(build, scene)
         destination = Destination(str(wish.output.absolute()), overwrite=wish.overwrite, within=wish.within)
         return replace(
             request,
             frames=(1,),
             options=pack(replace(self.options, joins=True, sound=SOUND if wish.sound else "")),
-            terms=replace(self.source.terms, destination=destination if wish.deliver else None),
+            terms=replace(
+                self.source.terms, destination=destination if wish.deliver else None, part_of=owner
+            ),
             inputs=Inputs(segments, request.frames, request.picture, len(request.frames)),
         )
 

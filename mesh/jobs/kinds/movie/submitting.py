@@ -18,9 +18,17 @@ from mesh.scenes.pack import SceneFile as LocalFile
 
 
 def submit_movie(
-    client: ApiClient, source: FrameSource, wish: MovieWish, progress: Progress = lambda _transfer: None
+    client: ApiClient,
+    source: FrameSource,
+    wish: MovieWish,
+    progress: Progress = lambda _transfer: None,
+    *,
+    attached: bool = False,
 ) -> MovieJobs:
-    """Raises the errors of `check_movie`, NoBuild, and the node's errors."""
+    """An `attached` movie belongs to the request that created its shot, so operations on the shot reach it.
+
+    Raises the errors of `check_movie`, NoBuild, and the node's errors.
+    """
     plan = MoviePlan.of(source, wish)
     build, _ = find_build(engine(ENGINE), plan.options, (), client)
     with tempfile.TemporaryDirectory() as folder:
@@ -30,7 +38,7 @@ def submit_movie(
         images = store_scene(client, (entry, *source.files, *tables), lambda _size: None, progress)
         sound = store_scene(client, (entry, *sounds), lambda _size: None, progress)
     segments = client.submit(plan.encoding(build, images)).job
-    return MovieJobs(segments, client.submit(plan.joining(build, sound, segments)).job)
+    return MovieJobs(segments, client.submit(plan.joining(build, sound, segments, attached=attached)).job)
 
 
 def view_files(client: ApiClient, source: FrameSource, folder: Path) -> tuple[LocalFile, ...]:

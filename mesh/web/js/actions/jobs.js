@@ -130,13 +130,15 @@ function cancel(jobs) {
 
 /** @param {Job[]} jobs */
 function remove(jobs) {
-  const warning = "Frames that have not been saved or downloaded are lost. You cannot undo this.";
+  const warning = "Frames and movies that have not been saved or downloaded are lost. You cannot undo this.";
   return ask({
     title: `Delete ${named(jobs)} from every machine?`,
     draw: () => [h("p", {}, warning), nameList(jobs)],
     confirm: "Delete",
     async submit() {
-      await post("jobs/delete", { jobs: jobs.map((job) => job.job) });
+      /** @type {Api.DeletedJobs} */
+      const deleted = await post("jobs/delete", { jobs: jobs.map((job) => job.job) });
+      for (const text of deleted.jobs.flatMap((job) => job.warnings)) notify("bad", text);
       notify("good", `Deleted ${named(jobs)}.`);
       if (place.path.startsWith("/jobs/")) location.hash = href("/jobs");
     },
@@ -240,7 +242,7 @@ function chooseRerender(jobs) {
 function resubmit(jobs) {
   const effect =
     "A new job renders the same scene and settings with the current version of the renderer. " +
-    "The old job is cancelled if it is unfinished.";
+    "The old job is cancelled if it is unfinished, and a movie that was submitted with it is made again.";
   /**
    * @param {Job} job
    * @param {string} frames

@@ -2,7 +2,16 @@
 
 import { jobActions } from "../actions/jobs.js";
 import { farm } from "../farm.js";
-import { framesText, isHidden, jobProgress, latestThumbnailUrl, stateBadge, timeText } from "../job_status.js";
+import {
+  framesText,
+  isHidden,
+  jobProgress,
+  latestThumbnailUrl,
+  shotOf,
+  shown,
+  stateBadge,
+  timeText,
+} from "../job_status.js";
 import { h } from "../lib/dom.js";
 import { capitalised, moment, number } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
@@ -17,8 +26,8 @@ const STATES = ["running", "waiting", "paused", "failed", "done", "cancelled"];
 /** @type {import("./list.js").Column<Api.JobStatus>[]} */
 const COLUMNS = [
   { name: "name", label: "Job", cell: drawName, order: (job) => job.name },
-  { name: "state", label: "State", cell: drawState, order: (job) => STATES.indexOf(job.state) },
-  { name: "done", label: "Progress", cell: drawProgress, order: (job) => job.fraction },
+  { name: "state", label: "State", cell: drawState, order: (job) => STATES.indexOf(shown(job).state) },
+  { name: "done", label: "Progress", cell: drawProgress, order: (job) => shown(job).fraction },
   { name: "priority", label: "Priority", cell: (job) => job.priority, order: (job) => job.priority, descending: true },
   {
     name: "engine",
@@ -30,7 +39,8 @@ const COLUMNS = [
     name: "submitted",
     label: "Submitted",
     cell: (job) => twoLines(moment(job.submitted_ms), job.submitter),
-    order: (job) => job.submitted_ms,
+    // A movie stands just below its shot.
+    order: (job) => (shotOf(job)?.submitted_ms ?? job.submitted_ms + 0.5) - 0.25,
     descending: true,
   },
 ];
@@ -45,7 +55,7 @@ export function open(signal) {
       noun: "job",
       id: (job) => job.job,
       text: (job) => `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${job.tags.join(" ")}`,
-      state: (job) => job.state,
+      state: (job) => shown(job).state,
       states: STATES.map((state) => [state, capitalised(state)]),
       facets: [
         { name: "category", label: "Category", all: "All categories", values: (job) => [job.category] },
@@ -73,9 +83,11 @@ export function open(signal) {
 
 /** @param {Api.JobStatus} job */
 function drawName(job) {
-  const src = latestThumbnailUrl(job);
-  const message = job.waiting || job.preparing || job.delivery_waiting;
-  const detail = message && job.state !== "paused" ? capitalised(message) : `Frames ${job.frames}`;
+  const src = latestThumbnailUrl(shotOf(job) ?? job);
+  const message = shown(job).waiting || job.preparing || job.delivery_waiting || job.outdated;
+  const shot = shotOf(job);
+  const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
+  const detail = message && job.state !== "paused" ? capitalised(message) : frames;
   return h(
     "a.subject",
     { href: href(`/jobs/${job.job}`) },

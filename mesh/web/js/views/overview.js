@@ -8,6 +8,7 @@ import {
   isHidden,
   jobProgress,
   latestThumbnailUrl,
+  shotOf,
   stateBadge,
   timeText,
 } from "../job_status.js";
@@ -69,9 +70,11 @@ export function open() {
 function summary() {
   const online = farm.nodes.filter((node) => node.state === "alive" || node.state === "suspect");
   const rendering = online.filter((node) => node.activities.length > 0).length;
-  const active = farm.jobs.filter((job) => !hasEnded(job));
+  const active = farm.jobs.filter((job) => !hasEnded(job) && !isHidden(job) && !shotOf(job));
   const left = active.reduce((sum, job) => sum + job.frames_total - job.frames_done - job.frames_failed, 0);
   const machines = count(online.length, "machine");
+  if (farm.jobs.some((job) => job.movie && !hasEnded(job)) && active.length === 0)
+    return `${machines} online, encoding a movie`;
   if (active.length === 0) return `${machines} online, no jobs to render`;
   return `${number(rendering)} of ${machines} rendering, ${count(left, "frame")} left in ${count(active.length, "job")}`;
 }
@@ -98,7 +101,7 @@ function drawLatest(picture) {
 }
 
 function drawJobs() {
-  const active = farm.jobs.filter((job) => !hasEnded(job));
+  const active = farm.jobs.filter((job) => !hasEnded(job) && !isHidden(job));
   const running = active.filter((job) => job.state === "running");
   const ordered = [...running, ...active.filter((job) => job.state !== "running")];
   const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job));
@@ -117,7 +120,7 @@ function drawJobs() {
 
 /** @param {Api.JobStatus} job */
 function drawJob(job) {
-  const src = latestThumbnailUrl(job);
+  const src = latestThumbnailUrl(shotOf(job) ?? job);
   return h(
     "li",
     { key: job.job },

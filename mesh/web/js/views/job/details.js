@@ -22,7 +22,7 @@ export function drawDetails(job) {
       facts({
         ID: h("code", {}, job.short),
         Renderer: job.build.startsWith(job.engine) ? job.build : `${job.engine} ${job.build}`,
-        Frames: job.frames,
+        Frames: (job.movie ?? job).frames,
         Size: job.width > 0 && `${job.width} × ${job.height}`,
         Samples: job.samples > 0 && job.samples,
         Files: job.files.join(", "),
@@ -30,7 +30,7 @@ export function drawDetails(job) {
         Submitted: moment(job.submitted_ms),
         Ended: job.ended_ms > 0 && moment(job.ended_ms),
         "Saved to": job.destination,
-        Saved: job.delivery !== "none" && count(job.frames_delivered, "frame"),
+        Saved: job.delivery !== "none" && count(job.frames_delivered, job.movie ? "movie" : "frame"),
       }),
     ),
     card(

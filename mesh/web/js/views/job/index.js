@@ -2,7 +2,7 @@
 
 import { jobActions } from "../../actions/jobs.js";
 import { farm } from "../../farm.js";
-import { framesText, jobProgress, stateBadge, timeText } from "../../job_status.js";
+import { framesText, jobProgress, shotOf, shown, stateBadge, timeText } from "../../job_status.js";
 import { url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { moment } from "../../lib/format.js";
@@ -36,6 +36,7 @@ export function open(signal, id) {
     if (tab === "movie") return drawMovie(job);
     if (tab === "times") return drawTimes(job, sheet);
     if (tab === "details") return drawDetails(job);
+    if (job.movie) return sheet.movie && drawMovie(job);
     return job.progressive ? stillView.draw(job, job.progressive) : grid.draw(job);
   }
 
@@ -48,6 +49,7 @@ export function open(signal, id) {
       return [
         drawHeader(job),
         drawMessages(job),
+        drawRelatives(job),
         sheet.error && callout("bad", sheet.error),
         drawTabs(job, sheet, frameView.frame),
         drawTab(job),
@@ -65,7 +67,12 @@ function drawUnknown() {
 
 /** @param {Api.JobStatus} job */
 function drawHeader(job) {
-  const zip = { href: url(`jobs/${job.job}/frames.zip`), download: true };
+  const download = h(
+    "a.button",
+    { href: url(`jobs/${job.job}/${job.movie ? "movie" : "frames.zip"}`), download: true },
+    icon("download"),
+    job.movie ? "Download" : "Download all",
+  );
   return h(
     "div.stack.job-header",
     {},
@@ -73,7 +80,7 @@ function drawHeader(job) {
       "div.row",
       {},
       h("div.row.title", {}, h("h1", {}, job.name), stateBadge(job)),
-      h("div.row", {}, jobActions([job]), job.frames_done > 0 && h("a.button", zip, icon("download"), "Download all")),
+      h("div.row", {}, jobActions([job]), job.frames_done > 0 && download),
     ),
     jobProgress(job),
     h(
@@ -85,11 +92,31 @@ function drawHeader(job) {
   );
 }
 
+/**
+ * Links to the job that replaces this one, to its shot and to its movies.
+ * @param {Api.JobStatus} job
+ */
+function drawRelatives(job) {
+  const successor = farm.jobs.find((one) => one.job === job.successor);
+  const movies = farm.jobs.filter((one) => one.movie?.shot === job.job && (job.successor || !one.successor));
+  /** @type {(label: string, other: Api.JobStatus | undefined) => ReturnType<typeof h> | undefined} */
+  const link = (label, other) =>
+    other &&
+    h(
+      "div.row",
+      {},
+      h("span", {}, `${label} `, h("a", { href: href(`/jobs/${other.job}`) }, other.name)),
+      stateBadge(other),
+    );
+  return [link("Resubmitted as", successor), link("Movie of", shotOf(job)), movies.map((one) => link("Movie:", one))];
+}
+
 /** @param {Api.JobStatus} job */
 function drawMessages(job) {
   /** @type {[import("../../lib/widgets.js").Tone, string, string][]} */
   const messages = [
-    ["warn", "Waiting", job.waiting],
+    ["warn", "Outdated", job.outdated],
+    ["warn", "Waiting", shown(job).waiting],
     ["busy", "Preparing", job.preparing],
     ["warn", "Not saved yet", job.delivery_waiting],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
@@ -106,13 +133,12 @@ function drawMessages(job) {
 function drawTabs(job, sheet, viewed) {
   const current = place.path.split("/")[3] ?? "";
   const frame = viewed ?? job.latest?.frame ?? sheet.frames.at(0);
-  const links = [
+  const pictures = [
     [job.progressive ? "Picture" : "Frames", ""],
     ["Viewer", `frames/${frame}`],
     ...(sheet.movie ? [["Movie", "movie"]] : []),
-    ["Times", "times"],
-    ["Details", "details"],
   ];
+  const links = [...(job.movie ? [["Movie", ""]] : pictures), ["Times", "times"], ["Details", "details"]];
   return tabs(
     "Views of the job",
     links.map(([text, rest]) => [text, href(`/jobs/${job.job}${rest && `/${rest}`}`), rest.split("/")[0] === current]),

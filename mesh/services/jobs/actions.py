@@ -1,0 +1,101 @@
+"""Cancels, pauses, resumes, retries and edits a job, together with the other jobs that its request created."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from mesh.api.bodies.core import JobAction
+from mesh.model.ids import JobId
+from mesh.model.kinds import Kind, kind_of
+from mesh.model.status import ENDED, JobState
+from mesh.node.errors import JobHasEnded, NotYourJob
+from mesh.node.runtime import Node
+from mesh.sched import events as sched
+from mesh.sched.view_types import JobView
+from mesh.wire.jobs import EditName
+
+_Event = sched.ActOnJob | sched.RetryJob
+
+_CLOSED = (JobState.DONE, JobState.CANCELLED)
+_TOO_LATE = {
+    JobAction.CANCEL: ENDED,
+    JobAction.PAUSE: ENDED,
+    JobAction.RESUME: _CLOSED,
+    JobAction.RETRY: (JobState.CANCELLED,),
+}
+_SCHEDULING = (EditName.PAUSED, EditName.PRIORITY, EditName.CATEGORY)
+_PLACEMENT = (EditName.TAGS, EditName.ON, EditName.EXCLUDED)
+_INHERITED = {
+    # The scheduler cancels a bake with its last reader.
+    Kind.BAKE: (*_SCHEDULING, *_PLACEMENT, EditName.AFTER),
+    Kind.SEGMENTS: (*_SCHEDULING, *_PLACEMENT, EditName.CANCELLED),
+}
+_USUALLY_INHERITED = (*_SCHEDULING, EditName.CANCELLED)
+"""A movie does not need the machines that its shot needs."""
+
+
+def check_right(node: Node, view: JobView, action: str) -> None:
+    """Raises NotYourJob."""
+    if not node.rights.steers(view.submitter):
+        raise NotYourJob(
+            name=view.manifest.name, owner=node.directory.node_name(view.submitter), action=action
+        )
+
+
+def act(node: Node, view: JobView, action: JobAction) -> None:
+    """Raises NotYourJob, and JobHasEnded if it is too late for the job and all its parts."""
+    if action is JobAction.RETRY and view.waits.on_others:
+        node.feed(sched.GoOnWithout(view.job))
+        if not node.rights.steers(view.submitter):
+            return
+    check_right(node, view, action.value)
+    events: dict[JobAction, _Event] = {
+        JobAction.CANCEL: sched.ActOnJob(view.job, EditName.CANCELLED, number=1),
+        JobAction.PAUSE: sched.ActOnJob(view.job, EditName.PAUSED, number=1),
+        JobAction.RESUME: sched.ActOnJob(view.job, EditName.PAUSED, number=0),
+        JobAction.RETRY: sched.RetryJob(view.job),
+    }
+    _apply(node, view, [events[action]], _TOO_LATE[action], action.value)
+
+
+def edit(node: Node, view: JobView, edits: Sequence[sched.ActOnJob]) -> None:
+    """The caller has checked the right. Raises JobHasEnded if it is too late for one of the edits, and then applies none."""
+    _apply(node, view, edits, _CLOSED, "change")
+
+
+def _apply(
+    node: Node, view: JobView, events: Sequence[_Event], too_late: Collection[JobState], action: str
+) -> None:
+    planned: list[object] = []
+    for event in events:
+        parts = [
+            part
+            for part in _reached(node, view.job, event, {view.job})
+            if part.state not in (*too_late, *_CLOSED)
+        ]
+        if view.state in too_late and all(kind_of(part.manifest) is Kind.BAKE for part in parts):
+            raise JobHasEnded(name=view.manifest.name, state=view.state, action=action)
+        if isinstance(event, sched.RetryJob):
+            planned += (sched.GoOnWithout(part.job) for part in parts if part.waits.on_others)
+        planned += (replace(event, job=part.job) for part in parts)
+        planned += [] if view.state in too_late else [event]
+    for one in planned:
+        node.feed(one)
+
+
+def _reached(node: Node, job: JobId, event: _Event, seen: set[JobId]) -> Iterator[JobView]:
+    """The parts that an event applies to. They have the job's submitter, so the right to the job covers them."""
+    views = node.jobs
+    for part in filter(None, map(views.job, views.graph.parts(job))):
+        if part.job in seen:
+            continue
+        seen.add(part.job)
+        if isinstance(event, sched.ActOnJob):
+            is_resumed = event.name is EditName.PAUSED and not event.number
+            is_shared = any(one != job and not views.cancelled(one) for one in views.graph.readers(part.job))
+            inherited = _INHERITED.get(kind_of(part.manifest), _USUALLY_INHERITED)
+            if event.name not in inherited or (is_shared and not is_resumed):
+                continue
+        yield part
+        yield from _reached(node, part.job, event, seen)

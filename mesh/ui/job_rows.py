@@ -1,0 +1,44 @@
+"""How lists for people show jobs: a movie is one row below its shot, and an outdated job does not look finished."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from mesh.model.status import JobState, JobStatus
+
+
+def as_shown(job: JobStatus) -> JobStatus:
+    """Give a movie the state and progress of both its jobs."""
+    movie = job.movie
+    if movie is None:
+        return job
+    return replace(job, state=movie.state, fraction=movie.fraction, waiting=movie.waiting)
+
+
+def below_their_shots(jobs: Iterable[JobStatus]) -> list[JobStatus]:
+    """Keep the order, but move each movie to just after its shot if that is listed."""
+    listed = {job.job: job for job in jobs}
+    below: dict[str, list[JobStatus]] = {}
+    for job in listed.values():
+        is_part = job.movie is not None and job.movie.shot in listed and not listed[job.movie.shot].movie
+        below.setdefault(job.movie.shot if job.movie and is_part else "", []).append(job)
+    return [one for job in below.get("", ()) for one in (job, *below.get(job.job, ()))]
+
+
+def name_cells(rows: Iterable[JobStatus]) -> list[str]:
+    """The names of rows, with a branch before each movie that stands below its shot."""
+    names, shot = [], None
+    for job in rows:
+        is_part = job.movie is not None and job.movie.shot == shot
+        shot = shot if is_part else job.job
+        names.append(f"└ {job.name}" if is_part else job.name)
+    return names
+
+
+def state_word(job: JobStatus) -> str:
+    return "outdated" if job.outdated and job.state is JobState.DONE else job.state.value
+
+
+def frames_cell(job: JobStatus) -> str:
+    return "movie" if job.movie else f"{job.frames_done}/{job.frames_total}"
