@@ -22,7 +22,7 @@ _WITH_PROJECTS = ("checkouts", "spool")
 NODE_ENTRIES = (
     *("identity", "identity.key", "control", "control.address", "control.token", "web", "format-1"),
     *("join.json", "consent.json", "formats.json", "orders", "boot", "lock", "commands", "logs"),
-    *("pending", "deliveries", "sources", "blocks", "engines", "kernels", "runtimes", "extension"),
+    *("pending", "deliveries", "owners", "sources", "blocks", "engines", "kernels", "runtimes", "extension"),
     *(*_databases("records", "journal"), "records.sqlite.mesh", *_WITH_PROJECTS),
 )
 """What a node keeps in its data folder. People may keep files there too, so the folder does not count as a whole."""

@@ -72,6 +72,11 @@ class Paths:
         return self.home / "deliveries"
 
     @property
+    def owners(self) -> Path:
+        """Folder that records which job owns each output file that this machine writes."""
+        return self.home / "owners"
+
+    @property
     def sources(self) -> Path:
         """Folder that records which jobs were submitted from this machine's files."""
         return self.home / "sources"

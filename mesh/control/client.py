@@ -95,12 +95,16 @@ class Client(ApiClient):
     def collect(self, job: str, output: str | Path, *, overwrite: bool = False) -> list[Path]:
         """Write the job's frames as they finish, as `mesh collect -o OUTPUT` does, and return the files in frame order.
 
-        Raises OutputExists unless `overwrite` is set, and JobIncomplete if the job fails or is cancelled.
+        Raises OutputExists or DestinationBusy unless `overwrite` is set, JobIncomplete if the job fails or is cancelled, and
+        FramesTaken if another job takes the files over meanwhile.
         """
         from mesh.engines.output.writer_client import WriterClient
         from mesh.engines.protocol import Existing
+        from mesh.jobs.results.client_delivery import ClientDelivery
         from mesh.jobs.results.collection import Collector, FrameWritten
+        from mesh.jobs.results.destination import destination_of
         from mesh.jobs.results.outputs import frames_to_write, parse_output, work_folder
+        from mesh.model.look import Look
 
         while (page := self.results(job, 0)).picture is None and page.status.state not in ENDED:
             time.sleep(_POLL_SECONDS)  # it waits for its files
@@ -109,8 +113,11 @@ class Client(ApiClient):
         pattern = parse_output(str(output), status.name, (), status.frames_total, files)
         frames = frames_to_write(pattern, parse_frames(status.frames), existing)
         with work_folder(pattern) as work, WriterClient() as writer:
-            updates = Collector(self, writer, status.job, frames, pattern, work, existing=existing).run()
-            written = {one.frame: one.files for one in updates if isinstance(one, FrameWritten)}
+            collector = Collector(self, writer, status.job, frames, pattern, work, existing=existing)
+            delivery = ClientDelivery(collector, destination_of(str(output), (), Look(), existing))
+            written = {one.frame: one.files for one in delivery.run() if isinstance(one, FrameWritten)}
+        if taken := delivery.taken():
+            raise taken
         status = self.job(status.job).status
         if status.state is not JobState.DONE:
             raise JobIncomplete(

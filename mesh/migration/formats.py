@@ -41,7 +41,7 @@ PARTS: Mapping[str, Part] = {
     "join": Part(2, ("join.json",)),
     "consent": Part(2, ("consent.json",)),
     "pending": Part(2, ("pending/*",)),
-    "deliveries": Part(2, ("deliveries/*",)),
+    "deliveries": Part(2, ("deliveries/*", "owners/**/*")),
     "sources": Part(2, ("sources/*",)),
     "checkouts": Part(2, ("checkouts/**/*",)),
     "records": Part(2, ("records.sqlite*",)),

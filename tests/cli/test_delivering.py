@@ -78,7 +78,8 @@ def test_a_waiting_command_reports_what_it_wrote_or_found(mesh: Mesh, node: Fake
     Path("2.png").unlink()
     node.deliveries.reports.clear()
     mesh("collect", "triangle", "-o", "#.png", "--skip-existing")
-    assert [report.frames for report in node.deliveries.reports] == ["1,3", "1-3"]
+    first, *_, last = node.deliveries.reports
+    assert [(first.frames, first.kept), (last.frames, last.kept)] == [("1,3", "1,3"), ("1-3", "1,3")]
 
 
 def test_collect_fetches_chosen_frames_and_names_the_destination(mesh: Mesh, node: FakeService) -> None:

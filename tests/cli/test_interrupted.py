@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from mesh.api.errors import NodeGone
-from mesh.cli.following.follow import Following, follow
+from mesh.cli.following.follow import follow
+from mesh.cli.following.following import Following
 from mesh.cli.following.reports import LineReport
 from mesh.config.paths import Paths
 from mesh.control.client import Client
@@ -88,7 +89,7 @@ def test_a_mesh_that_ends_with_its_command_leaves_nothing_to_collect(
     interrupted.error = KeyboardInterrupt()  # type: ignore[assignment]
     pattern = parse_output("out", "triangle", (), 1)
     monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: interrupted)
-    monkeypatch.setattr("mesh.cli.following.follow._can_ask", lambda: True)
+    monkeypatch.setattr("mesh.cli.following.interrupting._can_ask", lambda: True)
 
     with Client.connect(home) as client:
         report = LineReport(str(pattern), 1)
@@ -136,7 +137,7 @@ def test_when_the_node_dies_the_command_says_how_to_fetch_the_frames(
     def gone(*_: object) -> None:
         raise NodeGone(reason="Connection refused", logs="/data/logs")
 
-    monkeypatch.setattr("mesh.cli.following.follow.Collector.run", gone)
+    monkeypatch.setattr("mesh.cli.following.follow.Collector.steps", gone)
 
     outcome = mesh("submit", "triangle.gltf", "-o", "out")
 
@@ -152,7 +153,7 @@ def test_an_answer_that_is_none_is_asked_for_again(
     writer.error = KeyboardInterrupt()  # type: ignore[assignment]
     answers = iter(["x", "", "cancel"])
     monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
-    monkeypatch.setattr("mesh.cli.following.follow._can_ask", lambda: True)
+    monkeypatch.setattr("mesh.cli.following.interrupting._can_ask", lambda: True)
     monkeypatch.setattr("click.prompt", lambda *_, **__: next(answers))
 
     mesh("submit", "triangle.gltf")
@@ -208,7 +209,7 @@ def test_ctrl_c_on_a_terminal_asks_what_to_do(
         return answer
 
     monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
-    monkeypatch.setattr("mesh.cli.following.follow._can_ask", lambda: True)
+    monkeypatch.setattr("mesh.cli.following.interrupting._can_ask", lambda: True)
     monkeypatch.setattr("click.prompt", reply)
 
     outcome = mesh("submit", "triangle.gltf", "--frames", "1-2")

@@ -75,16 +75,16 @@ def test_what_cannot_be_progressive_is_refused(mesh, node, monkeypatch) -> None:
 
 def test_after_ctrl_c_a_still_can_be_finished(mesh, node, monkeypatch) -> None:
     def interrupt_once(*arguments):
-        monkeypatch.setattr(follow, "_run", run)
+        monkeypatch.setattr(follow._Run, "serve", run)
         raise KeyboardInterrupt
 
     def refining(job):
         detail = describe(job)
         return replace(detail, status=replace(detail.status, state=JobState.RUNNING, progressive=STILL))
 
-    run, describe, finished = follow._run, node.job, []
-    monkeypatch.setattr(follow, "_run", interrupt_once)
-    monkeypatch.setattr(follow, "_can_ask", lambda: True)
+    run, describe, finished = follow._Run.serve, node.job, []
+    monkeypatch.setattr(follow._Run, "serve", interrupt_once)
+    monkeypatch.setattr("mesh.cli.following.interrupting._can_ask", lambda: True)
     monkeypatch.setattr(click, "prompt", lambda *_, **__: "f")
     monkeypatch.setattr(node, "job", refining)
     monkeypatch.setattr(Client, "finish", lambda _self, job: finished.append(job))

@@ -79,7 +79,7 @@ def test_an_interrupted_command_says_how_to_fetch_every_job(mesh, node, two, mon
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr("mesh.cli.following.follow._run", interrupt)
+        patch.setattr("mesh.cli.following.follow._Run.serve", interrupt)
         outcome = mesh("submit", "triangle.gltf", "two.gltf")
     assert outcome.code == ExitCode.INTERRUPTED
     assert "keeps running" in outcome.out + outcome.err

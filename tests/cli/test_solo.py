@@ -13,7 +13,8 @@ from types import SimpleNamespace
 import psutil
 import pytest
 
-from mesh.cli.following.follow import Following, _others
+from mesh.cli.following.follow import _others
+from mesh.cli.following.following import Following
 from mesh.cli.shared.solo import OwnNodeDied, any_node
 from mesh.config.paths import Paths
 from mesh.engines.protocol import WriteFrame, Written

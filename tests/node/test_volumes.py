@@ -19,6 +19,9 @@ from mesh.blocks.tree import TreeEntry
 from mesh.config.volumes import Volume
 from mesh.engines.contract import File
 from mesh.engines.payloads.finished import pack
+from mesh.engines.protocol import Existing
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.ownership import Owners
 from mesh.model.ids import JobId, NodeId
 from mesh.model.progressive import Progressive
 from mesh.model.scene_parts import FileSelection
@@ -172,6 +175,15 @@ def test_it_leaves_a_frame_that_the_submitter_has_taken_or_whose_file_exists(stu
 
     assert {file.name: file.read_bytes() for file in out.glob("[!.]*")} == {"shot.08.png": b"mine"}
     assert receipts.take(8) is None
+
+
+def test_it_leaves_a_frame_whose_name_another_job_has_taken_over(studio) -> None:
+    frame, receipts, out = rendered(studio), invited(studio), studio.mount / "out"
+    Owners(None).take("ab" * 32, OutputPattern(out, "shot.##", (".png",)), (7,), Existing.OVERWRITE)
+
+    write(studio, frame)
+
+    assert (list(out.glob("[!.]*")), receipts.take(7)) == ([], None)
 
 
 @pytest.mark.parametrize(

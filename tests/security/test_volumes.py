@@ -177,7 +177,7 @@ def test_nodes_write_frames_to_the_volume_without_the_submitter_and_replace_noth
         (out / "f.3.txt").unlink()
         wait_for(client, lambda status: job_in(status, job).delivery is DeliveryState.DELIVERED)
 
-    assert sorted(file.name for file in out.iterdir()) == ["f.1.txt", "f.2.txt", "f.3.txt"]
+    assert sorted(file.name for file in out.iterdir()) == [".mesh-owners", "f.1.txt", "f.2.txt", "f.3.txt"]
     assert (out / "f.1.txt").stat().st_ino == written
 
 

@@ -11,11 +11,12 @@ import pytest
 
 from mesh.api.bodies.delivery import WrittenFrames
 from mesh.jobs.results.outputs import BadOutput, OutputExists
+from mesh.jobs.results.ownership import DestinationBusy
 from mesh.model.delivery import Destination
 from mesh.model.ids import short
 from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
 from mesh.services.delivery.place import BadDestination
-from mesh.services.delivery.service import DestinationBusy, NotSubmittedHere
+from mesh.services.delivery.service import NotSubmittedHere
 from mesh.wire.effects import Send
 from mesh.wire.jobs import EditName
 from mesh.wire.messages import encode

@@ -10,6 +10,7 @@ import trio
 from trio.testing import MockClock
 
 from mesh.api.bodies.core import ResultEntry, ResultPage
+from mesh.jobs.results.ownership import SHARED_RECORD
 from mesh.model.delivery import Destination
 from mesh.model.ids import Digest, JobId
 from mesh.node.monitoring.revision import Revision
@@ -25,9 +26,11 @@ from tools.sim.farm import job_id, manifest
 class Desk:
     """It is also the client through which the deliveries read results. Time passes only in `wait`."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, machine: str = "", **settings: object) -> None:
+        """Desks in one `folder` share their output. `settings` are fields of DeliveryHost."""
         self.out = folder / "out"
-        self.home = folder / "home"
+        self.home = folder / machine / "home"
+        self._settings = settings
         self.bench = Bench()
         self.bench.tell(Start(1_000_000))
         self.views = self.bench.machine.views
@@ -43,7 +46,7 @@ class Desk:
         host = DeliveryHost(
             ME, self.views, self.views.job, self.bench.tell, Revision(), lambda: self, warn, self.writer
         )
-        self.deliveries = Deliveries(self.home, host)
+        self.deliveries = Deliveries(self.home, replace(host, **self._settings))
 
     def call(self, function, *arguments) -> None:
         trio.run(function, *arguments, clock=self._clock)
@@ -81,7 +84,8 @@ class Desk:
         self.call(serve)
 
     def files(self, folder: Path | None = None) -> dict[str, bytes]:
-        return {file.name: file.read_bytes() for file in (folder or self.out).glob("*")}
+        found = (folder or self.out).glob("*")
+        return {file.name: file.read_bytes() for file in found if file.name != SHARED_RECORD}
 
     def state(self, job: JobId) -> tuple[str, int]:
         """As other nodes see it."""

@@ -33,6 +33,8 @@ class DeliveryDetail:
     recent: tuple[DeliveredFrame, ...] = ()
     """The frames that the node has written since the cursor `after`, as far as it remembers them."""
     cursor: int = 0
+    left: str = ""
+    """The frames that a client has left to the node, as a frame set."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,3 +44,9 @@ class WrittenFrames:
     destination: Destination
     frames: str
     """All that it has written so far, as a frame set. It may be empty."""
+    kept: str = ""
+    """Those of `frames` whose files it found, and left as they were."""
+    left: str = ""
+    """The frames that it stopped waiting for. The node writes them if they are rendered later, for example after a retry."""
+    claimed: bool = False
+    """Whether the client has recorded the job as the owner of its files. Otherwise the node does that."""

@@ -56,6 +56,11 @@ class BaseClient:
         self._connection = NodeConnection(paths.control)
         self._paths = paths
 
+    @property
+    def paths(self) -> Paths:
+        """The folders of the node that this client talks to."""
+        return self._paths
+
     @classmethod
     def connect(cls, paths: Paths | None = None) -> Self:
         """Connect to this machine's node. Raises NoNode if none answers, and SomebodyElses if it is another user's."""

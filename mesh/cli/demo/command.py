@@ -17,7 +17,8 @@ from pathlib import Path
 import click
 
 from mesh.cli.demo.nodes import VICTIM, KillingReport, say, start, start_mesh
-from mesh.cli.following.follow import Following, follow
+from mesh.cli.following.follow import follow
+from mesh.cli.following.following import Following
 from mesh.cli.following.reports import choose_report
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.engines.contract import Wish

@@ -1,49 +1,17 @@
-"""What commands say to the node about a job's destination, and what they print about it."""
+"""What commands ask the node about a job's destination, and what they print about it."""
 
 from __future__ import annotations
 
 import os
-import time
-from collections.abc import Iterable
-from contextlib import suppress
 from pathlib import Path
 
-from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
-from mesh.api.errors import NodeGone, RefusedByNode
+from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.api.errors import RefusedByNode
 from mesh.control.client import Client
 from mesh.jobs.results.outputs import OutputPattern
-from mesh.model.delivery import UNDER_WAY, Destination
-from mesh.model.frames import format_frames, parse_frames
+from mesh.model.delivery import UNDER_WAY
+from mesh.model.frames import parse_frames
 from mesh.model.status import JobStatus
-
-_REPORT_SECONDS = 2.0
-"""The minimum time between two reports of a command that is still writing."""
-
-
-class WrittenReporter:
-    """Reports the frames that a command has written, so that they count as delivered on every node."""
-
-    def __init__(self, client: Client, destination: Destination, present: Iterable[int] = ()) -> None:
-        """`present` are the frames that were on the disk before the command started."""
-        self._client = client
-        self._destination = destination
-        self._present = tuple(present)
-        self._reported: str | None = None
-        self._next_at = 0.0
-
-    @property
-    def is_due(self) -> bool:
-        return time.monotonic() >= self._next_at
-
-    def report(self, job: str, written: Iterable[int]) -> None:
-        """The frames are on the disk whether or not the node hears of it, so this never fails the command."""
-        frames = format_frames((*self._present, *written))
-        if frames == self._reported and not self._present:  # present frames count only once they are rendered
-            return
-        self._next_at = time.monotonic() + _REPORT_SECONDS
-        with suppress(RefusedByNode, NodeGone):
-            self._client.report_written(job, WrittenFrames(self._destination, frames))
-            self._reported = frames
 
 
 def remembered(client: Client, job: str) -> DeliveryDetail:

@@ -1,211 +1,243 @@
-"""Follows a job until it ends and writes its frames. This is the second half of submit, and all of collect."""
+"""Follows jobs until they end and writes their frames. This is the second half of submit, and all of collect."""
 
 from __future__ import annotations
 
-import sys
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
-from enum import Enum
-from functools import partial
+from pathlib import Path
 
 import click
 
-from mesh.api.bodies.core import JobAction, SubmitReceipt
 from mesh.api.errors import NodeGone
-from mesh.cli.following.delivering import WrittenReporter, remembered
+from mesh.cli.following.delivering import remembered
+from mesh.cli.following.following import (
+    Following,
+    LeftBehind,
+    frames_kept,
+    how_to_collect,
+    resume_command,
+    stays_submitted,
+    with_advice,
+)
+from mesh.cli.following.interrupting import continues
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
-from mesh.cli.following.reports import Closing, JsonReport, Report
+from mesh.cli.following.reports import Closing
+from mesh.cli.following.stuck import newest, stopped_by
 from mesh.cli.shared.pipes import drop_output
-from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
-from mesh.engines.output.writer_client import NameTaken, WriterClient, WriterDied
-from mesh.engines.protocol import Existing
+from mesh.engines.output.writer_client import WriterClient
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.results.collection import Collector, FrameWritten, Looked, PayloadsLost
+from mesh.jobs.results.client_delivery import ClientDelivery
+from mesh.jobs.results.collection import Collector, FrameWritten, Looked, Writer
 from mesh.jobs.results.destination import destination_of
-from mesh.jobs.results.outputs import FolderLost, Format, OutputDiskFull, OutputPattern, work_folder
-from mesh.model.delivery import Destination
-from mesh.model.frames import frames_in_words
+from mesh.jobs.results.outputs import work_folder
+from mesh.jobs.results.polling import MAX_PAUSE, Pause, Poller
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import short
-from mesh.model.look import Look, Remark
+from mesh.model.look import Remark
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.system import processes
 
 
-class LeftBehind(MeshError):
-    """{reason} Other nodes continue the job. Fetch its frames from any of them, or here once the node is back, with: {command}"""
+@dataclass(eq=False, slots=True)
+class _Job:
+    """A job that has not ended yet."""
 
-    exit_code = ExitCode.NO_MESH
-
-
-class NoRoomForFrames(MeshError):
-    """The disk that holds {folder} is full. Free some space{first}, then fetch the missing frames with `{command}`."""
-
-
-class FolderGone(MeshError):
-    """Frames can no longer be written to {folder}: {reason}. Fix that{first}, then fetch the missing frames with `{command}`."""
+    following: Following
+    delivery: ClientDelivery
+    told: set[Remark] = field(default_factory=set)
 
 
-class FramesKept(MeshError):
-    """{reason} Nothing is lost: the rendered frames stay in the mesh. Fetch them{first} into another folder with `{elsewhere}`, or replace the existing files with `{command} --overwrite`."""
+def follow(*followings: Following) -> ExitCode:
+    """Follow all jobs at once, until they have ended or cannot start, or the user interrupts. They share one client.
 
-
-class FramesHeldUp(MeshError):
-    """{reason} Then fetch the missing frames with: {command}"""
-
-
-class WriterLost(MeshError):
-    """{reason} Fetch the missing frames{first} with `{command}`."""
-
-
-class Choice(Enum):
-    """What to do after Ctrl-C."""
-
-    DETACH = "d"
-    DELIVER = "w"
-    CANCEL = "c"
-    GO_ON = "g"
-    FINISH = "f"
-
-
-@dataclass(frozen=True, slots=True)
-class Following:
-    """The job to follow, by its ID in hex, and how to write its frames. `output` and `formats` are the user's `-o` and
-    `--format`, which suggested commands repeat."""
-
-    client: Client
-    job: str
-    frames: Sequence[int]
-    pattern: OutputPattern
-    report: Report
-    output: str | None
-    formats: tuple[Format, ...] = ()
-    look: Look = field(default_factory=Look)
-    receipt: SubmitReceipt | None = None
-    """The receipt to report, if the job was just submitted."""
-    own_node: bool = False
-    """Whether the node stops with this command, so that nothing renders afterwards."""
-    whole_mesh: bool = False
-    """Whether every node stops with this command and discards its data. Ctrl-C then offers no choice and no collect command."""
-    existing: Existing = Existing.REFUSE
-    in_farm: bool = False
-    """Whether the temporary node is connected to other machines, which continue the job without it."""
-    encodes: bool = False
-    """Whether the results are pixels that the command encodes, and not finished files."""
-    selection: str = ""
-    """The user's --frames. The command ends once these are written."""
-    present: Sequence[int] = ()
-    """The frames that are skipped because they are already on the disk."""
-    awaited: Sequence[str] = ()
-    """The IDs of all jobs that the command waits for, such as those that encode the movie."""
-
-    @property
-    def resuming(self) -> Existing:
-        """What a later command does about existing files. It repeats --overwrite, since they may be from an earlier job."""
-        return Existing.OVERWRITE if self.existing is Existing.OVERWRITE else Existing.SKIP
-
-    @property
-    def destination(self) -> Destination:
-        return destination_of(self.output, self.formats, self.look, self.resuming, self.selection)
-
-    @property
-    def after_joining(self) -> str:
-        """A clause that names what must be done before `mesh collect`, if anything."""
-        return ", after `mesh join`," if self.own_node else ""
-
-
-def follow(following: Following) -> ExitCode:
-    """Follow the job until it ends or the user interrupts, then print the summary. Raises LeftBehind and the errors of
-    `Collector.run`."""
-    name = short(bytes.fromhex(following.job))
-    command = _command(following, name)
+    An error that concerns one job is raised once the others have ended. Raises LeftBehind, and the errors of `ClientDelivery`.
+    """
+    run = _Run()
     try:
-        return _follow(following)
-    except NodeGone as error:
-        if following.own_node or following.whole_mesh:
-            raise
-        raise LeftBehind(reason=error, command=command) from error
-    except (OutputDiskFull, FolderLost) as error:
-        kind = NoRoomForFrames if isinstance(error, OutputDiskFull) else FolderGone
-        first = " and start a node with `mesh join`" if following.own_node else ""
-        raise kind(**{**error.details, "first": first, "command": command}) from error
-    except NameTaken as error:
-        formats, look = following.formats, following.look
-        raise FramesKept(
-            reason=error,
-            first=following.after_joining,
-            elsewhere=collect_command(name, "FOLDER", formats, look) + _frames_flag(following),
-            command=collect_command(name, following.output, formats, look) + _frames_flag(following),
-        ) from error
-    except WriterDied as error:
-        raise WriterLost(reason=error, first=following.after_joining, command=command) from error
-    except PayloadsLost as error:
-        raise FramesHeldUp(reason=error, command=command) from error
+        # On termination, clean up partial files and print the collect command, as for Ctrl-C.
+        with (
+            ExitStack() as stack,
+            WriterClient(preload=any(one.encodes for one in followings)) as writer,
+            processes.interrupt_on_terminate(),
+        ):
+            for following in followings:
+                with run.guarded(following):
+                    run.start(following, writer, stack)
+            while run.jobs:
+                try:
+                    with with_advice(run.jobs[0].following):
+                        run.serve()
+                except KeyboardInterrupt:
+                    if not run.jobs:
+                        raise
+                    with with_advice(run.jobs[0].following):
+                        if not continues(run.jobs[0].following, run.jobs[0].delivery):
+                            return ExitCode.INTERRUPTED
     except BrokenPipeError:
         drop_output()
-        click.echo(f"mesh: The output pipe was closed; {_how_to_collect(following, name)}", err=True)
+        first = run.jobs[0].following if run.jobs else followings[0]
+        advice = how_to_collect(first, short(bytes.fromhex(first.job)))
+        click.echo(f"mesh: The output pipe was closed; {advice}", err=True)
         return ExitCode.INTERRUPTED
+    finally:
+        for job in run.jobs[1:]:
+            name = short(bytes.fromhex(job.following.job))
+            click.echo(
+                stays_submitted(job.following.name, name, resume_command(job.following, name)), err=True
+            )
+        for error in run.errors[0 if run.jobs else 1 :]:
+            click.echo(f"mesh: {error}", err=True)
+    if run.errors:
+        raise run.errors[0]
+    return run.code
 
 
-def _follow(following: Following) -> ExitCode:
-    started = time.monotonic()
-    pattern, report = following.pattern, following.report
-    # On termination, clean up partial files and print the collect command, as for Ctrl-C.
-    with (
-        work_folder(pattern) as work,
-        WriterClient(preload=following.encodes) as writer,
-        report,
-        processes.interrupt_on_terminate(),
-    ):
+class _Run:
+    def __init__(self) -> None:
+        self.jobs: list[_Job] = []
+        self.errors: list[MeshError] = []
+        self.code = ExitCode.DONE
+        self._started = time.monotonic()
+
+    @contextmanager
+    def guarded(self, following: Following) -> Iterator[None]:
+        """Give a job up after an error. Without a node, no job can continue."""
+        try:
+            with with_advice(following):
+                yield
+        except (LeftBehind, NodeGone):
+            self.jobs.sort(
+                key=lambda job: job.following is not following
+            )  # the error has the advice for the first
+            raise
+        except MeshError as error:
+            self.errors.append(error)
+            self.jobs = [job for job in self.jobs if job.following is not following]
+
+    def start(self, following: Following, writer: Writer, stack: ExitStack) -> None:
+        client, report = following.client, stack.enter_context(following.report)
         collector = Collector(
-            following.client,
+            client,
             writer,
             following.job,
             following.frames,
-            pattern,
-            work,
+            following.pattern,
+            stack.enter_context(work_folder(following.pattern)),
             following.look,
             existing=following.existing,
             until_job_ends=not following.selection,
+            is_stuck=lambda job: stopped_by(client, job) is not None,
         )
-        reporter = WrittenReporter(following.client, following.destination, following.present)
+        place = destination_of(
+            following.output, following.formats, following.look, following.existing, following.selection
+        )
+        self.jobs.append(_Job(following, ClientDelivery(collector, place, following.present)))
         if following.receipt is not None:
-            if following.own_node:
+            if following.own_node and len(self.jobs) == 1:
                 report.note(_company(following))
             report.submitted(following.receipt.job, following.receipt.durable_on)
-        told: set[Remark] = set()
-        while True:
-            try:
-                job = _run(collector, report, reporter, partial(_tell_remark, following, told))
-                break
-            except KeyboardInterrupt:
-                report.pause()
-                name = short(bytes.fromhex(collector.job))
-                can_deliver = _can_deliver(following, collector.job)
-                choice = _ask(following, name, can_deliver=can_deliver, can_finish=_can_finish(following))
-            if choice is Choice.FINISH and _can_finish(following):  # it may have ended during the question
-                following.client.finish(collector.job)
-            if choice in (Choice.GO_ON, Choice.FINISH):
-                report.resume()
-                continue
-            if choice is Choice.CANCEL:
-                following.client.act(collector.job, JobAction.CANCEL)
-                report.note(_cancelled(following, name, collector.frames_written))
-            elif choice is Choice.DELIVER:
-                report.note(_deliver(following, collector.job))
-            else:
-                if can_deliver and not _asks(following):
-                    report.note(
-                        f"to have this machine's node write the frames, run: {_command(following, name)} --deliver"
-                    )
-                report.note(_how_to_collect(following, name))
-            return ExitCode.INTERRUPTED
-        if following.own_node and not following.in_farm and (others := _others(following)):
+
+    def serve(self) -> None:
+        """Give each job a turn, then wait for the node, until all have ended. It can be called again after Ctrl-C."""
+        poller = Poller(self.jobs[0].following.client)
+        with ExitStack() as stack:
+            turns = {job: stack.enter_context(closing(self._steps(job, poller))) for job in self.jobs}
+            while self.jobs:
+                pauses = []
+                for job in list(self.jobs):
+                    with self.guarded(job.following):
+                        if (pause := next(turns[job], None)) is None:
+                            self.jobs.remove(job)
+                        else:
+                            pauses.append(pause.seconds)
+                poller.wait(min(pauses, default=0.0))
+
+    def _steps(self, job: _Job, poller: Poller) -> Generator[Pause]:
+        following, report, collector = job.following, job.following.report, job.delivery.collector
+        status: JobStatus | None = None
+        with closing(job.delivery.steps(poller)) as steps:
+            for step in steps:
+                if isinstance(step, Pause):
+                    yield step
+                    continue
+                report.update(step)
+                if isinstance(step, Looked):
+                    if status is None:  # a site that is cut off later is reported as an event
+                        for note in unreachable_sites(step):
+                            report.note(note)
+                    status = step.job
+                elif isinstance(step, FrameWritten):
+                    _tell_remark(following, job.told, step)
+        assert status is not None
+        written, is_whole = collector.written, collector.written == len(following.frames)
+        if following.receipt is not None and _is_taken_over(following.client, status):
+            status = yield from _await_successor(following, status, poller)
+            written, is_whole = status.frames_delivered, status.delivery is DeliveryState.DELIVERED
+        elif taken := job.delivery.taken():
+            report.note(str(frames_kept(following, taken)))
+            is_whole = False
+        elif status.state is JobState.DONE:
+            is_whole = True
+        elif status.state is not JobState.CANCELLED and not is_whole and not following.whole_mesh:
+            report.note(_what_remains(following, status))
+        if (
+            following.own_node
+            and not following.in_farm
+            and len(self.jobs) == 1
+            and (others := _others(following))
+        ):
             report.note(f"not finished yet: {others}; to continue rendering, start a node with `mesh join`")
-        report.close(Closing(job, collector.written, str(pattern), time.monotonic() - started))
-    has_all = following.selection and collector.written == len(following.frames)
-    return ExitCode.DONE if job.state is JobState.DONE or has_all else ExitCode.FRAMES_FAILED
+        report.close(Closing(status, written, str(following.pattern), time.monotonic() - self._started))
+        if not (is_whole and (following.selection or status.state is JobState.DONE)):
+            self.code = ExitCode.FRAMES_FAILED
+
+
+def _is_taken_over(client: Client, job: JobStatus) -> bool:
+    """Whether the job was resubmitted, and this machine's node delivers its successor."""
+    successor = newest(client, job.job) if job.successor else job
+    return (
+        successor.job != job.job
+        and bool(successor.destination)
+        and successor.delivery is not DeliveryState.NONE
+    )
+
+
+def _await_successor(
+    following: Following, old: JobStatus, poller: Poller
+) -> Generator[Pause, None, JobStatus]:
+    client, told = following.client, old.job
+    while True:
+        job = newest(client, old.job)
+        if job.job != told:
+            told = job.job
+            following.report.note(
+                f"{old.name} was resubmitted as {job.short}; this machine's node writes its frames"
+            )
+        following.report.update(Looked(job, poller.snapshot, job.frames_delivered, job.delivery_waiting))
+        if (job.state in ENDED and job.delivery not in UNDER_WAY) or stopped_by(client, job):
+            return job
+        yield Pause(MAX_PAUSE)
+
+
+def _what_remains(following: Following, job: JobStatus) -> str:
+    """Explain why the command stops waiting for a job that has failed or cannot start, and who writes its other frames."""
+    client = following.client
+    before = stopped_by(client, job)
+    cause = ""
+    if before is not None:
+        ended = "has failed" if before.state is JobState.FAILED else "is cancelled"
+        cause = f"{job.name} cannot start, because {before.name} ({before.short}) {ended}; "
+    if (
+        remembered(client, job.job).left
+        and Path(client.job(job.job).status.destination).parent == following.pattern.folder.absolute()
+    ):
+        how = f"this machine's node writes them{following.after_joining.rstrip(',')}"
+    else:
+        how = f"fetch them{following.after_joining} with: {resume_command(following, job.short)}"
+    return f"{cause}if the missing frames are rendered later, {how}"
 
 
 def _company(following: Following) -> str:
@@ -225,29 +257,6 @@ def _others(following: Following) -> str:
     return f"{jobs[0].name} ({jobs[0].short}){more}" if jobs else ""
 
 
-def _run(
-    collector: Collector, report: Report, reporter: WrittenReporter, remark: Callable[[FrameWritten], None]
-) -> JobStatus:
-    job: JobStatus | None = None
-    try:
-        for update in collector.run():
-            report.update(update)
-            if isinstance(update, Looked):
-                if job is None:  # a site that is cut off later is reported as an event
-                    for note in unreachable_sites(update):
-                        report.note(note)
-                job = update.job
-                if reporter.is_due:
-                    reporter.report(collector.job, collector.frames_current)
-            elif isinstance(update, FrameWritten):
-                remark(update)
-    finally:
-        collector.client.close()  # discard any response that is still in flight
-        reporter.report(collector.job, collector.frames_current)
-    assert job is not None
-    return job
-
-
 def _tell_remark(following: Following, told: set[Remark], written: FrameWritten) -> None:
     """Print each kind of remark once, for the first frame that has it."""
     if written.remark is not None and written.remark not in told:
@@ -256,85 +265,3 @@ def _tell_remark(following: Following, told: set[Remark], written: FrameWritten)
         job = "" if ends else short(bytes.fromhex(following.job))
         sentence = remark_sentence(written, job, following.output, following.formats, following.look)
         following.report.note(sentence)
-
-
-def _can_deliver(following: Following, job: str) -> bool:
-    """Whether the node can take over the writing. It has a destination only for jobs that were submitted here."""
-    return not following.whole_mesh and remembered(following.client, job).destination is not None
-
-
-def _can_finish(following: Following) -> bool:
-    """Whether the job is a progressive still that the user can be asked about, and may stop."""
-    job = following.client.job(following.job).status if _asks(following) else None
-    return job is not None and job.progressive is not None and job.state not in ENDED and not job.steered_on
-
-
-def _deliver(following: Following, job: str) -> str:
-    """Hand the writing to the node, and return the note for the user."""
-    status = following.client.deliver(job, following.destination)
-    if following.own_node:
-        return f"the temporary node stops with this command; after `mesh join`, the frames are written to {status.destination}"
-    return f"{status.short} keeps running; this machine's node writes its frames to {status.destination}"
-
-
-def _asks(following: Following) -> bool:
-    return not (following.whole_mesh or isinstance(following.report, JsonReport)) and _can_ask()
-
-
-def _ask(following: Following, name: str, *, can_deliver: bool, can_finish: bool) -> Choice:
-    """Ask what to do after Ctrl-C. Detaches if there is no terminal or no real choice."""
-    if not _asks(following):
-        return Choice.DETACH
-    stops = following.own_node and not following.in_farm
-    leave = "[d]etach until a node runs here" if stops else "[d]etach and let it run"
-    deliver = " detach and have the node [w]rite the frames," if can_deliver else ""
-    finish = " [f]inish it with the samples that it has," if can_finish else ""
-    click.echo(f"\n{name}: {leave},{deliver}{finish} [c]ancel it, or [g]o back to watching?", nl=False)
-    offered = {Choice.DELIVER: can_deliver, Choice.FINISH: can_finish}
-    answers = {choice.value: choice for choice in Choice if offered.get(choice, True)}
-    while True:
-        try:
-            answer = click.prompt("", default="d", show_default=False, prompt_suffix=" ").strip().lower()
-        except (click.Abort, KeyboardInterrupt):
-            click.echo()  # start a new line after the ^C
-            return Choice.DETACH
-        if answer[:1] in answers:
-            return answers[answer[:1]]
-        click.echo(f"Type d,{' w,' if can_deliver else ''}{' f,' if can_finish else ''} c or g:", nl=False)
-
-
-def _can_ask() -> bool:
-    return sys.stdin.isatty() and sys.stdout.isatty()
-
-
-def _how_to_collect(following: Following, name: str) -> str:
-    if following.whole_mesh:
-        return f"the nodes stop with this command; the frames written so far are in {following.pattern}"
-    command = _command(following, name)
-    if following.in_farm:
-        return (
-            f"{name} continues on the other machines; run `mesh join`, then fetch the frames with: {command}"
-        )
-    if following.own_node:
-        return f"the temporary node stops with this command; resume with `mesh join`, then fetch the frames with: {command}"
-    return f"{name} keeps running; fetch its frames with: {command}"
-
-
-def _cancelled(following: Following, name: str, written: Sequence[int]) -> str:
-    """List the frames that were written. Nodes render out of order, so the folder does not show where the job stopped."""
-    told = f"{name} is cancelled; {frames_in_words(written) if written else 'no frame'} written to {following.pattern}"
-    if following.existing is Existing.OVERWRITE:
-        told += ", and any other frames there are from an earlier render"
-    return (
-        f"{told}; fetch any other rendered frames{following.after_joining} with: {_command(following, name)}"
-    )
-
-
-def _command(following: Following, name: str) -> str:
-    """The command that fetches the remaining frames."""
-    command = collect_command(name, following.output, following.formats, following.look, following.resuming)
-    return command + _frames_flag(following)
-
-
-def _frames_flag(following: Following) -> str:
-    return f" --frames {following.selection}" if following.selection else ""

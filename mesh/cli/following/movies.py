@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 import click
 
 from mesh.api.bodies.movies import MovieJobs
+from mesh.cli.following.stuck import newest, stopped_by
 from mesh.cli.shared.printed import steering_command
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState
-from mesh.model.status import JobState
+from mesh.model.ids import JobId
+from mesh.model.status import JobState, JobStatus
 
 
 def report_submitted(client: Client, jobs: MovieJobs, *, as_json: bool) -> None:
@@ -26,7 +29,10 @@ def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_js
     try:
         while True:
             revision = client.status().revision
-            segments, movie = (client.job(job.hex()).status for job in (jobs.segments, jobs.movie))
+            segments, movie = (newest(client, job.hex()) for job in (jobs.segments, jobs.movie))
+            jobs = replace(
+                jobs, segments=JobId(bytes.fromhex(segments.job)), movie=JobId(bytes.fromhex(movie.job))
+            )
             if movie.delivery is DeliveryState.DELIVERED:
                 _report(
                     "written",
@@ -36,15 +42,9 @@ def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_js
                     as_json=as_json,
                 )
                 return ExitCode.DONE
-            frames = [client.job(source).status] if source and segments.state is not JobState.DONE else []
-            for job in (*(one for one in frames if one.state is JobState.FAILED), segments, movie):
-                if job.state in (JobState.FAILED, JobState.CANCELLED):
-                    retry = f" Try again with: {steering_command('retry', job)}" * (
-                        job.state is JobState.FAILED
-                    )
-                    text = f"The movie was not made: {job.name} is {job.state.value}. {' '.join(job.failures[:1])}{retry}"
-                    _report("failed", text.strip(), jobs, movie.destination, as_json=as_json)
-                    return ExitCode.FRAMES_FAILED
+            if reason := _why_not(client, source, segments, movie):
+                _report("failed", reason, jobs, movie.destination, as_json=as_json)
+                return ExitCode.FRAMES_FAILED
             waiting = movie.delivery_waiting or segments.waiting
             text = f"{movie.name}: {segments.frames_done} of {segments.frames_total} segments encoded"
             text += f"; waiting: {waiting}" if waiting else ""
@@ -55,6 +55,24 @@ def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_js
         client.close()  # discard any response that is still in flight
         report_submitted(client, jobs, as_json=as_json)
         return ExitCode.INTERRUPTED
+
+
+def _why_not(client: Client, source: str | None, segments: JobStatus, movie: JobStatus) -> str:
+    """Explain why the movie cannot arrive any more. Returns an empty string if it still can."""
+    if movie.delivery is DeliveryState.REPLACED:
+        return (
+            f"The movie was not written, because another job took over {movie.destination}. "
+            f"Fetch it with: mesh collect {movie.short} -o FOLDER"
+        )
+    jobs = [segments, movie]
+    if source and segments.state is not JobState.DONE:
+        frames = newest(client, source)
+        jobs.insert(0, stopped_by(client, frames) or frames)
+    for job in jobs:
+        if job.state in (JobState.FAILED, JobState.CANCELLED):
+            retry = f" Try again with: {steering_command('retry', job)}" * (job.state is JobState.FAILED)
+            return f"The movie was not made: {job.name} is {job.state.value}. {' '.join(job.failures[:1])}{retry}".strip()
+    return ""
 
 
 def _report(state: str, text: str, jobs: MovieJobs, output: str, *, as_json: bool) -> None:

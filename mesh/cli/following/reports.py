@@ -7,7 +7,7 @@ import re
 import sys
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from types import TracebackType
 from typing import TYPE_CHECKING, Protocol
@@ -28,6 +28,19 @@ if TYPE_CHECKING:
 _EVERY = 10.0
 """After this many seconds without output, a progress line is printed."""
 
+
+_OTHERS_EVENTS = (
+    "notif",
+    "delivery-",
+    "volume",
+    "watch",
+    "mistake",
+    "service-",
+    "too-many-jobs",
+    "web",
+    "metrics-",
+)
+"""The kinds of events that name no job, but are about other jobs or other services. The rest can explain a job's pace."""
 
 _CTRL_C = 2
 """Columns that the live view leaves free for the terminal's `^C`, which would otherwise wrap to a new line."""
@@ -89,23 +102,35 @@ class _Quiet:
 class EventFilter:
     """Selects the events that concern one job. Each is returned once, and those from before the first call are skipped."""
 
-    def __init__(self) -> None:
+    def __init__(self, shown: set[int] | None = None) -> None:
+        """The filters of one command share `shown`, so that an event about the farm appears once."""
         self._seen: int | None = None
+        self._shown = set() if shown is None else shown
 
     def fresh(self, events: tuple[EventStatus, ...], job: JobStatus) -> list[EventStatus]:
         newest = max((event.number for event in events), default=0)
         if self._seen is None:
             self._seen = newest
-        found = [one for one in events if one.number > self._seen and one.job in (None, job.job)]
+        found = [
+            one
+            for one in events
+            if one.number > self._seen and one.number not in self._shown and _concerns(one, job)
+        ]
+        self._shown.update(one.number for one in found)
         self._seen = max(newest, self._seen)
         return found
+
+
+def _concerns(event: EventStatus, job: JobStatus) -> bool:
+    return event.job == job.job if event.job else not event.kind.startswith(_OTHERS_EVENTS)
 
 
 class JsonReport(_Quiet):
     """One JSON object a line: `{"event": "submitted" | "note" | "writing" | "frame" | "progress" | "log" | "closed" | "delivering", ...}`."""
 
-    def __init__(self) -> None:
-        self._events = EventFilter()
+    def __init__(self, events: EventFilter | None = None) -> None:
+        self._events = events or EventFilter()
+        self._job = ""
         self._last: tuple[object, ...] = ()
 
     def submitted(self, job: JobId, durable_on: tuple[str, ...], **more: object) -> None:
@@ -117,14 +142,16 @@ class JsonReport(_Quiet):
     def update(self, update: Update) -> None:
         if isinstance(update, FrameWritten):
             files = [{"path": path, "sha256": digest} for path, digest in update.files]
-            self._print("frame", frame=update.frame, files=files, kept=update.kept, nodes=update.nodes)
+            self._print(
+                "frame", frame=update.frame, files=files, kept=update.kept, nodes=update.nodes, job=self._job
+            )
             return
         if isinstance(update, Writing):
-            self._print("writing", frame=update.frame, bytes=update.size)
+            self._print("writing", frame=update.frame, bytes=update.size, job=self._job)
             return
         for event in self._events.fresh(update.mesh.events, update.job):
             self._print("log", kind=event.kind, text=event.text, unix_ms=event.unix_ms)
-        job = update.job
+        job, self._job = update.job, update.job.job
         now = (
             job.state,
             job.frames_done,
@@ -180,10 +207,20 @@ def _named(job: JobStatus) -> dict[str, object]:
 class LineReport(_Quiet):
     """A line for each frame and event, for logs and pipes."""
 
-    def __init__(self, output: str, frames: int, now: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        output: str,
+        frames: int,
+        now: Callable[[], float] = time.monotonic,
+        *,
+        name: str = "",
+        events: EventFilter | None = None,
+    ) -> None:
+        """`name` begins each line about the job, if the command follows several."""
         self._output = output
         self._frames = frames
-        self._events = EventFilter()
+        self._prefix = f"{name}: " if name else ""
+        self._events = events or EventFilter()
         self._now = now
         self._spoke = now()
         self._job: JobStatus | None = None
@@ -235,7 +272,7 @@ class LineReport(_Quiet):
         self._spoke = self._now()
         # Events from other nodes can arrive late. Keep the printed times from going backwards.
         self._said_ms = max(self._said_ms, int(time.time() * 1000) if unix_ms is None else unix_ms)
-        click.echo(f"{clock(self._said_ms)}  {text}")
+        click.echo(f"{clock(self._said_ms)}  {self._prefix if unix_ms is None else ''}{text}")
 
 
 def _writing(update: Writing) -> str:
@@ -391,3 +428,16 @@ def choose_report(as_json: bool, output: str, frames: int) -> Report:
     from rich.console import Console
 
     return LiveReport(Console(), output)
+
+
+def choose_reports(as_json: bool, jobs: Sequence[tuple[str, str, int]]) -> list[Report]:
+    """One report for each job's name, output and number of frames. Several jobs take turns, so they get lines on a terminal too."""
+    if len(jobs) == 1:
+        return [choose_report(as_json, *jobs[0][1:])]
+    shown: set[int] = set()
+    return [
+        JsonReport(EventFilter(shown))
+        if as_json
+        else LineReport(output, frames, name=name, events=EventFilter(shown))
+        for name, output, frames in jobs
+    ]

@@ -41,47 +41,48 @@ def wait_for_jobs(
 ) -> ExitCode:
     """Write the frames of `jobs`, and wait for their movies. `own_node` means that the node stops with this command, and
     `in_farm` that it is connected to other machines."""
-    from mesh.cli.following.follow import Following, follow
-    from mesh.cli.following.reports import choose_report
+    from mesh.cli.following.follow import follow
+    from mesh.cli.following.following import Following
+    from mesh.cli.following.reports import choose_reports
 
-    waiting, code = list(jobs), ExitCode.DONE
+    if not jobs:
+        return ExitCode.DONE
     awaited = [one.receipt.job.hex() for one in jobs]
     awaited += [job.hex() for one in jobs if one.movie for job in (one.movie.segments, one.movie.movie)]
-    try:
-        while waiting and code is not ExitCode.INTERRUPTED:
-            one = waiting.pop(0)
-            ended = follow(
-                Following(
-                    client,
-                    one.receipt.job.hex(),
-                    one.frames,
-                    one.pattern,
-                    choose_report(as_json, str(one.pattern), len(one.frames)),
-                    one.output,
-                    one.formats,
-                    one.look,
-                    one.receipt,
-                    own_node=own_node,
-                    existing=one.existing,
-                    in_farm=in_farm,
-                    encodes=one.encodes,
-                    awaited=awaited,
-                )
+    reports = choose_reports(as_json, [(one.name, str(one.pattern), len(one.frames)) for one in jobs])
+    code = follow(
+        *(
+            Following(
+                client,
+                one.receipt.job.hex(),
+                one.frames,
+                one.pattern,
+                report,
+                one.output,
+                one.formats,
+                one.look,
+                one.receipt,
+                own_node=own_node,
+                existing=one.existing,
+                in_farm=in_farm,
+                encodes=one.encodes,
+                awaited=awaited,
+                name=one.name,
             )
-            if one.movie is not None and ended is not ExitCode.INTERRUPTED:
-                ended = max(ended, wait_for_movie(client, one.movie, one.receipt.job.hex(), as_json=as_json))
-            code = max(code, ended)
-    finally:
-        report_left(waiting)
+            for one, report in zip(jobs, reports, strict=True)
+        )
+    )
+    for one in jobs:  # the node writes the movies, each as soon as it is encoded
+        if one.movie is not None and code is not ExitCode.INTERRUPTED:
+            code = max(code, wait_for_movie(client, one.movie, one.receipt.job.hex(), as_json=as_json))
     return code
 
 
 def report_left(jobs: Sequence[Awaited]) -> None:
     """Name the jobs that were submitted, but that the command ended before following."""
+    from mesh.cli.following.following import stays_submitted
+
     for one in jobs:
         name = short(one.receipt.job)
         command = collect_command(name, one.output, one.formats, one.look, one.existing)
-        click.echo(
-            f"{one.name} stays submitted. Stop it with `mesh cancel {name}`, or fetch its frames with: {command}",
-            err=True,
-        )
+        click.echo(stays_submitted(one.name, name, command), err=True)

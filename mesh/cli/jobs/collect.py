@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import click
 
-from mesh.cli.following.delivering import WrittenReporter, remembered
+from mesh.cli.following.delivering import remembered
 from mesh.cli.options.look import check_look, look_options, read_look
 from mesh.cli.shared.common import connect
 from mesh.cli.shared.completers import complete_files, complete_jobs, list_of, one_of
@@ -20,7 +20,7 @@ from mesh.engines.protocol import Existing
 from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, parse_output
 from mesh.model.delivery import UNDER_WAY, Destination
-from mesh.model.frames import format_frames, parse_frames
+from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.node.storage.folder_lock import using
@@ -130,8 +130,10 @@ def collect(
       mesh collect still-life --skip-existing    # resume an interrupted download
       mesh collect still-life --deliver          # restore missing frames in its destination
     """
-    from mesh.cli.following.follow import Following, follow
+    from mesh.cli.following.follow import follow
+    from mesh.cli.following.following import Following
     from mesh.cli.following.reports import choose_report
+    from mesh.jobs.results.client_delivery import report_present
     from mesh.jobs.results.collection import select_frames
 
     mistakes = slips()
@@ -158,11 +160,16 @@ def collect(
     if deliver:
         _deliver(status, destination, is_new_place=output is not None, as_json=as_json)
         return
-    present = tuple(set(chosen).difference(missing))
+    present = set(chosen).difference(missing)
     # Keep a temporary node running for as long as this command needs it.
     with using(Paths.locate().home), connect() as client:
+        if foreign := report_present(client, status.job, pattern, destination, present):
+            click.echo(
+                f"Note: the existing files of {frames_in_words(foreign)} belong to another job, and are kept. "
+                "Use --overwrite to replace them.",
+                err=True,
+            )
         if not missing:
-            WrittenReporter(client, destination, present).report(status.job, ())
             nothing_to_write(status, pattern, as_json)
             return
         report = choose_report(as_json, str(pattern), len(missing))
@@ -170,7 +177,12 @@ def collect(
             client, status.job, missing, pattern, report, output, formats, look, existing=policy
         )
         code = follow(
-            replace(following, present=present, selection=destination.frames, encodes=not status.files)
+            replace(
+                following,
+                present=tuple(present - foreign),
+                selection=destination.frames,
+                encodes=not status.files,
+            )
         )
     sys.exit(code)
 

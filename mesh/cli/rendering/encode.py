@@ -28,6 +28,7 @@ from mesh.jobs.kinds.movie.wish import MovieWish, NoEncoder, check_movie
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 from mesh.media.settings import ViewTransform
 from mesh.model.look import Look, View
+from mesh.model.status import ENDED
 from mesh.packages.reading.assets import is_package
 
 _NO_VIEW = (
@@ -118,7 +119,11 @@ def encode(
         if detach:
             report_submitted(client, jobs, as_json=as_json)
             return
-        code = wait_for_movie(client, jobs, found.job.hex() if found.job else None, as_json=as_json)
+        # A job that has ended was found to have all the frames, so its state no longer matters.
+        is_rendering = found.job and client.job(found.job.hex()).status.state not in ENDED
+        code = wait_for_movie(
+            client, jobs, found.job.hex() if found.job and is_rendering else None, as_json=as_json
+        )
     sys.exit(code)
 
 

@@ -1,10 +1,14 @@
 """Fetches a job's results from the node, and writes them as files.
 
-collection    follows a job, and writes each frame once all of it is there
-outputs       `-o` patterns, and the files that exist already
-versions      the next free version folder of an output
-destination   what the node is given as the place for a job's frames
-download      brings the payloads of one frame into files
-outstanding   frames that are rendered but not on this machine yet
-replaying     traces one sample of a frame again
+client_delivery  a client's delivery: claims the file names, collects, and reports to the node
+collection       follows a job, and writes each frame once all of it is there
+ownership        which job owns an output file, and who may take it over
+claims           the numbered record of claims on the names in one folder
+outputs          `-o` patterns, and the files that exist already
+destination      the destination that a node gets for a job
+versions         the next free version folder of an output
+download         brings the payloads of one frame into files
+outstanding      frames that are rendered but not on this machine yet
+polling          the wait between two polls of the node
+replaying        traces one sample of a frame again
 """

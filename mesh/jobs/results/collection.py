@@ -1,13 +1,14 @@
 """Fetches a job's results as they come in, and writes each frame once all of it is there.
 
-A waiting command uses `Collector.run`. The node's own deliveries use the steps that it is made of. A writer process assembles
+A client uses `Collector.run` or `Collector.steps`. The node's own deliveries use the methods that these are made of. A writer process assembles
 and encodes the pixels, so this module handles payloads only as files.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
@@ -21,6 +22,8 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.download import downloaded
 from mesh.jobs.results.outputs import OutputPattern, disk_error
 from mesh.jobs.results.outstanding import Outstanding
+from mesh.jobs.results.ownership import FileTaken, Owners
+from mesh.jobs.results.polling import MAX_PAUSE, MIN_PAUSE, Pause, Poller
 from mesh.model import units
 from mesh.model.frames import FrameSet, format_frames, parse_frames
 from mesh.model.ids import Digest
@@ -31,12 +34,8 @@ from mesh.model.traits import Picture
 
 _SOFTWARE = "render-mesh 0.1.0"
 """Names the release that defined the layout of our EXR files, so that a job collects to the same bytes in every release."""
-_PAUSE = 0.1
-"""Seconds between two looks at the node at least."""
 _LARGE = 256 << 20
 """Bytes of payloads from which on people are told that a frame is being written: minutes would pass in silence."""
-_WAIT = 1.0
-"""Seconds to wait for a change at most, so that ages and estimates stay fresh."""
 
 
 class Writer(Protocol):
@@ -122,7 +121,7 @@ class Collector:
     writer: Writer
     job: str
     """Full id in hex; one that waits for its files has another once it has begun."""
-    frames: Iterable[int]
+    frames: Collection[int]
     pattern: OutputPattern
     work: Path
     look: Look = field(default_factory=Look)
@@ -131,6 +130,12 @@ class Collector:
     existing: Existing = Existing.REFUSE
     until_job_ends: bool = True
     """If not, `run` returns as soon as `frames` are written."""
+    owners: Owners | None = None
+    """Who owns the files. It is None only for a private folder, which no other job can write to."""
+    is_stuck: Callable[[JobStatus], bool] = lambda _: False
+    """Whether a job that has not ended is no longer worth waiting for."""
+    ceded: set[int] = field(default_factory=set)
+    """The rendered frames that are not written, because another job owns their files."""
     name: str = ""
     """The job's, once the node has told it."""
     written: int = 0
@@ -164,39 +169,50 @@ class Collector:
         """The written frames, without those that have to be written again."""
         return self._used.keys()
 
+    @property
+    def frames_kept(self) -> Iterable[int]:
+        """Those of `frames_current` whose files were all there already."""
+        return [frame for frame in self._used if not self._own[frame]]
+
+    @property
+    def frames_missing(self) -> Iterable[int]:
+        return self._missing
+
     def run(self) -> Iterator[Update]:
         """Until the job has ended and what there is of it is written; run again after an interruption, it
         goes on with what is missing. Raises PayloadsLost, the writer's errors, and those about a disk;
         whole frames written before stay."""
+        poller = Poller(self.client)
+        return poller.run(self.steps(poller))
+
+    def steps(self, poller: Poller) -> Iterator[Update | Pause]:
+        """As `run`, but the caller does the waiting, and can serve other jobs at each Pause."""
         self._entries.clear()
         self._ready.clear()
         self._lost = frozenset()
         self.outstanding = Outstanding()
-        snapshot = self.client.status()
         self._cursor = 0
-        began = fruitful = time.monotonic()
+        fruitful = time.monotonic()
         while True:
-            looked = time.monotonic()
             page = self.poll()
-            ended = page.status.state in ENDED
+            ended = page.status.state in ENDED or self.is_stuck(page.status)
             left = self.patience - (time.monotonic() - fruitful) if ended else None
-            yield Looked(page.status, snapshot, self.written, self.outstanding.words(left))
+            yield Looked(page.status, poller.snapshot, self.written, self.outstanding.words(left))
             written = self.written
             yield from self._write_ready()
             if self.written > written or self.outstanding.expected:
                 fruitful = time.monotonic()
             if page.entries:
+                yield Pause(0.0)
                 continue
-            if (ended and not self._ready) or not (self._missing or self.until_job_ends):
+            if (ended and self._ready.keys() <= self.ceded) or (
+                self._missing <= self.ceded and not self.until_job_ends
+            ):
                 yield Looked(page.status, self.client.status(), self.written)
                 return
             if ended and time.monotonic() - fruitful > self.patience:
                 raise self._give_up(page.status)
-            soon = _PAUSE if self.outstanding.coming else _WAIT
-            snapshot = self.client.wait_status(snapshot.revision, soon)
-            # Each look takes from a machine that renders, and who has waited long does not miss half a second.
-            pause = min(_PAUSE + (looked - began) / 25, _WAIT / 2)
-            time.sleep(max(0.0, pause - (time.monotonic() - looked)))
+            yield Pause(MIN_PAUSE if self.outstanding.coming else MAX_PAUSE)
 
     def poll(self) -> ResultPage:
         """Reads the next page of results. It has no entries once all are known."""
@@ -208,14 +224,17 @@ class Collector:
     def turns(self) -> Iterator[int]:
         """The rendered frames that are worth an attempt now, in order."""
         for frame in self.outstanding.turns(self._ready):
-            if self._useless.get(frame) != _made_of(self._ready[frame]):
+            if frame not in self.ceded and self._useless.get(frame) != _made_of(self._ready[frame]):
                 yield frame
 
     def attempt(self, frame: int, existing: Existing) -> FrameWritten | None:
-        """Writes a frame, or records in `outstanding` why its payloads cannot be had. Raises the errors of the writer and
-        the disk."""
+        """Writes a frame, or records in `outstanding` or `ceded` why not. Raises DamagedClaim, and the errors of the writer
+        and the disk."""
         try:
             return self._write(frame, existing)
+        except FileTaken:
+            self.ceded.add(frame)
+            self.outstanding.forget(frame)
         except (DownloadBroken, RefusedByNode) as error:
             self.outstanding.note(frame, error)
         except PayloadUseless as error:
@@ -287,8 +306,14 @@ class Collector:
     def _write_ready(self) -> Iterator[Update]:
         """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
         began = time.monotonic()
+        try:
+            self.ceded = self.owners.of(self.job, self.pattern, self._ready).taken if self.owners else set()
+        except OSError as error:
+            raise disk_error(error, self.pattern.folder) from error
+        for frame in self.ceded:
+            self.outstanding.forget(frame)
         for frame in self.turns():
-            if self.outstanding.expected and time.monotonic() - began > _WAIT:
+            if self.outstanding.expected and time.monotonic() - began > MAX_PAUSE:
                 return
             size = sum(entry.size for entry in self._ready[frame])
             if size >= _LARGE and frame not in self.outstanding.coming | self.outstanding.off_hours:
@@ -298,11 +323,14 @@ class Collector:
 
     def _write(self, frame: int, existing: Existing) -> FrameWritten:
         """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
-        payload cannot be had for now, PayloadUseless where they are no frame."""
+        payload cannot be had for now, PayloadUseless where they are no frame, and FileTaken."""
         entries = self._ready[frame]
         assert self._picture is not None, "a job that has results has begun"
         try:
-            with downloaded(self.client, self.job, self._picture, entries, self.work) as payloads:
+            with (
+                downloaded(self.client, self.job, self._picture, entries, self.work) as payloads,
+                self.owners.writing(self.job, self.pattern, frame) if self.owners else nullcontext(),
+            ):
                 for false in self._own.pop(frame, ()):
                     Path(false).unlink(missing_ok=True)
                 written = self.writer.write(self._request(frame, self._picture, payloads, existing))

@@ -7,6 +7,8 @@
     sharing.py    invites rendering nodes to write to a destination on a shared volume
     direct.py     their side: writes the frames that this node renders
     receipts.py   the files on the volume by which the two agree
+    hook.py       the user's command, which gets the paths of a delivered job
+    threads.py    the threads that touch destinations, which may hang
     writers.py    the writer processes that all deliveries share
     host.py       what they need of the node
     interface.py  what the routes need of them

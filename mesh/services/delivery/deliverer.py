@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import logging
 import math
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path
 from typing import TypeVar
 
 import trio
@@ -21,16 +24,19 @@ from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import Collector, FrameWritten, Writer
 from mesh.jobs.results.outputs import disk_error
+from mesh.jobs.results.ownership import Owners, Ownership
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import few_ranges
-from mesh.model.ids import JobId, short
-from mesh.model.status import ENDED
+from mesh.model.ids import JobId, NodeId, short
+from mesh.model.status import ENDED, JobState
 from mesh.node.errors import HomeUnwritable
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import ActOnJob, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.views import Views
+from mesh.services.delivery.receipts import Receipts
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.sharing import SharedWriting
+from mesh.services.delivery.threads import DiskThreads
 from mesh.services.shelf import Shelf
 from mesh.wire.jobs import EditName
 
@@ -44,12 +50,17 @@ _REPORT_SECONDS = 5.0
 """The minimum time between two reports in which only the number of frames differs."""
 _FIRST_RETRY, _USUAL_RETRY, _LAST_RETRY = 1.0, 15.0, 300.0
 """The pause after a failure doubles up to the usual one, or further if the attempts themselves take long."""
+_WATCH_SECONDS = 5.0
+"""How often the ledger of another machine's job is requested, which keeps it coming."""
+_SILENT_SECONDS = 60.0
+"""After this long in one call, the status says that the destination may be hanging."""
 
 
 @dataclass(frozen=True, slots=True)
 class Depot:
     """What the deliverers of one node share."""
 
+    me: NodeId
     views: Views
     feed: Callable[[object], None]
     """Passes an event to the scheduler."""
@@ -57,8 +68,11 @@ class Depot:
     writer: Writer
     shelf: Shelf[DeliveryRecord]
     arrived: Callable[[JobId, FrameWritten], None]
+    owners: Owners
+    released: Callable[[Deliverer], None]
+    """Called when a job has given its file names back."""
     volumes: Sequence[Volume] = ()
-    threads: trio.CapacityLimiter = field(default_factory=lambda: trio.CapacityLimiter(4))
+    threads: DiskThreads = field(default_factory=DiskThreads)
     saving: trio.Lock = field(default_factory=trio.Lock)
 
 
@@ -78,17 +92,35 @@ class Deliverer:
         self.wake_at = 0.0
         """When `serve` has to be called even if the job does not change."""
         self.is_serving = False
+        self.turns_written = 0
+        """Grows whenever the set of written frames changes."""
         self._saved = record if saved else None
         self._collector: Collector | None = None
         self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
+        self._changes = 0
         self._pause = 0.0
         self._retry_at = 0.0
         self._reported_at = -math.inf
+        self._calling_since = math.inf
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether another machine submitted the job, as a successor of one from here. Only that machine reports on it."""
+        view = self._depot.views.job(self.record.job, shares=False)
+        return view is not None and view.submitter != self._depot.me
+
+    @property
+    def reason(self) -> str:
+        """Why rendered frames are not being written."""
+        if time.monotonic() - self._calling_since > _SILENT_SECONDS:
+            return f"writing to {self.record.place.folder} has taken over a minute; check that its drive responds"
+        return self.problem or self.waiting
 
     def change(self, record: DeliveryRecord) -> None:
         """Replaces the record from outside. A turn in progress stops after its current frame."""
         self._set(record)
         self._collector = self._saved = None
+        self._changes += 1
         self.problem, self.waiting = "", ""
         self._pause = self._retry_at = self.wake_at = 0.0
 
@@ -98,8 +130,10 @@ class Deliverer:
         self.follow_results()
         if trio.current_time() >= self._retry_at:
             await self._try()
-        if self._depot.volumes:
-            await self._shared.announce(self.record, is_under_way=self._state() in UNDER_WAY)
+        if self.is_foreign:
+            self._watch()
+        elif self._depot.volumes:
+            await self._shared.announce(self.record, is_under_way=self.state() in UNDER_WAY)
         if self._retry_at > trio.current_time():
             self._wake(self._retry_at)
         await self.try_to_save()
@@ -120,6 +154,73 @@ class Deliverer:
         except HomeUnwritable:
             self._wake(trio.current_time() + _USUAL_RETRY)
 
+    async def check_owners(self) -> None:
+        """Makes the job's claim if that is still to be done, and reads which frames other jobs own.
+        Raises OSError, and the errors of `Place.check_reachable` and `Owners`."""
+        record, owners = self.record, self._depot.owners
+        job, place = record.job.hex(), record.place
+        is_due = self.due and not record.claimed and not self._is_abandoned()
+        to_claim = self.due.union(record.own()) if is_due else ()
+        free = set() if record.claimed else {one.hex() for one in record.succeeds}
+
+        def read() -> Ownership:
+            if to_claim:
+                place.check_reachable()
+                owners.take(job, place.pattern, to_claim, Existing.OVERWRITE, lambda one: one not in free)
+            found = owners.of(
+                job, place.pattern, record.wanted(self.frames).union(record.chosen(self.frames))
+            )
+            return replace(
+                found, others={one: theirs for one, theirs in found.others.items() if one not in free}
+            )
+
+        ownership = await self._in_thread(read)
+        if self.record.destination is record.destination:
+            new = replace(self.record.with_owners(ownership), claimed=self.record.claimed or bool(to_claim))
+            if new.ceded != self.record.ceded or (self._collector and self._collector.ceded):
+                self._collector = None
+            self._set(new)
+
+    async def clean_up(self) -> None:
+        """Removes the hidden folders of a job that no longer exists. Raises NotMounted, LeadsOutside, OSError."""
+        record, place = self.record, self.record.place
+
+        def remove() -> None:
+            place.check_reachable()
+            Receipts(Path(place.folder), record.job).remove()
+            place.close(record.job, ())
+
+        await self._in_thread(remove)
+        await self._release()
+
+    async def _release(self) -> None:
+        """Gives the file names back to their previous owners, unless the job has written any."""
+        record, owners = self.record, self._depot.owners
+        if not record.claimed or record.has_written or record.written or record.begun:
+            return
+        job, pattern = record.job.hex(), record.place.pattern
+
+        def release() -> Ownership:
+            own = owners.of(job, pattern, self.frames, strict=False).own
+            owners.release(job, pattern.folder)
+            return owners.of(job, pattern, own, strict=False)
+
+        # If the job is resubmitted, its successor may take the names from these owners again.
+        previous = tuple(JobId(bytes.fromhex(one)) for one in (await self._in_thread(release)).others)
+        self._set(replace(self.record, claimed=False, succeeds=previous))
+        self._depot.released(self)
+
+    def _is_abandoned(self) -> bool:
+        """Whether the job was cancelled before it rendered anything."""
+        view = self._depot.views.job(self.record.job, shares=False)
+        return view is not None and view.state is JobState.CANCELLED and not view.frames_done
+
+    def _watch(self) -> None:
+        view = self._depot.views.job(self.record.job, shares=False) if self.due else None
+        if view and (view.state not in ENDED or view.frames_done > len(self.frames) - len(self.due)):
+            self._depot.feed(Watch(view.job))
+            self._wake(trio.current_time() + _WATCH_SECONDS)
+
     def follow_results(self) -> None:
         """Takes account of frames that are rendered again, on request or because their results were incorrect."""
         views, record = self._depot.views, self.record
@@ -138,9 +239,9 @@ class Deliverer:
         """Updates the job's DELIVERED register if it is out of date."""
         self.follow_results()
         view = self._depot.views.job(self.record.job)
-        if view is None:
+        if view is None or view.submitter != self._depot.me:
             return
-        state, written = self._state(), frames_in(self.record.written)
+        state, written = self.state(), frames_in(self.record.written)
         if (state, len(written)) == (view.delivery.state, view.delivery.frames):
             return
         now = trio.current_time()
@@ -151,7 +252,7 @@ class Deliverer:
         words = delivery_words(state, written)
         self._depot.feed(ActOnJob(view.job, EditName.DELIVERED, number=len(written), words=words))
 
-    def _state(self) -> DeliveryState:
+    def state(self) -> DeliveryState:
         record = self.record
         if self._ready() or self._expects_more() or self._is_unverified():
             return DeliveryState.HELD if self.problem else DeliveryState.PENDING
@@ -177,6 +278,10 @@ class Deliverer:
         began, record = trio.current_time(), self.record
         problem, more = "", False
         try:
+            if self._is_abandoned():
+                await self._release()
+            elif record.wanted(self.frames):
+                await self.check_owners()
             if self._ready():
                 problem, more = await self._write()
             elif self._is_unverified() and not self._expects_more():
@@ -208,7 +313,7 @@ class Deliverer:
         job, place = self.record.job, self.record.place
         collector = self._collector = self._collector or self._new_collector()
         written: list[FrameWritten] = []
-        problem = ""
+        problem, changes = "", self._changes
         try:
             await self._in_thread(place.open, job)
             while (await self._in_thread(collector.poll)).entries:
@@ -229,7 +334,7 @@ class Deliverer:
             # This raises at once if the node is stopping. The frames of this turn are then written again after its restart.
             await self._in_thread(place.close, job, [file for one in written for file, _ in one.files])
             collector.client.close()
-            if written and self._collector is collector:
+            if written and self._changes == changes:
                 self._set(self.record.with_written([one.frame for one in written]))
         outstanding = collector.outstanding
         self.waiting = (
@@ -237,7 +342,7 @@ class Deliverer:
         )
         if not self.due:
             self._collector = None
-        return problem, bool(written or outstanding.coming)
+        return problem, bool(written or outstanding.coming or collector.ceded)
 
     async def _write_frame(self, collector: Collector, frame: int) -> FrameWritten | None:
         """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
@@ -260,13 +365,17 @@ class Deliverer:
             self._set(self.record.beginning(frame))
             await self.try_to_save()
         try:
-            return await self._in_thread(collector.attempt, frame, existing)
+            written = await self._in_thread(collector.attempt, frame, existing)
         except NameTaken:
             self._set(self.record.not_begun(frame))
             raise
+        if frame in collector.ceded:
+            self._set(self.record.not_begun(frame))
+        return written
 
     async def _verify(self) -> None:
         """Makes the frames due again whose files were deleted while the job was running."""
+        await self.check_owners()
         record = self.record
         own = set(frames_in(record.written)).difference(frames_in(record.ceded))
         missing = await self._in_thread(record.place.missing, own)
@@ -285,6 +394,7 @@ class Deliverer:
             place.pattern,
             place.work(record.job),
             look,
+            owners=depot.owners,
         )
 
     def _cannot_write(self, error: Exception) -> str:
@@ -299,6 +409,7 @@ class Deliverer:
 
     def _set(self, record: DeliveryRecord) -> None:
         before, self.record = self.record, record
+        self.turns_written += record.written != before.written
         if replace(record, begun=before.begun) != before:
             self.due = record.due(self.frames)
 
@@ -306,6 +417,8 @@ class Deliverer:
         self.wake_at = min(self.wake_at, at)
 
     async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
-        return await trio.to_thread.run_sync(
-            function, *arguments, abandon_on_cancel=True, limiter=self._depot.threads
-        )
+        self._calling_since = time.monotonic()
+        try:
+            return await self._depot.threads.run(self.record.place.mount, partial(function, *arguments))
+        finally:
+            self._calling_since = math.inf

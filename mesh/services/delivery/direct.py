@@ -22,6 +22,7 @@ from mesh.engines.payloads.finished import unpack
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.ownership import FileTaken, Owners
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
@@ -54,10 +55,10 @@ class DirectWriter:
         self._node = node
         self._mounts = {one.name: one.mount() for one in node.config.paths if one.write and one.mount()}
         self._queues = {name: trio.open_memory_channel[DirectFrame](_MAX_WAITING) for name in self._mounts}
+        if self._mounts:
+            node.listeners.append(self._hear)
 
     async def run(self) -> None:
-        if self._mounts:
-            self._node.listeners.append(self._hear)
         async with trio.open_nursery() as nursery:
             for name in self._mounts:
                 nursery.start_soon(self._serve, name)
@@ -65,7 +66,7 @@ class DirectWriter:
     def _hear(self, event: object) -> None:
         if not isinstance(event, RenderDone):
             return
-        views, unit = self._node.core.scheduler.views, event.unit
+        views, unit = self._node.jobs, event.unit
         place, manifest = output_on_volume(views, event.job), views.manifest(event.job)
         if place is None or manifest is None or place[0] not in self._queues or views.cancelled(event.job):
             return
@@ -102,7 +103,7 @@ def has_frame_files(manifest: Manifest, unit: Unit) -> bool:
 
 
 def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path) -> None:
-    """Write a frame unless another node has claimed it, or one of its files exists. Raises OSError and MeshError."""
+    """Write a frame unless another node has claimed it, another job owns it, or one of its files exists. Raises OSError and MeshError."""
     folder = resolve_inside(mount, frame.folder)
     name = OutputPattern(Path(), frame.stem, ()).name(frame.frame)
     if (
@@ -125,9 +126,13 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
         names = {file: file.relative_to(staging).as_posix() for file in staged}
         targets = {file: resolve_inside(folder, relative) for file, relative in names.items()}
         digests = {relative: _sync_and_hash(file) for file, relative in names.items()}
-        if any(os.path.lexists(folder / relative) for relative in names.values()):
-            return
-        with suppress(FileExistsError):
+        pattern = OutputPattern(folder, frame.stem, tuple(file[1:] for file in frame.promised))
+        with (
+            suppress(FileExistsError, FileTaken),
+            Owners(None).writing(frame.job.hex(), pattern, frame.frame),
+        ):
+            if any(os.path.lexists(folder / relative) for relative in names.values()):
+                return
             receipts.claim(frame.frame)
             for file, target in targets.items():
                 target.parent.mkdir(parents=True, exist_ok=True)

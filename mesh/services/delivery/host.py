@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from mesh.api.client import ApiClient
+from mesh.config.delivery import DeliveryConfig
 from mesh.config.volumes import Volume
 from mesh.model.ids import JobId, NodeId
 from mesh.node.monitoring.revision import Revision
@@ -31,17 +32,19 @@ class DeliveryHost:
     """Takes the kind and the text of an event."""
     writers: Writers = field(default_factory=Writers)
     volumes: tuple[Volume, ...] = ()
+    hook: DeliveryConfig = field(default_factory=DeliveryConfig)
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView]) -> DeliveryHost:
         connect = partial(ApiClient, node.paths)
         return cls(
             node.me,
-            node.core.scheduler.views,
+            node.jobs,
             view,
             node.feed,
             node.revision,
             connect,
             node.event_log.warn,
             volumes=node.config.paths,
+            hook=node.config.delivery,
         )

@@ -87,10 +87,14 @@ class Place:
 
     def open(self, job: JobId) -> None:
         """Creates the work folder, and the destination if it is missing. Raises NotMounted, LeadsOutside, OSError."""
+        self.check_reachable()
+        self.work(job).mkdir(parents=True, exist_ok=True)
+
+    def check_reachable(self) -> None:
+        """Call this before changing anything in the folder. Raises NotMounted, LeadsOutside."""
         self._check_mounted()
         if self.within:
             check_within(Path(self.folder), self.within)
-        self.work(job).mkdir(parents=True, exist_ok=True)
 
     def close(self, job: JobId, written: Iterable[str]) -> None:
         """Removes the work folder, and makes the names of the `written` files durable."""

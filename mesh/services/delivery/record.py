@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 
 from mesh.engines.protocol import Existing
+from mesh.jobs.results.ownership import Ownership
 from mesh.model.delivery import Destination
 from mesh.model.frames import FrameSet, format_frames, parse_ranges
 from mesh.model.ids import Digest, JobId
@@ -26,7 +27,7 @@ class DeliveryRecord:
     begun: str = ""
     """Frames that may have files from this job although they are not in `written`, because writing was interrupted."""
     ceded: str = ""
-    """Frames whose files another job has taken over. This job never writes them again."""
+    """Frames whose files another job owns, as last read from the claims."""
     displaced: tuple[JobId, ...] = ()
     """The jobs from which this one took frames that they had not written yet."""
     rerenders: tuple[int, ...] = ()
@@ -35,19 +36,32 @@ class DeliveryRecord:
     """The incorrect results that are already accounted for."""
     verified: bool = False
     """Whether the written files were found to be there at the end. Files that are deleted after that stay deleted."""
+    claimed: bool = False
+    """Whether the job's claim on its file names is recorded. If not, the node claims those that are free before it writes."""
+    succeeds: tuple[JobId, ...] = ()
+    """The jobs whose file names count as free for that claim."""
+    by_client: bool = False
+    """Whether a client, such as a waiting command, has started to write the frames to this place."""
+    left: str = ""
+    """Frames that such a client has left to the node."""
+    has_written: bool = False
+    """Whether any file in this place was ever written for the job."""
+    hook_due: bool = False
+    """Whether frames were written since the delivery hook last ran."""
 
     def chosen(self, frames: Sequence[int]) -> Sequence[int]:
         """Those of the job's `frames` that belong in this place."""
         return frames_in(self.destination.frames) or frames
 
+    def wanted(self, frames: Sequence[int]) -> frozenset[int]:
+        """Those of the job's `frames` that the node would still write if no other job owned their files."""
+        wanted = frozenset(self.chosen(frames) if self.destination.deliver else ())
+        wanted = wanted.union(frames_in(self.outdated), frames_in(self.left))
+        return wanted.difference(frames_in(self.written)) if wanted else wanted
+
     def due(self, frames: Sequence[int]) -> frozenset[int]:
         """Those of the job's `frames` that the node still has to write."""
-        wanted = frozenset(self.chosen(frames) if self.destination.deliver else ())
-        if not wanted and not self.outdated:
-            return wanted
-        return wanted.union(frames_in(self.outdated)).difference(
-            frames_in(self.written), frames_in(self.ceded)
-        )
+        return self.wanted(frames).difference(frames_in(self.ceded))
 
     def own(self) -> set[int]:
         """The frames whose files in this place are from this job, or may be replaced by it."""
@@ -72,6 +86,8 @@ class DeliveryRecord:
             written=_plus(self.written, frames),
             outdated=_minus(self.outdated, frames),
             begun=_minus(self.begun, frames),
+            has_written=self.has_written or bool(frames),
+            hook_due=self.hook_due or not all(map(frames_in(self.written).__contains__, frames)),
         )
 
     def with_outdated(self, frames: Collection[int]) -> DeliveryRecord:
@@ -80,6 +96,16 @@ class DeliveryRecord:
 
     def ceding(self, frames: Iterable[int]) -> DeliveryRecord:
         return replace(self, ceded=_plus(self.ceded, frames))
+
+    def with_owners(self, ownership: Ownership) -> DeliveryRecord:
+        """A ceded frame returns only if the job's own claim is the newest again. A record that has vanished frees nothing."""
+        return replace(self, ceded=_minus(_plus(self.ceded, ownership.taken), ownership.own))
+
+    def with_report(self, frames: set[int], kept: Iterable[int], left: Iterable[int]) -> DeliveryRecord:
+        """Count a client's frames. A file that it has `kept` is stale if this job was meant to replace it."""
+        outdated = frames_in(self.outdated)
+        stale = {frame for frame in kept if self.destination.overwrite or frame in outdated}
+        return replace(self.with_written(frames - stale), by_client=True, left=_plus(self.left, left))
 
     def continuing(self, old: DeliveryRecord, frames: Sequence[int]) -> DeliveryRecord:
         """This new record, with the progress of an `old` one that `writes_like` it. Its frames add to the old choice."""
@@ -99,6 +125,9 @@ class DeliveryRecord:
             outdated=format_frames(outdated - taken_back),
             ceded=_minus(old.ceded, taken_back),
             displaced=old.displaced,
+            left=old.left,
+            has_written=old.has_written,
+            hook_due=old.hook_due,
             verified=old.verified or not before.deliver,
         )
 

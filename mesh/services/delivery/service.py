@@ -6,38 +6,46 @@ import logging
 import math
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import count
 from pathlib import Path
-from typing import TypeVar
 
 import trio
 
 from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, WrittenFrames
+from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import FrameWritten, select_frames
+from mesh.jobs.results.destination import LeadsOutside
+from mesh.jobs.results.outputs import disk_error
+from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
-from mesh.model.frames import format_frames, frames_in_words, parse_frames
+from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
 from mesh.model.status import JobStatus
 from mesh.services.delivery.deliverer import Deliverer, Depot
+from mesh.services.delivery.hook import run_hook
 from mesh.services.delivery.host import DeliveryHost
-from mesh.services.delivery.place import existing_of, locate
+from mesh.services.delivery.place import NotMounted, existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, frames_in
+from mesh.services.delivery.threads import in_own_thread
 from mesh.services.shelf import Shelf
 
 logger = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 _PAUSE_SECONDS = 0.2
 """The minimum time between two checks of the jobs."""
 _WRITER_SECONDS = 60.0
 """How long an unused writer process is kept."""
+_DISK_SECONDS = 5.0
+"""How long a resubmission waits for the destination's disk. The delivery makes up for what is left undone."""
+_CLEAN_UP_SECONDS = 60.0
+"""The pause between attempts to clean up after a deleted job whose drive is not mounted."""
 _RECENT = 2000
 """How many written frames are remembered for clients that follow a delivery."""
 _LOSS = "the destination of a job is lost; set it again with `mesh collect JOB --deliver -o FOLDER`"
@@ -49,25 +57,32 @@ class NotSubmittedHere(MeshError):
     kind = "NotSubmittedHere"
 
 
-class DestinationBusy(MeshError):
-    """{name} ({job}) is still going to write {frames} to {pattern}. Add --overwrite to write them with this job instead,
-    or choose another place with -o."""
-
-    kind = "DestinationBusy"
-
-
 class Deliveries:
     def __init__(self, folder: Path, host: DeliveryHost) -> None:
         """`folder` has a file for each job with a destination. The scheduler must have restored its jobs."""
         self._host = host
         shelf = Shelf(DeliveryRecord, folder, partial(host.warn, "disk-damaged"), _LOSS)
+        self._owners = Owners(folder.with_name("owners"), host.volumes)
         self._depot = Depot(
-            host.views, host.feed, host.connect, host.writers, shelf, self._arrived, host.volumes
+            host.me,
+            host.views,
+            host.feed,
+            host.connect,
+            host.writers,
+            shelf,
+            self._arrived,
+            self._owners,
+            self._wake_rivals,
+            host.volumes,
         )
         self._deliverers: dict[JobId, Deliverer] = {}
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()
         """The folders that are being written. Jobs that share one take turns."""
+        self._hooks: set[JobId] = set()
+        """The jobs whose hook is running."""
+        self._unfit: set[JobId] = set()
+        """Other machines' successors that cannot take over a destination."""
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts
         self._close_writers_at = math.inf
@@ -84,13 +99,15 @@ class Deliveries:
         if deliverer is None:
             return status
         written = len(frames_in(deliverer.record.written))
+        if status.submitter_node not in ("", self._host.me.hex()) and deliverer.is_foreign:
+            status = replace(status, delivery=deliverer.state())
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
         return replace(
             status,
             destination=str(deliverer.record.place.pattern),
             frames_delivered=written,
-            delivery_waiting=deliverer.problem or deliverer.waiting,
+            delivery_waiting=deliverer.reason,
         )
 
     def detail(self, job: JobId, after: int) -> DeliveryDetail:
@@ -107,6 +124,7 @@ class Deliveries:
             tuple(other.hex() for other in record.displaced),
             tuple(frame for number, of, frame in self._recent if number > after and of == job),
             self._recent[-1][0] if self._recent else after,
+            record.left,
         )
 
     # --- choosing a destination -----------------------------------------------------------------------
@@ -120,25 +138,34 @@ class Deliveries:
         if destination is None or job in self._deliverers:
             yield
             return
-        deliverer = await self._prepare(await self._locate(job, manifest, destination), manifest)
-        yield
+        record = await self._locate(job, manifest, destination)
+        try:
+            # A job that has waited for its files leaves the names to those that were submitted meanwhile.
+            deliverer = await self._prepare(record, manifest, partial(self._is_newer, manifest))
+            yield
+        except MeshError:
+            with suppress(OSError):
+                await in_own_thread(partial(self._owners.release, job.hex(), Path(record.place.folder)))
+            raise
         await self._install(deliverer)
 
     async def deliver(self, job: JobId, destination: Destination) -> None:
         """Sets or changes a job's destination. Frames whose files are missing there are written again.
 
-        Raises NotSubmittedHere, BadDestination, BadOutput, OutputExists, UnwritableFolder, DestinationBusy, HomeUnwritable.
+        Raises NotSubmittedHere, BadDestination, BadOutput, OutputExists, UnwritableFolder, DestinationBusy,
+        OwnerNotRecorded, HomeUnwritable.
         """
         view = self._host.view(job)
-        if view.submitter != self._host.me:
+        if view.submitter != self._host.me and job not in self._deliverers:
             raise NotSubmittedHere(name=view.manifest.name, job=short(job))
         record = await self._locate(job, view.manifest, destination)
         if (old := self._deliverers.get(job)) is not None:
             old.follow_results()
             if record.writes_like(old.record):
-                place = await _in_thread(partial(record.place.instead_of, old.record.place))
+                await _check_owners(old)
+                place = await in_own_thread(partial(record.place.instead_of, old.record.place))
                 chosen = set(frames_in(old.record.written)).intersection(record.chosen(old.frames))
-                missing = await _in_thread(partial(place.missing, chosen))
+                missing = await in_own_thread(partial(place.missing, chosen))
                 record = (
                     replace(record, place=place).continuing(old.record, old.frames).with_outdated(missing)
                 )
@@ -151,10 +178,12 @@ class Deliveries:
         if old is None:
             return
         frames = self._host.view(job).manifest.frames
-        before = old.record
-        deliver = before.destination.deliver or bool(before.written)
-        if "#" not in before.place.stem and tuple(frames) != tuple(before.chosen(old.frames)):
+        if "#" not in old.record.place.stem and tuple(frames) != tuple(old.record.chosen(old.frames)):
             return  # that file is for one frame only
+        with trio.move_on_after(_DISK_SECONDS):
+            await _check_owners(old)
+        before, succeeds = old.record, [source, *(() if old.record.claimed else old.record.succeeds)]
+        deliver = before.destination.deliver or before.by_client or bool(before.written)
         record = DeliveryRecord(job, replace(before.destination, deliver=deliver, frames=""), before.place)
         replaceable, ceded = before.own(), set(frames_in(before.ceded))
         for other in self._rivals(old):
@@ -162,26 +191,35 @@ class Deliveries:
             if view is not None and view.delivery.state not in UNDER_WAY:  # it will not write what it took
                 replaceable |= ceded & other.due & other.record.own()
                 ceded -= other.due
+                if not other.due.isdisjoint(frames_in(before.ceded)):
+                    succeeds.append(view.job)
         record = record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))
-        await self._install(Deliverer(self._depot, record, frames))
+        new = Deliverer(self._depot, replace(record, succeeds=tuple(succeeds)), frames)
+        with trio.move_on_after(_DISK_SECONDS):
+            await _check_owners(new)
+        await self._install(new)
 
     async def note_written(self, job: JobId, report: WrittenFrames) -> None:
         """Counts frames that a client has written. A copy in another place counts only if it is more complete, and never
         against a delivery by the node. Raises BadFrameSet, BadDestination, BadOutput."""
         view = self._host.view(job)
-        if view.submitter != self._host.me:
-            return
         record = await self._locate(job, view.manifest, replace(report.destination, deliver=False))
         rendered = self._host.views.ended_frames(job)[0]
-        frames = [
-            frame for frame in (parse_frames(report.frames) if report.frames else ()) if frame in rendered
-        ]
-        deliverer = self._deliverers.get(job)
-        if deliverer is None:
-            deliverer = self._deliverers[job] = Deliverer(self._depot, record, view.manifest.frames)
-        elif record.writes_like(deliverer.record):
+        frames = {frame for frame in frames_in(report.frames) if frame in rendered}
+        kept, left = frames_in(report.kept), set(frames_in(report.left)).intersection(view.manifest.frames)
+        if not report.claimed:
+            with suppress(MeshError):  # the frames are written all the same
+                await self._take(record, frames, Existing.OVERWRITE, partial(self._is_newer, view.manifest))
+        record = replace(record, claimed=True)
+        copy = Deliverer(self._depot, record, view.manifest.frames)
+        self._wake_rivals(copy)
+        if view.submitter != self._host.me and job not in self._deliverers:
+            return
+        deliverer = self._deliverers.setdefault(job, copy)
+        if record.writes_like(deliverer.record):
             deliverer.follow_results()
             record = deliverer.record
+            record = replace(record, claimed=record.claimed or not deliverer.due)
         elif (
             deliverer.record.destination.deliver
             or deliverer.due  # the node is replacing frames that were rendered again
@@ -189,11 +227,12 @@ class Deliveries:
             or len(frames) <= len(frames_in(deliverer.record.written))
         ):
             return
-        deliverer.change(record.with_written(frames))
-        self._take_over(deliverer, set(frames), before_ms=view.manifest.submitted_ms)
+        deliverer.change(record.with_report(frames, kept, left))
         deliverer.report()
         self._host.revision.bump()
         await deliverer.try_to_save()
+        if successor := self._new_successor(job):
+            await self.inherit(successor, job)
 
     async def _locate(self, job: JobId, manifest: Manifest, destination: Destination) -> DeliveryRecord:
         """A record in which nothing is written yet."""
@@ -201,41 +240,82 @@ class Deliveries:
         if destination.frames:
             frames = select_frames(manifest.name, frames, destination.frames)
             destination = replace(destination, frames=format_frames(frames))
-        place = await _in_thread(
+        place = await in_own_thread(
             partial(locate, destination, manifest.name, len(frames), manifest.picture.files)
         )
         views = self._host.views
         epochs = tuple(one.epoch for one in views.rerenders(job))
         return DeliveryRecord(job, destination, place, rerenders=epochs, corrected=views.false_results(job))
 
-    async def _prepare(self, record: DeliveryRecord, manifest: Manifest) -> Deliverer:
-        """Checks a new record against the disk and the other deliveries, and saves it."""
-        deliverer, destination = Deliverer(self._depot, record, manifest.frames), record.destination
-        if destination.deliver:
-            foreign = sorted(deliverer.due.difference(frames_in(record.outdated)))
-            await _in_thread(partial(record.place.check, foreign, existing_of(destination)))
-        if not (destination.overwrite or destination.skip_existing):
-            for other in self._rivals(deliverer):
-                view = self._host.views.job(other.record.job)
-                if view and view.delivery.state in UNDER_WAY and (both := deliverer.due & other.due):
-                    raise DestinationBusy(
-                        name=view.manifest.name,
-                        job=short(view.job),
-                        frames=frames_in_words(both),
-                        pattern=record.place.pattern,
-                    )
+    async def _prepare(
+        self, record: DeliveryRecord, manifest: Manifest, keeps: Callable[[str], bool] = lambda _: False
+    ) -> Deliverer:
+        """Checks a new record against the disk and the owners of its files, takes these over, and saves it.
+        `keeps` is as in `Owners.take`."""
+        due, place, existing = record.due(manifest.frames), record.place, existing_of(record.destination)
+        if record.destination.deliver:
+            foreign = sorted(due.difference(frames_in(record.outdated)))
+            await in_own_thread(partial(place.check, foreign, existing))
+            await self._take(record, due, existing, keeps)
+        deliverer = Deliverer(
+            self._depot, replace(record, claimed=record.destination.deliver), manifest.frames
+        )
         await deliverer.save()
         return deliverer
 
+    async def _take(
+        self,
+        record: DeliveryRecord,
+        frames: Collection[int],
+        existing: Existing,
+        keeps: Callable[[str], bool],
+    ) -> None:
+        """Raises DestinationBusy, OwnerNotRecorded, NotMounted, LeadsOutside and the errors of the disk."""
+        job, pattern, ask = record.job.hex(), record.place.pattern, trio.from_thread.run_sync
+
+        def take() -> None:
+            record.place.check_reachable()
+            self._owners.check(job, pattern, frames, existing, lambda one: ask(self._pending, one))
+            self._owners.take(job, pattern, frames, existing, lambda one: ask(keeps, one))
+
+        try:
+            await in_own_thread(take)
+        except OSError as error:
+            raise disk_error(error, pattern.folder) from error
+
+    def _pending(self, owner: str) -> PendingWriter | None:
+        job = JobId(bytes.fromhex(owner))
+        view, deliverer = self._host.views.job(job), self._deliverers.get(job)
+        if view is None or (deliverer.state() if deliverer else view.delivery.state) not in UNDER_WAY:
+            return None
+        return PendingWriter(view.manifest.name, str(deliverer.record.place.pattern) if deliverer else "")
+
+    def _is_newer(self, manifest: Manifest, owner: str) -> bool:
+        """Whether this machine submitted the job `owner` later. Other machines' clocks are not comparable."""
+        view = self._host.views.job(JobId(bytes.fromhex(owner)))
+        return (
+            view is not None
+            and view.submitter == self._host.me
+            and view.manifest.submitted_ms > manifest.submitted_ms
+        )
+
     async def _install(self, new: Deliverer) -> None:
-        job = new.record.job
-        deliverer = self._deliverers.setdefault(job, new)
+        """The rivals would learn of a takeover before their next write. They read it now, so that their status is right at once."""
+        deliverer = self._deliverers.setdefault(new.record.job, new)
         if deliverer is not new:
             deliverer.change(new.record)
-        self._take_over(deliverer, set(deliverer.due))
-        deliverer.report()
+        rivals = [one for one in self._rivals(deliverer) if one.due]
+        with trio.move_on_after(_DISK_SECONDS):
+            for other in rivals:
+                due, was_under_way = other.due, other.state() in UNDER_WAY
+                await _check_owners(other)
+                if was_under_way and not deliverer.due.isdisjoint(due - other.due):
+                    displaced = tuple(dict.fromkeys((*deliverer.record.displaced, other.record.job)))
+                    deliverer.change(replace(deliverer.record, displaced=displaced))
+        for one in (deliverer, *rivals):
+            one.report()
         self._host.revision.bump()
-        for one in (deliverer, *self._rivals(deliverer)):
+        for one in (deliverer, *rivals):
             await one.try_to_save()
 
     def _rivals(self, deliverer: Deliverer) -> list[Deliverer]:
@@ -247,18 +327,20 @@ class Deliveries:
             if other != job and one.record.place.shares_names(place)
         ]
 
-    def _take_over(self, deliverer: Deliverer, frames: set[int], before_ms: float = math.inf) -> None:
-        """Stops other jobs from ever writing the files of these frames: all jobs, or those submitted before a time."""
+    def _wake_rivals(self, deliverer: Deliverer) -> None:
+        """The owner of some files may have changed."""
         for other in self._rivals(deliverer):
-            view = self._host.views.job(other.record.job)
-            taken = frames.intersection(other.frames).difference(frames_in(other.record.ceded))
-            if view is None or view.manifest.submitted_ms >= before_ms or not taken:
-                continue
-            if view.delivery.state in UNDER_WAY and not other.due.isdisjoint(taken):
-                displaced = tuple(dict.fromkeys((*deliverer.record.displaced, view.job)))
-                deliverer.change(replace(deliverer.record, displaced=displaced))
-            other.change(other.record.ceding(taken))
-            other.report()
+            if other.record.wanted(other.frames):
+                other.wake_at = 0.0
+                self._host.revision.bump()
+
+    def _new_successor(self, job: JobId) -> JobId | None:
+        """The job that another machine has submitted in place of this one, until it has a destination here."""
+        for successor in self._host.views.successors(job)[:1]:
+            view = None if successor in self._deliverers else self._host.views.job(successor, shares=False)
+            if view is not None and view.submitter != self._host.me and successor not in self._unfit:
+                return successor
+        return None
 
     # --- running --------------------------------------------------------------------------------------
 
@@ -266,12 +348,14 @@ class Deliveries:
         """Serves until cancelled. It sleeps until the node's status changes or a retry is due, so an idle node pays nothing."""
         revision = self._host.revision
         async with trio.open_nursery() as nursery:
+            known = {job.hex() for job in self._host.views.jobs()}
+            nursery.start_soon(in_own_thread, partial(self._owners.forget_unused, known))
             while True:
                 seen = revision.number
                 wake_at = self.dispatch(nursery)
                 if self._close_writers_at <= trio.current_time():
                     self._close_writers_at = math.inf
-                    nursery.start_soon(_in_thread, self._host.writers.close_idle)
+                    nursery.start_soon(in_own_thread, self._host.writers.close_idle)
                 await trio.sleep(_PAUSE_SECONDS)
                 with trio.move_on_at(min(wake_at, self._close_writers_at)):
                     await revision.wait_change(seen)
@@ -283,30 +367,43 @@ class Deliveries:
             folder, mark = deliverer.record.place.real_folder, self._host.views.change_mark(job)
             if folder in self._busy or deliverer.is_serving:
                 continue
-            if mark is None:
-                self._forget(job)
+            if mark is None and (job in self._marks or deliverer.wake_at <= now):
+                self._marks.pop(job, None)
+                deliverer.is_serving = True
+                nursery.start_soon(self._forget, deliverer)
+            elif mark is not None and (successor := self._new_successor(job)):
+                deliverer.is_serving = True
+                nursery.start_soon(self._carry_over, deliverer, successor)
             elif mark != self._marks.get(job) or deliverer.wake_at <= now:
                 self._marks[job] = mark
                 self._deliverers[job] = self._deliverers.pop(job)  # it goes to the end of the queue
                 deliverer.is_serving = True
                 if deliverer.due:
                     self._busy.add(folder)
-                nursery.start_soon(self._serve, deliverer, folder if deliverer.due else None)
+                nursery.start_soon(self._serve, nursery, deliverer, folder if deliverer.due else None)
             else:
                 wake_at = min(wake_at, deliverer.wake_at)
         return wake_at
 
-    async def _serve(self, deliverer: Deliverer, folder: str | None) -> None:
+    async def _serve(self, nursery: trio.Nursery, deliverer: Deliverer, folder: str | None) -> None:
         """`folder` is the one that was reserved for the deliverer, if it has anything to write."""
         problem = deliverer.problem
         try:
             await deliverer.serve()
         except Exception:  # a bug must stop neither the node nor other deliveries
             logger.exception("the delivery of job %s failed", short(deliverer.record.job))
-        deliverer.is_serving = False
-        if folder is not None:
-            self._busy.discard(folder)
-            self._close_writers_at = trio.current_time() + _WRITER_SECONDS
+        except trio.Cancelled:  # if the service is restarted, it takes this turn again
+            deliverer.wake_at = 0.0
+            raise
+        finally:
+            deliverer.is_serving = False
+            if folder is not None:
+                self._busy.discard(folder)
+                self._close_writers_at = trio.current_time() + _WRITER_SECONDS
+        record = deliverer.record
+        if record.hook_due and record.job not in self._hooks and deliverer.state() is DeliveryState.DELIVERED:
+            self._hooks.add(record.job)
+            nursery.start_soon(self._run_hook, deliverer)
         if (
             deliverer.problem
             and not problem
@@ -315,10 +412,46 @@ class Deliveries:
             self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem}")
         self._host.revision.bump()
 
-    def _forget(self, job: JobId) -> None:
-        """The job was deleted or has expired. Its files stay where they are."""
+    async def _run_hook(self, deliverer: Deliverer) -> None:
+        """The hook counts as run only afterwards, so a node that stops meanwhile runs it again."""
+        record, written = deliverer.record, deliverer.turns_written
+        manifest = self._host.views.manifest(record.job)
+        try:
+            if manifest and (error := await run_hook(self._host.hook, record, manifest.name)):
+                self._host.warn(
+                    "delivery-hook", f"the [delivery] command failed for {manifest.name}: {error}"
+                )
+        finally:
+            self._hooks.discard(record.job)
+        if deliverer.turns_written == written:
+            deliverer.record = replace(deliverer.record, hook_due=False)
+        deliverer.wake_at = 0.0
+        self._host.revision.bump()
+
+    async def _carry_over(self, deliverer: Deliverer, successor: JobId) -> None:
+        try:
+            with suppress(MeshError):  # the successor needs a newer release
+                await self.inherit(successor, deliverer.record.job)
+            if successor not in self._deliverers:
+                self._unfit.add(successor)
+        finally:
+            deliverer.is_serving = False
+        self._host.revision.bump()
+
+    async def _forget(self, deliverer: Deliverer) -> None:
+        """The job was deleted or has expired. Its frames stay where they are."""
+        record, job = deliverer.record, deliverer.record.job
+        try:
+            with suppress(OSError, LeadsOutside):
+                await deliverer.clean_up()
+        except NotMounted:
+            if record.destination.deliver and not record.verified:  # it may have left a hidden folder there
+                deliverer.wake_at = trio.current_time() + _CLEAN_UP_SECONDS
+                self._host.revision.bump()
+                return
+        finally:
+            deliverer.is_serving = False
         del self._deliverers[job]
-        self._marks.pop(job, None)
         with suppress(OSError):  # it is found again at the next start
             self._depot.shelf.forget(job)
 
@@ -327,5 +460,7 @@ class Deliveries:
         self._recent.append((next(self._numbers), job, DeliveredFrame(written.frame, files, written.kept)))
 
 
-async def _in_thread(function: Callable[[], T]) -> T:
-    return await trio.to_thread.run_sync(function, abandon_on_cancel=True)
+async def _check_owners(deliverer: Deliverer) -> None:
+    """If the claims cannot be read now, the delivery reports that, and writes nothing until they can."""
+    with suppress(OSError, MeshError):
+        await deliverer.check_owners()

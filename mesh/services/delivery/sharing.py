@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TypeVar
 
 import trio
 
@@ -16,9 +15,8 @@ from mesh.sched.views import Views
 from mesh.services.delivery.place import NotMounted, Place
 from mesh.services.delivery.receipts import FrameReceipt, Receipts
 from mesh.services.delivery.record import DeliveryRecord
+from mesh.services.delivery.threads import DiskThreads
 from mesh.wire.jobs import EditName
-
-T = TypeVar("T")
 
 _WRITING_SECONDS = 10.0
 """How long to wait for a node that has claimed a frame and has not completed its receipt."""
@@ -37,7 +35,7 @@ class SharedWriting:
         volumes: Sequence[Volume],
         views: Views,
         feed: Callable[[object], None],
-        threads: trio.CapacityLimiter,
+        threads: DiskThreads,
     ) -> None:
         self._volumes = [volume for volume in volumes if volume.write]
         self._views = views
@@ -52,7 +50,7 @@ class SharedWriting:
         if new == old:
             return
         try:
-            await self._in_thread(lambda: self._move(record, old, new))
+            await self._threads.run(record.place.mount, lambda: self._move(record, old, new))
         except (OSError, NotMounted):
             return
         self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT, words=new or ()))
@@ -61,7 +59,7 @@ class SharedWriting:
         """Return the receipt of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""
         if not self._volumes or output_on_volume(self._views, record.job) is None:
             return None
-        return await self._in_thread(lambda: _take(record.place, record.job, frame))
+        return await self._threads.run(record.place.mount, lambda: _take(record.place, record.job, frame))
 
     def is_being_written(self, frame: int, receipt: FrameReceipt) -> bool:
         if receipt.pixels is not None:
@@ -90,9 +88,6 @@ class SharedWriting:
             record.place.open(record.job)
             Receipts(Path(record.place.folder), record.job).create()
             record.place.close(record.job, ())
-
-    async def _in_thread(self, function: Callable[[], T]) -> T:
-        return await trio.to_thread.run_sync(function, abandon_on_cancel=True, limiter=self._threads)
 
 
 def _take(place: Place, job: JobId, frame: int) -> FrameReceipt | None:

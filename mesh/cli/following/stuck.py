@@ -1,0 +1,42 @@
+"""Finds out whether a job can no longer start, because one that it waits for has failed or was cancelled."""
+
+from __future__ import annotations
+
+import re
+
+from mesh.api.errors import RefusedByNode
+from mesh.control.client import Client
+from mesh.model.status import ENDED, JobState, JobStatus
+
+_SHORT_ID = re.compile(r"([0-9a-f]{4}-[0-9a-f]{4})\)?$")
+"""Ends each entry of `JobStatus.after`."""
+
+
+def stopped_by(client: Client, job: JobStatus) -> JobStatus | None:
+    """Return the failed or cancelled job that `job` waits for, directly or through others."""
+    waiting = [job]
+    seen: set[str] = set()
+    while waiting:
+        one = waiting.pop()
+        if one.state in ENDED or not one.waiting:
+            continue
+        for name in {found[1] for found in map(_SHORT_ID.search, one.after) if found} - seen:
+            seen.add(name)
+            try:
+                before = client.job(name).status
+            except RefusedByNode:  # it may not have reached this node yet
+                continue
+            if before.state in (JobState.FAILED, JobState.CANCELLED) and not before.successor:
+                return before
+            waiting.append(before)
+    return None
+
+
+def newest(client: Client, job: str) -> JobStatus:
+    """Return the status of a job or, if it was resubmitted before it was done, of the job that replaces it."""
+    status = client.job(job).status
+    return (
+        client.job(status.successor).status
+        if status.successor and status.state is not JobState.DONE
+        else status
+    )

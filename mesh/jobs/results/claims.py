@@ -1,0 +1,167 @@
+"""A record of claims: the numbered list of the jobs that have asked for file names in one output folder.
+
+Each claim is a subfolder, named by its number. It is prepared under another name and then renamed, which fails if the number is
+taken, also on NFS and SMB. Claims are therefore complete, and ordered without a clock. Every method blocks while the disk hangs.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import secrets
+import shutil
+import stat
+import zlib
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.errors import BadFrameSet, MeshError
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.model.frames import FrameSet, format_frames, parse_ranges
+from mesh.system import files, locks
+
+_FILE = "claim.json"
+_NUMBER = re.compile(r"[1-9][0-9]{0,17}")
+_JOB = re.compile(r"[0-9a-f]{64}")
+_MAX_BYTES = 16 << 20
+_LOCKS = 16
+"""Files share this many locks, so that jobs in one folder rarely wait for each other."""
+
+
+class DamagedClaim(MeshError):
+    """{path} is damaged or unreadable, so it is unknown which job owns the files in that folder. Delete it if no other job writes there."""
+
+    kind = "DamagedClaim"
+
+
+@dataclass(frozen=True, slots=True)
+class NameClaim:
+    job: str
+    """The full ID in hex."""
+    stem: str
+    endings: tuple[str, ...]
+    frames: FrameSet
+
+    def covers(self, stem: str, ending: str, frames: set[int]) -> set[int]:
+        """Return those `frames` of the pattern `stem` whose file with this `ending` is named by the claim."""
+        ours, theirs = os.path.normcase(self.stem), os.path.normcase(stem)
+        if ending not in self.endings:
+            return set()
+        if ours == theirs:
+            return set(filter(self.frames.__contains__, frames) if "#" in stem else frames)
+        if not (ours.startswith(theirs.partition("#")[0]) or theirs.startswith(ours.partition("#")[0])):
+            return set()
+        # Different patterns can name the same file: `s.#` and `s.####` from frame 1000, or `s.0001` and `s.####`.
+        name, other = OutputPattern(Path(), ours, ()).name, OutputPattern(Path(), theirs, ()).name
+        names = set(map(name, self.frames))
+        return {frame for frame in frames if other(frame) in names}
+
+
+class ClaimRecord:
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+
+    def newest_first(self, *, strict: bool) -> Iterator[tuple[Path, NameClaim]]:
+        """If `strict`, raises DamagedClaim at a claim that cannot be read. Otherwise it is skipped. Raises OSError."""
+        for number in sorted(self._numbers(), reverse=True):
+            entry = self.folder / str(number)
+            if (claim := _read(entry / _FILE)) is not None:
+                yield entry, claim
+            elif strict and os.path.lexists(entry):  # otherwise it has just been withdrawn
+                raise DamagedClaim(path=entry)
+
+    def add(self, claim: NameClaim) -> None:
+        """Give `claim` the next number. Raises OSError."""
+        self._create()
+        draft = self.folder / f"new-{secrets.token_hex(8)}"
+        draft.mkdir()
+        try:
+            _open_like(self.folder, draft)
+            fields = {"job": claim.job, "stem": claim.stem, "endings": claim.endings}
+            with (draft / _FILE).open("xb") as file:
+                file.write(json.dumps({**fields, "frames": format_frames(claim.frames)}).encode())
+                files.sync_file(file)
+            number = max(self._numbers(), default=0) + 1
+            while not _rename(draft, self.folder / str(number)):
+                number += 1
+        finally:
+            files.remove_tree(draft)
+        with suppress(OSError):  # some network file systems cannot sync a folder
+            files.sync(self.folder)
+
+    def withdraw(self, entry: Path) -> None:
+        """Remove a claim in one step, so that no reader finds it incomplete. Raises OSError."""
+        aside = self.folder / f"old-{secrets.token_hex(8)}"
+        with suppress(FileNotFoundError):
+            entry.rename(aside)
+        files.remove_tree(aside)
+
+    @contextmanager
+    def locked(self, name: str) -> Iterator[None]:
+        """Keep other writers away from the file `name`. Where the disk has no locks, the claims alone decide."""
+        path = self.folder / f"lock-{zlib.crc32(name.casefold().encode(errors='replace')) % _LOCKS}"
+        with ExitStack() as stack:
+            with suppress(OSError):
+                self._create()
+                if not path.is_symlink():
+                    lock = _open_lock(path)
+                    stack.callback(os.close, lock)
+                    locks.acquire(lock)
+            yield
+
+    def _create(self) -> None:
+        if self.folder.is_symlink():
+            raise OSError(None, f"{self.folder.name} in it is a link")
+        if not self.folder.is_dir():
+            self.folder.mkdir(parents=True, exist_ok=True)
+            _open_like(self.folder.parent, self.folder)
+
+    def _numbers(self) -> list[int]:
+        try:
+            names = [] if self.folder.is_symlink() else os.listdir(self.folder)
+        except (FileNotFoundError, NotADirectoryError):
+            return []
+        return [int(name) for name in names if _NUMBER.fullmatch(name)]
+
+
+def _open_like(folder: Path, path: Path) -> None:
+    """Every user who may write to the output folder must be able to use its record."""
+    with suppress(OSError):  # it is another user's, or the file system has no modes
+        shutil.copymode(folder, path)
+
+
+def _open_lock(path: Path) -> int:
+    try:
+        return locks.open_lock(path, private=False)
+    except PermissionError:  # another user has created it
+        return locks.open_existing(path)
+
+
+def _rename(draft: Path, entry: Path) -> bool:
+    try:
+        draft.rename(entry)
+    except OSError:
+        if not os.path.lexists(entry):
+            raise
+        return False
+    return True
+
+
+def _read(path: Path) -> NameClaim | None:
+    """Any user of a share may have written the file."""
+    try:
+        if not stat.S_ISREG(path.lstat().st_mode):
+            return None
+        with path.open("rb") as file:
+            fields = json.loads(file.read(_MAX_BYTES))
+        job, stem, endings = fields["job"], fields["stem"], tuple(fields["endings"])
+        if not (_JOB.fullmatch(job) and isinstance(stem, str)):
+            return None
+        return NameClaim(job, stem, endings, FrameSet(parse_ranges(fields["frames"])))
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return None
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError, BadFrameSet):
+        return None

@@ -1,0 +1,181 @@
+"""Which job owns an output file. Commands, the Python client, the node's deliveries and direct writes all ask here.
+
+The owner of a file is the job with the newest claim on its name. Claims are kept in this machine's data folder and, on a shared
+volume, also beside the output. Either record can stop a write. Neither allows one: whether an existing file may be replaced
+is decided by the writer's own flags. Every method blocks while the output's disk hangs.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import time
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.config.volumes import Volume, on_volume
+from mesh.engines.protocol import Existing
+from mesh.errors import MeshError
+from mesh.jobs.results.claims import ClaimRecord, NameClaim
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.model.frames import FrameSet, frames_in_words
+from mesh.model.ids import short
+from mesh.system import files
+
+SHARED_RECORD = ".mesh-owners"
+_UNUSED_SECONDS = 30 * 86400.0
+
+
+class DestinationBusy(MeshError):
+    """{name} ({job}) is still going to write {frames} to {pattern}. Add --overwrite to write them with this job instead,
+    or choose another place with -o."""
+
+    kind = "DestinationBusy"
+
+
+class OwnerNotRecorded(MeshError):
+    """The owner of {pattern} cannot be recorded in {record}: {reason}. Make that folder writable, or free some space."""
+
+    kind = "OwnerNotRecorded"
+
+
+class FileTaken(Exception):
+    """Another job owns a file of the frame."""
+
+
+@dataclass(frozen=True, slots=True)
+class PendingWriter:
+    """A job whose frames a node is still going to write."""
+
+    name: str
+    destination: str
+    """Empty if only another machine knows it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Ownership:
+    """The owners of some frames, as one job sees them. A frame that was never claimed is in neither field."""
+
+    own: set[int]
+    others: dict[str, set[int]]
+    """The frames of each other job, by its ID in hex."""
+
+    @property
+    def taken(self) -> set[int]:
+        return set().union(*self.others.values())
+
+
+class Owners:
+    def __init__(self, local: Path | None, volumes: Sequence[Volume] = ()) -> None:
+        """`local` holds this machine's records. A node that only writes other machines' jobs needs none."""
+        self._local = local
+        self._volumes = volumes
+
+    def of(
+        self, job: str, pattern: OutputPattern, frames: Iterable[int], *, strict: bool = True
+    ) -> Ownership:
+        """A frame is another job's if any record says so of any of its files. Raises OSError, and DamagedClaim if `strict`."""
+        wanted = set(frames)
+        found = Ownership(set(wanted), {})
+        for record in self._records(pattern.folder):
+            for ending in pattern.endings:
+                unclaimed = set(wanted)
+                for _, claim in record.newest_first(strict=strict) if wanted else ():
+                    covered = claim.covers(pattern.stem, ending, unclaimed)
+                    unclaimed -= covered
+                    if covered and claim.job != job:
+                        found.others.setdefault(claim.job, set()).update(covered)
+                    if not unclaimed:
+                        break
+                found.own.difference_update(unclaimed)
+        found.own.difference_update(found.taken)
+        return found
+
+    def check(
+        self,
+        job: str,
+        pattern: OutputPattern,
+        frames: Iterable[int],
+        existing: Existing,
+        pending: Callable[[str], PendingWriter | None],
+    ) -> None:
+        """Files that a node is still going to write count as existing: raises DestinationBusy unless a flag covers them.
+        `pending` looks a job up by its ID. Raises OSError."""
+        if existing is not Existing.REFUSE:
+            return
+        for owner, both in self.of(job, pattern, frames, strict=False).others.items():
+            writer = pending(owner)
+            if writer and (not writer.destination or _same(Path(writer.destination).parent, pattern.folder)):
+                other = short(bytes.fromhex(owner))
+                raise DestinationBusy(
+                    name=writer.name, job=other, frames=frames_in_words(both), pattern=pattern
+                )
+
+    def take(
+        self,
+        job: str,
+        pattern: OutputPattern,
+        frames: Iterable[int],
+        existing: Existing,
+        keeps: Callable[[str], bool] = lambda _: False,
+    ) -> None:
+        """Make `job` the owner of these frames. The caller has checked that its flags allow that.
+
+        Another job keeps its frames if `keeps` says so, and with SKIP those that are on the disk. Raises OwnerNotRecorded, OSError.
+        """
+        wanted = set(frames)
+        for owner, theirs in self.of(job, pattern, wanted, strict=False).others.items():
+            if keeps(owner):
+                wanted -= theirs
+            elif existing is Existing.SKIP:
+                wanted -= {frame for frame in theirs if pattern.exists(frame)}
+        claim = NameClaim(job, pattern.stem, pattern.endings, FrameSet.of(wanted))
+        for record in self._records(pattern.folder) if wanted else ():
+            try:
+                record.add(claim)
+            except OSError as error:
+                raise OwnerNotRecorded(
+                    pattern=pattern, record=record.folder, reason=error.strerror
+                ) from error
+
+    def release(self, job: str, folder: Path) -> None:
+        """Give the names back to their previous owners. This is only for a job that has written nothing. Raises OSError."""
+        for record in self._records(folder):
+            for entry, claim in record.newest_first(strict=False):
+                if claim.job == job:
+                    record.withdraw(entry)
+
+    @contextmanager
+    def writing(self, job: str, pattern: OutputPattern, frame: int) -> Iterator[None]:
+        """Write a frame inside this block. A job that takes it over meanwhile writes afterwards.
+        Raises FileTaken, DamagedClaim, OSError."""
+        with self._records(pattern.folder)[0].locked(pattern.name(frame).name):
+            if self.of(job, pattern, (frame,)).others:
+                raise FileTaken
+            yield
+
+    def forget_unused(self, jobs: Collection[str]) -> None:
+        """Remove this machine's old records of the folders in which none of `jobs` has a claim."""
+        for folder in self._local.glob("*") if self._local else ():
+            with suppress(OSError):
+                claims = ClaimRecord(folder).newest_first(strict=False)
+                is_old = time.time() - folder.stat().st_mtime > _UNUSED_SECONDS
+                if is_old and not any(claim.job in jobs for _, claim in claims):
+                    files.remove_tree(folder)
+
+    def _records(self, folder: Path) -> list[ClaimRecord]:
+        """The shared record comes first. A machine that does not know the volume still uses one that exists."""
+        real, shared = os.path.realpath(folder), folder / SHARED_RECORD
+        if self._local is None:
+            return [ClaimRecord(shared)]
+        local = self._local / hashlib.sha256(os.fsencode(os.path.normcase(real))).hexdigest()[:32]
+        is_shared = any(on_volume(path, self._volumes) for path in (real, os.path.abspath(folder)))
+        return [
+            ClaimRecord(one) for one in ((shared, local) if is_shared or os.path.isdir(shared) else (local,))
+        ]
+
+
+def _same(first: Path, second: Path) -> bool:
+    return os.path.normcase(os.path.realpath(first)) == os.path.normcase(os.path.realpath(second))

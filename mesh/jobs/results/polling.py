@@ -1,0 +1,47 @@
+"""Waits between two polls of the node. One poller can serve any number of jobs."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import TypeVar
+
+from mesh.api.client import ApiClient
+
+T = TypeVar("T")
+
+MIN_PAUSE = 0.1
+"""The minimum number of seconds between two polls."""
+MAX_PAUSE = 1.0
+"""How long to wait for a change at most, so that ages and estimates stay fresh."""
+
+
+@dataclass(frozen=True, slots=True)
+class Pause:
+    """A job has nothing to do until the node's status changes, or for this long."""
+
+    seconds: float
+
+
+class Poller:
+    def __init__(self, client: ApiClient) -> None:
+        self._client = client
+        self.snapshot = client.status()
+        self._began = self._polled = time.monotonic()
+
+    def run(self, steps: Iterable[T | Pause]) -> Iterator[T]:
+        """Pass on the updates of a single job, and wait at its pauses."""
+        for step in steps:
+            if isinstance(step, Pause):
+                self.wait(step.seconds)
+            else:
+                yield step
+
+    def wait(self, seconds: float) -> None:
+        if seconds:
+            self.snapshot = self._client.wait_status(self.snapshot.revision, seconds)
+            # Each poll takes time from a machine that renders, and after a long wait half a second does not matter.
+            pause = min(MIN_PAUSE + (self._polled - self._began) / 25, MAX_PAUSE / 2)
+            time.sleep(max(0.0, pause - (time.monotonic() - self._polled)))
+        self._polled = time.monotonic()

@@ -1,0 +1,230 @@
+"""The node's deliveries keep to the owners of their files, whichever machine or command the other job comes from."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import threading
+from pathlib import Path
+
+import pytest
+import trio
+
+from mesh.api.bodies.delivery import WrittenFrames
+from mesh.config.delivery import DeliveryConfig
+from mesh.config.volumes import Volume
+from mesh.engines.protocol import Existing
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.ownership import SHARED_RECORD, Owners
+from mesh.model.delivery import DeliveryState
+from mesh.model.ids import JobId, short
+from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
+from mesh.services.delivery.threads import DiskThreads
+from mesh.system import locations
+from mesh.wire.jobs import EditName
+from tests.support.desk import Desk
+from tests.support.sched_bench import A
+from tests.support.statuses import job_status
+from tools.sim.farm import manifest
+
+
+@pytest.fixture
+def desk(tmp_path: Path) -> Desk:
+    return Desk(tmp_path)
+
+
+def on_share(folder: Path, machine: str) -> Desk:
+    return Desk(folder, machine, volumes=(Volume("share", **{locations.SYSTEM: (folder.as_posix(),)}),))
+
+
+def collect_another_job(desk: Desk, *frames: int) -> None:
+    """What `mesh collect --overwrite` does on this machine, for a job of any machine."""
+    pattern = OutputPattern(desk.out, "#", (".png",))
+    Owners(desk.home.with_name("owners")).take("ab" * 32, pattern, frames, Existing.OVERWRITE)
+    for frame in frames:
+        pattern.files(frame)[0].write_bytes(b"new")
+
+
+def cancel(desk: Desk, job: JobId) -> None:
+    desk.bench.tell(ActOnJob(job, EditName.CANCELLED, number=1))
+    desk.wait()
+
+
+def test_the_older_of_two_machines_does_not_replace_the_newer_frames(tmp_path: Path) -> None:
+    ada, grace = on_share(tmp_path, "ada"), on_share(tmp_path, "grace")
+    ada.bench.wait(3600.0)  # its clock is ahead
+    old = ada.submit(2, ada.destination(overwrite=True), "old")
+    new = grace.submit(1, grace.destination(overwrite=True), "new")
+    grace.render(b"n")
+    grace.wait()
+
+    ada.render(b"a", b"b")
+    ada.wait()
+
+    assert ada.files() == {"1.png": b"n", "2.png": b"b"}
+    assert (ada.state(old), grace.state(new)) == (("replaced", 1), ("delivered", 1))
+
+
+def test_a_rerender_stays_out_of_a_sequence_that_was_collected_over_it_until_the_user_asks(
+    desk: Desk,
+) -> None:
+    job = desk.submit(2, desk.destination())
+    desk.render(b"a", b"b")
+    desk.wait()
+    collect_another_job(desk, 1, 2)
+
+    desk.bench.tell(RerenderFrames(job, "2"))
+    desk.bench.wait(5.0)
+    desk.render(b"c")
+    desk.wait()
+    assert (desk.files(), desk.state(job)[0]) == ({"1.png": b"new", "2.png": b"new"}, "replaced")
+
+    desk.call(desk.deliveries.deliver, job, desk.destination(overwrite=True))
+    desk.wait()
+    assert (desk.files(), desk.state(job)) == ({"1.png": b"a", "2.png": b"c"}, ("delivered", 2))
+
+
+def test_skip_existing_does_not_count_another_job_s_files(desk: Desk, monkeypatch) -> None:
+    monkeypatch.setattr("mesh.jobs.results.outputs.is_complete", Path.exists)
+    job = desk.submit(1, desk.destination())
+    desk.out.mkdir()
+    collect_another_job(desk, 1)
+    desk.render(b"a")
+
+    desk.call(desk.deliveries.deliver, job, desk.destination(skip_existing=True))
+    desk.wait()
+
+    assert (desk.files(), desk.state(job)) == ({"1.png": b"new"}, ("replaced", 0))
+
+
+def test_a_file_that_a_command_was_to_replace_and_kept_is_not_delivered(desk: Desk) -> None:
+    job = desk.submit(2, None)
+    desk.render(b"a", b"b")
+    first = WrittenFrames(desk.destination(overwrite=True), "1", claimed=True)
+    second = WrittenFrames(desk.destination(skip_existing=True), "1-2", kept="1-2", claimed=True)
+    for report in (first, second):
+        desk.call(desk.deliveries.note_written, job, report)
+    assert desk.state(job) == ("partial", 1)
+
+
+@pytest.mark.parametrize("end", [lambda job: ActOnJob(job, EditName.CANCELLED, number=1), DeleteJob])
+def test_a_job_that_ends_before_it_wrote_anything_gives_its_names_back(desk: Desk, end) -> None:
+    old = desk.submit(1, desk.destination(), "old")
+    rendering = desk.bench.render()
+    new = desk.submit(1, desk.destination(overwrite=True), "new")
+    assert desk.state(old) == ("replaced", 0)
+
+    desk.bench.tell(end(new))
+    desk.bench.wait(1.0)
+    desk.bench.finish(rendering, b"a")
+    desk.wait()
+
+    assert (desk.files(), desk.state(old)) == ({"1.png": b"a"}, ("delivered", 1))
+
+
+@pytest.mark.parametrize(("newer", "content"), [(False, b"s"), (True, b"new")])
+def test_the_successor_of_a_cancelled_job_replaces_what_that_job_could(desk: Desk, newer, content) -> None:
+    desk.submit(1, desk.destination(), "first")
+    desk.render(b"a")
+    desk.wait()
+    second = desk.submit(1, desk.destination(overwrite=True), "second")
+    cancel(desk, second)
+    if newer:
+        collect_another_job(desk, 1)
+
+    successor = desk.submit(1, None, "successor")
+    desk.call(desk.deliveries.inherit, successor, second)
+    desk.render(b"s")
+    desk.wait()
+
+    assert desk.files() == {"1.png": content}
+
+
+def test_frames_that_a_command_left_are_written_when_they_come_but_replace_nothing(desk: Desk) -> None:
+    job = desk.submit(2, None)
+    desk.call(
+        desk.deliveries.note_written, job, WrittenFrames(desk.destination(), "", left="1-2", claimed=True)
+    )
+    desk.out.mkdir()
+    (desk.out / "2.png").write_bytes(b"painted")
+    desk.restart()
+    desk.render(b"a", b"b")
+    desk.wait()
+    assert (desk.files(), desk.state(job)[0]) == ({"1.png": b"a", "2.png": b"painted"}, "held")
+
+
+def test_the_destination_passes_to_a_successor_from_another_machine(desk: Desk) -> None:
+    old = desk.submit(1, desk.destination(), "old")
+    desk.render(b"a")
+    desk.wait()
+    desk.bench.peer(A)
+    new = desk.bench.offered(manifest("new", frames=1, buckets=1), by=A)
+
+    desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
+    desk.wait()
+
+    status = desk.deliveries.describe(job_status(job=new.hex(), submitter_node=A.hex()))
+    assert (status.delivery, status.destination) == (DeliveryState.PENDING, str(desk.out / "#.png"))
+    assert EditName.DELIVERED not in [edit.name for edit in desk.views.edits(new)], "only A may report on it"
+
+
+def test_a_deleted_job_leaves_no_work_folder(tmp_path: Path) -> None:
+    desk = on_share(tmp_path, "ada")
+    job = desk.submit(1, desk.destination())
+    for name in (short(job), job.hex()[:32]):
+        (desk.out / f".mesh-{name}").mkdir()
+    desk.bench.tell(DeleteJob(job))
+    desk.bench.wait(1.0)
+    desk.wait()
+    assert os.listdir(desk.out) == [SHARED_RECORD]
+
+
+def test_the_hook_gets_the_paths_once_for_each_delivery(tmp_path: Path) -> None:
+    log = tmp_path / "log"
+    script = f"import os, sys; open({str(log)!r}, 'a').write(sys.stdin.read()); sys.exit(len(os.environ['MESH_JOB_NAME']))"
+    desk = Desk(tmp_path, hook=DeliveryConfig((sys.executable, "-c", script)))
+    job = desk.submit(2, desk.destination())
+    desk.render(b"a")
+    desk.wait()
+    assert not log.exists()
+    desk.render(b"b")
+    desk.wait()
+    desk.restart()
+    desk.wait(60)
+
+    (line,) = log.read_text().splitlines()
+    assert json.loads(line) == {
+        "job": job.hex(),
+        "job_name": "shot",
+        "frames": "1-2",
+        "output": str(desk.out / "#.png"),
+        "folder": str(desk.out),
+        "files": [str(desk.out / "1.png"), str(desk.out / "2.png")],
+    }
+    assert desk.warnings == ["the [delivery] command failed for shot: it ended with exit status 4"]
+
+    desk.bench.tell(RerenderFrames(job, "2"))
+    desk.bench.wait(5.0)
+    desk.render(b"c")
+    desk.wait()
+    assert len(log.read_text().splitlines()) == 2
+
+
+def test_a_share_that_hangs_blocks_neither_another_disk_nor_the_shutdown() -> None:
+    answers = threading.Event()
+
+    async def run() -> str:
+        threads = DiskThreads()
+        async with trio.open_nursery() as nursery:
+            for _ in range(50):
+                nursery.start_soon(threads.run, "/mnt/hung", answers.wait)
+            await trio.testing.wait_all_tasks_blocked()
+            result = await threads.run("/", lambda: "written")
+            nursery.cancel_scope.cancel()
+        return result
+
+    try:
+        assert trio.run(run) == "written"
+    finally:
+        answers.set()
