@@ -71,8 +71,6 @@ BUNDLED = ("mesh.addon.render_mesh.attach",)
 NO_DEPENDENCY = {
     "mesh.bundling.addon_files": "mesh.engines",  # it copies a file from there
     "mesh.model.layers": "mesh.render.layers",  # names that b57ee70 had, which are loaded only for its programs
-    "mesh.services.watchers": "mesh.cli.watching",
-    "mesh.cli.watching.attempt": "mesh.cli.watching.submission",
 }
 """Strings with a module's name that do not count as an import."""
 

@@ -2,10 +2,8 @@
 
 **Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
 
-    watching                          watched folders
     app, handover                     the table of commands; the upgrade of a Blender extension's node
     rendering                         the commands submit, bake, encode, package and live
-    job_files                         job files
     submitting | demo                 the steps of submit | the demo
     jobs | farm | local               commands about jobs | about the farm | about this machine
     following                         follows jobs, and reports their progress

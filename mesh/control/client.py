@@ -6,16 +6,24 @@ They import what they need when they are called, so that a client that only asks
 from __future__ import annotations
 
 import logging
+import os
 import time
 from collections.abc import Mapping
+from contextlib import nullcontext
 from pathlib import Path
+from typing import TYPE_CHECKING
 
+from mesh.api.bodies.plans import PlanSummary
 from mesh.api.client import ApiClient
 from mesh.api.client.base import CHUNK, NodeConnection, T
+from mesh.api.convert import to_json
 from mesh.api.terms import JobTerms
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
+
+if TYPE_CHECKING:
+    from mesh.jobs.spec.job_spec import JobSpec
 
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
 
@@ -52,36 +60,42 @@ class Client(ApiClient):
         `options` are the engine's, such as `{"samples": 16}`, and `terms` may be plain too, such as `{"priority": 2}`.
         Raises the errors of that command.
         """
-        from mesh.api.plain_options import check_resolution, options_from, terms_from
-        from mesh.config.load import load_config
-        from mesh.engines import registry
-        from mesh.engines.contract import Wish
-        from mesh.jobs import submission
-        from mesh.jobs.progressive import with_default_total
+        from mesh.api.plain_options import check_resolution, terms_from
+        from mesh.jobs.spec.job_spec import JobSpec
+        from mesh.jobs.spec.parts import with_terms
 
         check_resolution(resolution)
-        if not isinstance(terms, JobTerms):
-            terms = terms_from(terms or {})
-        config = load_config(self._paths.config_file)
-        renderer = registry.engine(engine) if engine else submission.engine_of(Path(scene))
-        given = options or {}
-        wish = Wish(
-            Path(scene),
-            with_default_total(
-                options_from(renderer, given), terms.progressive, has_samples="samples" in given
-            ),
-            None if frames is None else parse_frames(str(frames)),
-            resolution,
-            Path.cwd(),
-            allow_missing,
-            config.engines.get(renderer.name, {}),
-            volumes=config.paths,
+        spec = JobSpec(
+            (os.fspath(scene),),
+            options=dict(options or {}),
+            frames=None if frames is None else str(frames),
+            resolution=resolution,
+            engine=engine or None,
+            name=name,
+            allow_missing=allow_missing,
+            allow_outside=allow_outside,
         )
-        job = submission.JobWish(renderer, wish, name, terms, allow_outside, config.libraries)
-        prepared = submission.prepare(job)
-        for note in prepared.warnings:
-            logger.warning("%s: %s", prepared.name, note)
-        return submission.submit(self, prepared, warn=logger.warning).job.hex()
+        submitted = self.submit_spec(
+            with_terms(spec, terms if isinstance(terms, JobTerms) else terms_from(terms or {}))
+        )
+        for note in submitted.notes:
+            logger.warning("%s: %s", note.job, note.text)
+        return submitted.jobs[0].job
+
+    def submit_spec(self, spec: JobSpec | Mapping[str, object], *, dry_run: bool = False) -> PlanSummary:
+        """Plan and submit a request with any options of `mesh submit`, such as `{"files": ["a.blend"], "movie": "a.mp4"}`.
+
+        It returns once the jobs are submitted, so the frames are written only with `deliver`. Raises the errors of that command.
+        """
+        from mesh.jobs.planning.caller import Caller
+        from mesh.jobs.planning.whole import plan_and_submit
+        from mesh.jobs.spec.job_spec import JobSpec
+        from mesh.jobs.spec.options import spec_from_json
+
+        request = spec if isinstance(spec, JobSpec) else spec_from_json(to_json(dict(spec)))
+        return plan_and_submit(
+            self, request, Caller(self._paths, lambda _spec: nullcontext(self), is_dry_run=dry_run)
+        )
 
     def wait(self, job: str, timeout: float | None = None) -> JobStatus:
         """Return the job once it is done, has failed or is cancelled. Raises TimeoutError after `timeout` seconds."""

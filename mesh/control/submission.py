@@ -71,4 +71,4 @@ def submit(
 
 @accepts_wish
 def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
-    return submission.submit_when_complete(client, job)
+    return client.submit_pending(submission.pending_request(job))

@@ -106,6 +106,8 @@ class NodeService:
                 node.revision.bump,
                 partial(node.event_log.warn, "disk-damaged"),
                 node.config,
+                node.paths,
+                lambda text: self.job(self.find_job(text, reading=True)).status,
             ),
         )
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)
@@ -118,7 +120,7 @@ class NodeService:
         self.feed = StatusFeed(
             lambda: NodeSource(node, self.pending, self.machines, self._describe, self.live.sessions)
         )
-        self.projects: ProjectUploads = ProjectUploads(node, self, self.uploads)
+        self.projects: ProjectUploads = ProjectUploads(node)
         self.web: WebService = WebService(WebHost.of(node), self._serve_site)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 

@@ -12,7 +12,7 @@ from mesh.server.control_socket import serve_control
 from mesh.services.cloud.pool import CloudPool
 from mesh.services.cloud.temporary import stop_when_idle
 from mesh.services.delivery.direct import DirectWriter
-from mesh.services.watchers import watch_folder
+from mesh.services.watching.service import watch_folder
 
 
 def services_of(node: Node, api: NodeService, *, stays: bool) -> Iterator[Service]:

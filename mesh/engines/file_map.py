@@ -25,6 +25,7 @@ from mesh.blocks.tree import check_path
 from mesh.errors import MeshError
 from mesh.system import paths as system_paths
 
+_TEMPORARY = "mesh-files-"
 MAP_FILE = ".mesh-files.json"
 STORED_FOLDER = ".mesh-files"
 """The folder of the tree for files that cannot have their own path there."""
@@ -140,9 +141,14 @@ def temporary_file(data: bytes) -> Path:
     return path
 
 
+def is_temporary(file: Path) -> bool:
+    """Whether `temporary_file` has written this file."""
+    return file.parent.name.startswith(_TEMPORARY) and str(file.parent) == _temporary_folder().name
+
+
 @cache
 def _temporary_folder() -> TemporaryDirectory[str]:
-    return TemporaryDirectory(prefix="mesh-files-", ignore_cleanup_errors=True)
+    return TemporaryDirectory(prefix=_TEMPORARY, ignore_cleanup_errors=True)
 
 
 class TreeNames:

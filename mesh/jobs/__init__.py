@@ -2,8 +2,9 @@
 
 **Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
 
-    inputs                            archives and checkouts
-    kinds                             bakes, movies and packages
+    planning                          the planner, which turns a spec into a graph of jobs and submits it
+    inputs                            job files, archives and checkouts
+    kinds | spec                      bakes, movies and packages | `JobSpec`, the description of a request
     results                           fetches results, and writes them to their destinations
     submission                        inspects a scene, uploads its files and submits its job
     files                             which files a job may include, and how they reach the node

@@ -33,6 +33,7 @@ from mesh.jobs.files.extra import find_extra, with_extra
 from mesh.jobs.files.outside import check_outside
 from mesh.jobs.files.restrictions import confine_plan
 from mesh.jobs.files.sending import Progress, StoredScene, store_scene
+from mesh.jobs.files.versions import FileVersions, scan_unchanged
 from mesh.model.legacy import RenderSettings
 from mesh.model.look import Look
 from mesh.model.status import MeshStatus, NodeState
@@ -94,6 +95,12 @@ class Prepared:
     warnings: tuple[str, ...]
     terms: JobTerms = field(default_factory=JobTerms)
     source: Source | None = None
+    versions: FileVersions = field(default_factory=FileVersions, compare=False, kw_only=True)
+    """What the files were like when the scene was inspected."""
+
+    def check_unchanged(self) -> None:
+        """Raises FileChanged if a file is no longer the one that was inspected."""
+        self.versions.check()
 
     @property
     def frames(self) -> tuple[int, ...]:
@@ -168,6 +175,14 @@ def prepare(job: JobWish) -> Prepared:
 
     Raises every validation error together: NoSceneFile, SceneIsFolder, BadJobName, MissingFiles and the engine's own.
     """
+    wish = job.wish
+    prepared, versions = scan_unchanged(
+        lambda: _prepare(job), wish.snapshot or wish.scene, lambda found: [file.local for file in found.files]
+    )
+    return replace(prepared, versions=versions)
+
+
+def _prepare(job: JobWish) -> Prepared:
     mistakes = Mistakes()
     wish, scene, name = job.wish, job.wish.scene, ""
     if job.terms.progressive is not None:
@@ -218,6 +233,8 @@ def prepare(job: JobWish) -> Prepared:
             *notes,
             f"it needs at least {gigabytes} of memory, so only nodes with that much will render it",
         )
+    if wish.snapshot:
+        files = (replace(files[0], local=wish.snapshot, size=wish.snapshot.stat().st_size), *files[1:])
     files = (*files, *_generated_files(job, plan, files))
     if plan.file_map is None:
         return Prepared(name, job.engine, plan, files, notes, terms)
@@ -329,6 +346,7 @@ def submit(
     submits: Callable[[], None] = lambda: None,
     warn: Callable[[str], None] = lambda _warning: None,
     progress: Progress = lambda _transfer: None,
+    submitted_by: str = "",
 ) -> SubmitReceipt:
     """Uploads the files that the node does not have yet, then submits the job.
 
@@ -347,36 +365,34 @@ def submit(
     ):
         warn(why)
         prepared = replace(prepared, plan=replace(plan, options=played))
-    request = prepared.request(store_scene(client, prepared.files, sent, progress), build, submitter())
+    request = prepared.request(
+        store_scene(client, prepared.files, sent, progress), build, submitted_by or submitter()
+    )
+    prepared.check_unchanged()
     submits()
     return client.submit(request)
 
 
-def submit_when_complete(client: ApiClient, job: JobWish) -> SubmitReceipt:
-    """Asks the node to submit the job once all files of its scene exist, even if the caller has exited by then.
-
-    Raises BadJobName and the node's errors.
-    """
+def pending_request(job: JobWish) -> PendingRequest:
+    """The request with which the node submits a job once all files of its scene exist. Raises BadJobName."""
     wish = job.wish
     contract.check_frames(job.engine, wish.frames or ())
     if job.terms.progressive is not None:
         stills.check_engine(job.engine)
         stills.check_single_frame(wish.frames or ())
-    return client.submit_pending(
-        PendingRequest(
-            name=job_name(job),
-            submitter=submitter(),
-            scene=str(wish.scene.absolute()),
-            folder=str(wish.folder.absolute()),
-            frames=wish.frames or (1,),
-            size=wish.size,
-            engine=job.engine.name,
-            options=pack(wish.options),
-            terms=job.terms,
-            allow_missing=wish.allow_missing,
-            allow_outside=job.allow_outside,
-            extra=job.extra,
-        )
+    return PendingRequest(
+        name=job_name(job),
+        submitter=submitter(),
+        scene=str(wish.scene.absolute()),
+        folder=str(wish.folder.absolute()),
+        frames=wish.frames or (1,),
+        size=wish.size,
+        engine=job.engine.name,
+        options=pack(wish.options),
+        terms=job.terms,
+        allow_missing=wish.allow_missing,
+        allow_outside=job.allow_outside,
+        extra=job.extra,
     )
 
 

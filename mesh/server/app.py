@@ -157,6 +157,8 @@ async def _body_of(request: Request, route: Route) -> Any:
     data = b"".join([chunk async for chunk in _Chunks(request, route.max_body or MAX_JSON)])
     try:
         body = json.loads(data)
+        if route.read_body is not None:
+            return route.read_body(body)
         if route.legacy_body and isinstance(body, dict) and "settings" in body and "options" not in body:
             return from_json(route.legacy_body, body).current()
         return from_json(route.body, with_packed_options(body) if route.plain_options else body)

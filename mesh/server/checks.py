@@ -51,6 +51,8 @@ def check_submission(call: Call, visitor: Visitor) -> None:
 
 def check_pending_submission(call: Call, visitor: Visitor) -> None:
     visitor.require(WebPermission.FILES)
+    if call.body.spec is not None:  # it can name a movie
+        visitor.require(WebPermission.FOLDERS)
     _check_packed_job(call, visitor)
 
 

@@ -59,6 +59,8 @@ class Route:
     answer: Any
     query: tuple[Query, ...] = ()
     body: Any = None
+    read_body: Callable[[Any], object] | None = None
+    """Reads the body from JSON, if its values need more checks than its types give."""
     legacy_body: Any = None
     """The body's form in release b57ee70, which has `settings` in place of `options`."""
     media_type: str = ""

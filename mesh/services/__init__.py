@@ -8,6 +8,6 @@
     jobs                              opens, finds, changes and replaces jobs
     farm                              what a service needs of the node in order to submit jobs
     delivery | missing | stills       writes frames | supplies missing files | finishes and continues stills
-    monitoring | watchers | extension   history and metrics | watched folders | builds of the Blender extension
-    uploads, payloads, frame_files, plain_pixels, shelf   reading and storing files, results and records
+    monitoring | watching | extension   history and metrics | watched folders | builds of the Blender extension
+    uploads, payloads, frame_files, plain_pixels, shelf, sound_check   reading and storing files, results and records
 """

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from mesh.cli.job_files.reading import MAX_BYTES, parse_job_file
 from mesh.errors import ExitCode
+from mesh.jobs.inputs.job_files.reading import MAX_BYTES, parse_job_file
 from tests.support.command_line import one_sentence
 
 pytest_plugins = ("tests.support.cli_fixtures",)

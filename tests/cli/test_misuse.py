@@ -6,8 +6,9 @@ import click
 import pytest
 
 from mesh.cli.app import COMMANDS, program
-from mesh.cli.shared.numbers import Finite, in_words
+from mesh.cli.shared.numbers import Finite
 from mesh.errors import ExitCode
+from mesh.jobs.spec.values import in_words
 from tests.support.command_line import Mesh, one_sentence
 
 pytest_plugins = ("tests.support.cli_fixtures",)

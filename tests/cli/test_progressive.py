@@ -9,10 +9,10 @@ import click
 import pytest
 
 from mesh.cli.following import follow
-from mesh.cli.jobs.progressive import TimeSpan
 from mesh.control.client import Client
 from mesh.engines.builtin import Builtin
 from mesh.errors import ExitCode
+from mesh.jobs.spec.values import Duration
 from mesh.model.ids import JobId
 from mesh.model.progressive import Progressive, ProgressiveStatus, SampleShare, StillStage, StopReason
 from mesh.model.status import JobState
@@ -34,13 +34,13 @@ STILL = ProgressiveStatus(
     ("typed", "seconds"), [("600", 600), ("90s", 90), ("10 min", 600), ("1h30m", 5400), ("1.5H", 5400)]
 )
 def test_times(typed: str, seconds: int) -> None:
-    assert TimeSpan(6000, "100 minutes").convert(typed, None, None) == seconds
+    assert Duration(6000, "100 minutes")(typed) == seconds
 
 
 @pytest.mark.parametrize("typed", ["", "0", "-5", "nan", "1h30", "10ms", "2h"])
 def test_bad_times(typed: str) -> None:
-    with pytest.raises(click.BadParameter, match="such as 90s"):
-        TimeSpan(6000, "100 minutes").convert(typed, None, None)
+    with pytest.raises(ValueError, match="such as 90s"):
+        Duration(6000, "100 minutes")(typed)
 
 
 def test_a_limit_raises_the_total_unless_samples_are_specified(mesh, node) -> None:

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from mesh.cli.submitting.targets import scene_targets
 from mesh.engines.support.job_names import default_job_name
 from mesh.errors import ExitCode
+from mesh.jobs.planning.targets import scene_targets
 from mesh.jobs.results.outputs import BadOutput, Format, parse_output
 from tests.support.command_line import TRIANGLE
 

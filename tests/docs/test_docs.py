@@ -16,11 +16,11 @@ import click
 import pytest
 
 from mesh.cli.app import COMMANDS, program
-from mesh.cli.job_files.reading import parse_job_file
 from mesh.cli.options.engine import choose_engine
 from mesh.config.load import load_config
 from mesh.engines.blender.machine_settings import read_settings
 from mesh.engines.registry import renderers
+from mesh.jobs.inputs.job_files.reading import parse_job_file
 from mesh.model.frames import parse_frames
 from tests.support.manual_pages import MANUAL, ROOT, page
 

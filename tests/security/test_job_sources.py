@@ -11,8 +11,8 @@ from types import SimpleNamespace
 import pytest
 
 from mesh.api.bodies.core import JobAction
-from mesh.cli.watching.status import WatchState, read_status, write_status
 from mesh.model.delivery import DeliveryState
+from mesh.services.watching.status import WatchState, read_status, write_status
 from tests.integration.test_commands import mesh_command
 from tests.support.command_line import TRIANGLE
 from tests.support.real_nodes import job_in, wait_for

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from mesh.cli.watching.status import WatchState
+from mesh.services.watching.status import WatchState
 from tests.integration.test_commands import mesh_command
 from tests.security.test_job_sources import reaches
 from tests.system.test_addon import HERE, addon, channels, press

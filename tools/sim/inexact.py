@@ -8,7 +8,8 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from mesh.engines.options import unpack
-from mesh.engines.rounding.options import PLANES, TOLERANCE, Options
+from mesh.engines.rounding import TOLERANCE
+from mesh.engines.rounding.options import PLANES, Options
 from mesh.engines.rounding.session import picture
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from mesh.api.bodies.missing import Source
+from mesh.api.convert import Json
 from mesh.api.terms import JobTerms
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, JobId
@@ -91,6 +92,8 @@ class PendingRequest:
     """Upload every file that the scene refers to, even from outside its project."""
     extra: tuple[str, ...] = ()
     """Further files, folders and patterns to upload, as `--with` takes them."""
+    spec: dict[str, Json] | None = None
+    """The `JobSpec` that it was planned from, with absolute paths. The node takes the look and the movie from it."""
 
 
 @dataclass(frozen=True, slots=True)

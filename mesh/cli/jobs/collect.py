@@ -1,87 +1,29 @@
-"""The collect command, and the output options it shares with submit."""
+"""The collect command."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
 from mesh.cli.following.delivering import remembered
-from mesh.cli.options.look import check_look, look_options, read_look
+from mesh.cli.options.spec import OUTPUT_FIELDS, spec_options, typed_spec
 from mesh.cli.shared.common import connect
-from mesh.cli.shared.completers import complete_files, complete_jobs, list_of, one_of
+from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand, slips
-from mesh.cli.shared.volume_paths import translate_paths
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
 from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, parse_output
+from mesh.jobs.spec.parts import check_look, existing_of, look_of
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.node.storage.folder_lock import using
-
-Command = TypeVar("Command", bound=Callable[..., Any])
-
-
-class FormatList(click.ParamType[tuple[Format, ...]]):
-    """`exr`, `png` or `exr,png`."""
-
-    name = "exr,png"
-
-    def convert(
-        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
-    ) -> tuple[Format, ...]:
-        if isinstance(value, tuple):
-            return value
-        try:
-            return tuple(dict.fromkeys(Format(part.strip().lower()) for part in value.split(",")))
-        except ValueError:
-            self.fail(f"{value!r} is not exr, png or exr,png", param, ctx)
-
-
-def output_options(command: Command) -> Command:
-    """-o, --format, the look of PNGs, --overwrite, --skip-existing and --json, in this order."""
-    for decorate in (
-        click.option(
-            "--json", "as_json", is_flag=True, help="Print progress as one JSON object per line, for scripts."
-        ),
-        click.option("--skip-existing", is_flag=True, help="Skip frames whose files already exist."),
-        click.option("--overwrite", is_flag=True, help="Replace files that already exist."),
-        look_options,
-        click.option(
-            "--format",
-            "formats",
-            type=FormatList(),
-            metavar="exr,png",
-            shell_complete=list_of(one_of(*Format)),
-            default=(),
-            help="The file formats to write: exr, png or both. Default: both.",
-        ),
-        click.option(
-            "-o",
-            "--output",
-            metavar="PATH",
-            callback=translate_paths,
-            shell_complete=complete_files,
-            help="Where to write the frames: a folder, or a pattern such as out/shot.####.exr, in which #### stands for the "
-            "padded frame number. Default: renders.",
-        ),
-    ):
-        command = decorate(command)
-    return command
-
-
-def existing_policy(overwrite: bool, skip_existing: bool) -> Existing:
-    if overwrite and skip_existing:
-        raise click.UsageError("--overwrite and --skip-existing cannot be used together.")
-    if overwrite:
-        return Existing.OVERWRITE
-    return Existing.SKIP if skip_existing else Existing.REFUSE
 
 
 def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: bool) -> None:
@@ -102,17 +44,15 @@ def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: boo
     is_flag=True,
     help="Have this machine's node write the missing frames, and exit. Without -o, they go to the job's destination.",
 )
-@output_options
+@spec_options(*OUTPUT_FIELDS)
 def collect(
     job: str,
     frames: str | None,
     deliver: bool,
     output: str | None,
     formats: tuple[Format, ...],
-    overwrite: bool,
-    skip_existing: bool,
     as_json: bool,
-    **options: Any,
+    **_options: Any,
 ) -> None:
     """Download a job's frames to this machine.
 
@@ -139,9 +79,9 @@ def collect(
     mistakes = slips()
     policy, look = Existing.SKIP, Look()
     with mistakes:
-        policy = existing_policy(overwrite, skip_existing)
+        policy = existing_of(typed_spec())
     with mistakes:
-        look = read_look(options)
+        look = look_of(typed_spec())
     with mistakes, connect() as client:
         status = client.job(job, changing=deliver).status
         check_look(look, status.files)

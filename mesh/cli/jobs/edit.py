@@ -6,28 +6,29 @@ import click
 
 from mesh.api.bodies.core import CheckRequest
 from mesh.api.terms import JobChange, JobTerms
-from mesh.cli.options.terms import AFTER, CATEGORY_HELP, NODES, PRIORITY, PRIORITY_HELP, TAGS
+from mesh.cli.options.spec import name_list, type_of
 from mesh.cli.shared.common import connect, job_to_change, json_option, print_json
 from mesh.cli.shared.completers import complete_jobs, complete_nodes, complete_tags, list_of
 from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.jobs.spec.options import FIELDS
 from mesh.model.status import JobStatus
 from mesh.model.words import plural, size
 
 
 @click.command(cls=MeshCommand, checks=True)
 @click.argument("job", shell_complete=complete_jobs)
-@click.option("--priority", type=PRIORITY, metavar="N", help=PRIORITY_HELP)
-@click.option("--category", metavar="NAME", help=CATEGORY_HELP)
+@click.option("--priority", type=type_of("priority"), metavar="N", help=FIELDS["priority"].help)
+@click.option("--category", metavar="NAME", help=FIELDS["category"].help)
 @click.option(
     "--tags",
-    type=TAGS,
+    type=type_of("tags"),
     shell_complete=list_of(complete_tags),
     help="Render only on nodes that have all of these tags. '' removes the restriction.",
 )
 @click.option(
     "--on",
-    type=NODES,
-    metavar=NODES.name,
+    type=type_of("on"),
+    metavar=FIELDS["on"].metavar,
     shell_complete=list_of(complete_nodes, "any", "local"),
     help="Render only on these nodes. `local` is this machine; `any` removes the restriction.",
 )
@@ -38,8 +39,8 @@ from mesh.model.words import plural, size
 )
 @click.option(
     "--after",
-    type=AFTER,
-    metavar=AFTER.name,
+    type=name_list("none|JOB,...", "none"),
+    metavar="none|JOB,...",
     shell_complete=list_of(complete_jobs, "none"),
     help="Start only after these jobs are done. `none` removes the dependency.",
 )

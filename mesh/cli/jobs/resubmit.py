@@ -5,7 +5,7 @@ from __future__ import annotations
 import click
 
 from mesh.cli.following.delivering import where_frames_go
-from mesh.cli.options.terms import NameList
+from mesh.cli.options.spec import name_list
 from mesh.cli.shared.common import connect, job_to_change, json_option, print_json
 from mesh.cli.shared.completers import complete_jobs, complete_nodes, list_of
 from mesh.cli.shared.misuse import MeshCommand
@@ -66,7 +66,7 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
 )
 @click.option(
     "--exclude",
-    type=NameList("NODE,..."),
+    type=name_list("NODE,..."),
     default=(),
     shell_complete=list_of(complete_nodes),
     help="Keep these nodes off the job from now on, such as the one that spoiled the frames.",

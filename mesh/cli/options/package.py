@@ -10,9 +10,10 @@ from typing import Any
 
 import click
 
-from mesh.cli.options.look import read_look
+from mesh.cli.options.spec import typed_spec
 from mesh.cli.shared.volume_paths import VolumePath
 from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.jobs.spec.parts import look_of
 from mesh.media.settings import parse_rate
 from mesh.packages import standards
 from mesh.packages.frame_format import ColorModel, FrameFit, SourceGamma
@@ -171,7 +172,7 @@ def read_request(source: str, given: dict[str, Any]) -> PackageRequest:
         reel_starts=_frame_list(given["reel_starts"]),
         supplement_to=given["supplement_to"],
         originals=given["original"],
-        look=read_look(given),
+        look=look_of(typed_spec()),
         overwrite=given["overwrite"],
     )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +12,7 @@ import click
 
 from mesh.blocks.marks import mark_from
 from mesh.cli.following.bake_progress import BakeReport, wait_for_bake
-from mesh.cli.options.terms import read_terms, terms_options
+from mesh.cli.options.spec import MACHINE_FIELDS, spec_options, typed_spec
 from mesh.cli.shared.common import connect, telling
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.solo import any_node, is_farm_member
@@ -22,15 +22,12 @@ from mesh.cli.submitting.storing import storing_progress
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.engines.contract import Wish
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.bake.results import as_submitted, fetch_caches, write_baked_scene
 from mesh.jobs.kinds.bake.submitting import CannotBake, prepare_bake, submit_bake
+from mesh.jobs.planning.wishes import single_wish
 from mesh.jobs.submission import JobWish, Prepared, engine_of
 from mesh.model.ids import JobId
-
-_FIXED_TERMS = {"chunk": 0, "order": "forward"}
-"""The scheduling options that do not apply, because one node bakes the frames in order."""
 
 
 class BadBakeOutput(MeshError):
@@ -73,23 +70,24 @@ class _Target:
     metavar="VERSION",
     help="Blender version to bake with, such as 4.5. Default: the one that saved the file, or the next newer one.",
 )
-@click.option(
-    "--name", default="", metavar="NAME", help="How the names of the jobs begin. Default: the file's name."
-)
-@click.option(
-    "--with",
+@spec_options(
+    "name",
     "extra",
-    metavar="PATH",
-    multiple=True,
-    type=VolumePath(readable=False),
-    help="Also upload this file, folder or pattern. Can be repeated.",
+    name="How the names of the jobs begin. Default: the file's name.",
+    extra="Also upload this file, folder or pattern. Can be repeated.",
 )
 @click.option(
     "--allow-scripts", is_flag=True, help="Allow the bake to run the scripts and drivers in the file."
 )
-@click.option("--allow-missing", is_flag=True, help="Bake even if textures or other files are missing.")
-@click.option("--allow-outside", is_flag=True, help="Also upload files outside the project folder.")
-@terms_options
+@spec_options(
+    "allow_missing",
+    "allow_outside",
+    *MACHINE_FIELDS,
+    "after",
+    "paused",
+    allow_missing="Bake even if textures or other files are missing.",
+    allow_outside="Also upload files outside the project folder.",
+)
 @click.option(
     "--detach",
     is_flag=True,
@@ -133,27 +131,12 @@ def bake(file: Path, detach: bool, as_json: bool, **given: Any) -> None:
     sys.exit(code)
 
 
-bake.params = [param for param in bake.params if param.name not in _FIXED_TERMS]
-
-
 def _request(file: Path, given: dict[str, Any]) -> JobWish:
     engine, config = engine_of(file), load_config(Paths.locate().config_file)
     if not engine.bakes:
         raise CannotBake(engine=engine.name)
-    options = engine.options(**{name: given[name] for name in ("scene", "blender", "allow_scripts")})
-    settings = config.engines.get(engine.name, {})
-    wish = Wish(
-        file,
-        options,
-        folder=Path.cwd(),
-        allow_missing=given["allow_missing"],
-        settings=settings,
-        volumes=config.paths,
-    )
-    terms = read_terms(given | _FIXED_TERMS)
-    return JobWish(
-        engine, wish, given["name"], terms, given["allow_outside"], config.libraries, given["extra"]
-    )
+    options = {name: given[name] for name in ("scene", "blender", "allow_scripts")}
+    return single_wish(replace(typed_spec(file), options=options), config)
 
 
 def _target(file: Path, given: dict[str, Any]) -> _Target:

@@ -12,8 +12,7 @@ import click
 
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.movies import report_submitted, wait_for_movie
-from mesh.cli.options.look import check_look, read_look, view_options
-from mesh.cli.options.movies import movie_options, read_movie
+from mesh.cli.options.spec import spec_options, typed_spec, view_options
 from mesh.cli.shared.common import telling
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
@@ -25,6 +24,8 @@ from mesh.control.client import Client
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames
 from mesh.jobs.kinds.movie.submitting import submit_movie
 from mesh.jobs.kinds.movie.wish import MovieWish, NoEncoder, check_movie
+from mesh.jobs.planning.movies import movie_wish
+from mesh.jobs.spec.parts import check_look, look_of
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 from mesh.media.settings import ViewTransform
 from mesh.model.look import Look, View
@@ -63,7 +64,7 @@ _NO_VIEW = (
 @click.option(
     "--playlist", default="", metavar="ID", help="The playlist to encode, if a package has several."
 )
-@movie_options
+@spec_options("preset", "fps", "sound", "burn_in")
 @view_options
 @click.option("--overwrite", is_flag=True, help="Replace the movie if it already exists.")
 @click.option(
@@ -93,8 +94,8 @@ def encode(
       mesh encode renders -o shot.mov --fps 23.976 --preset prores4444 --sound mix.wav
       mesh encode film-dcp -o review.mp4
     """
-    look = read_look(given)
-    wish = read_movie(output, given, look)
+    look = look_of(typed_spec())
+    wish = movie_wish(replace(typed_spec(), overwrite=given["overwrite"]), output, look)
     images = None
     if is_package(Path(source)):
         if look != Look():

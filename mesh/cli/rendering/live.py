@@ -14,10 +14,9 @@ from mesh.api.bodies.core import CheckRequest
 from mesh.api.bodies.web import WebLinkRequest
 from mesh.api.live_errors import NotLive
 from mesh.cli.farm.web import OWN_HOURS, open_in_browser
-from mesh.cli.options.engine import choose_engine, chosen_engine, chosen_scenes, options_of, read_options
-from mesh.cli.options.terms import machine_options, read_machine_terms
+from mesh.cli.options.engine import choose_engine, chosen_engine
+from mesh.cli.options.spec import MACHINE_FIELDS, KeyOption, spec_options, typed_spec
 from mesh.cli.shared.common import Sectioned, connect, json_option, telling
-from mesh.cli.shared.completers import complete_engines
 from mesh.cli.shared.numbers import Whole
 from mesh.cli.shared.solo import any_node, is_farm_member
 from mesh.cli.shared.volume_paths import VolumePath
@@ -26,10 +25,12 @@ from mesh.cli.submitting.storing import storing_progress
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.engines.contract import Wish
 from mesh.errors import MeshError
 from mesh.jobs.files.sending import store_scene
-from mesh.jobs.submission import JobWish, Prepared, engine_of, find_build, prepare, submitter
+from mesh.jobs.planning.wishes import single_wish
+from mesh.jobs.spec.keys import engine_keys
+from mesh.jobs.spec.options import chosen_scenes
+from mesh.jobs.submission import Prepared, engine_of, find_build, prepare, submitter
 from mesh.model.frames import MAX_FRAME
 from mesh.model.live_status import LiveState, LiveStatus
 
@@ -53,7 +54,7 @@ class LiveCommand(Sectioned):
         """An engine's option is left out if the command has one of that name."""
         params = super().get_params(ctx)
         taken = {flag for param in params for flag in param.opts}
-        own = [param for param in options_of(chosen_engine(ctx)) if taken.isdisjoint(param.opts)]
+        own = [KeyOption(key) for key in engine_keys(chosen_engine(ctx)) if f"--{key.flag}" not in taken]
         place = next(index for index, param in enumerate(params) if param.name == "name")
         return [*params[:place], *own, *params[place:]]
 
@@ -66,36 +67,25 @@ class LiveCommand(Sectioned):
     metavar="N",
     help="The frame to show. Default: the scene's own.",
 )
-@click.option(
-    "--engine",
-    metavar="NAME",
-    shell_complete=complete_engines,
-    help="The renderer to use. Default: chosen by the file extension of SCENE.",
-)
-@click.option(
-    "--with",
+@spec_options(
+    "engine",
     "extra",
-    metavar="PATH",
-    multiple=True,
-    type=VolumePath(readable=False),
-    help="Also upload this file, folder or pattern. Can be repeated.",
-)
-@click.option("--allow-missing", is_flag=True, help="Render even if textures or other files are missing.")
-@click.option("--allow-outside", is_flag=True, help="Also upload files outside the project folder.")
-@click.option(
-    "--snapshot",
-    metavar="FILE",
-    type=VolumePath(exists=True, dir_okay=False, path_type=Path),
-    help="Render this copy of a .blend as if it were saved as SCENE.",
-)
-@click.option(
-    "--name", default="", metavar="NAME", help="The name in `mesh status`. Default: the file's name."
+    "allow_missing",
+    "allow_outside",
+    "snapshot",
+    "name",
+    engine="The renderer to use. Default: chosen by the file extension of SCENE.",
+    extra="Also upload this file, folder or pattern. Can be repeated.",
+    allow_missing="Render even if textures or other files are missing.",
+    allow_outside="Also upload files outside the project folder.",
+    snapshot="Render this copy of a .blend as if it were saved as SCENE.",
+    name="The name in `mesh status`. Default: the file's name.",
 )
 @click.option("--session", default="", metavar="ID", help="Replace the scene of this session, and exit.")
 @click.option("--detach", is_flag=True, help="Open the session and exit, for a program that views it.")
 @click.option("--print", "print_only", is_flag=True, help="Print the link to the page instead of opening it.")
 @json_option
-@machine_options
+@spec_options(*MACHINE_FIELDS)
 def live(scene: Path, session: str, detach: bool, print_only: bool, as_json: bool, **given: Any) -> None:
     """Orbit a scene in your browser while the farm renders it.
 
@@ -134,37 +124,17 @@ def live(scene: Path, session: str, detach: bool, print_only: bool, as_json: boo
 
 def _prepare(scene: Path, given: dict[str, Any]) -> Prepared:
     """Inspect the scene and find its files. Raises as `prepare` does, and NotLive."""
-    renderer, snapshot = chosen_engine(click.get_current_context()), given["snapshot"]
+    renderer, spec = chosen_engine(click.get_current_context()), typed_spec(scene)
     if not given["engine"] and (own := engine_of(scene)).name != renderer.name:
         raise click.UsageError(f"Put SCENE before the options, or add --engine {own.name}.")
     if not renderer.renders_live:
         raise NotLive(engine=renderer.name)
-    if snapshot and not renderer.takes_snapshots:
-        raise click.UsageError(f"The renderer {renderer.name} does not support --snapshot.")
-    first, *others = chosen_scenes(renderer, given) or ("",)
-    if others:
+    if len(chosen_scenes(renderer, spec)) > 1:
         raise click.UsageError("A live view shows one scene, so give --scene only once.")
-    config = load_config(Paths.locate().config_file)
-    wish = Wish(
-        scene,
-        read_options(renderer, given, first),
-        None if given["frame"] is None else (given["frame"],),
-        folder=Path.cwd(),
-        allow_missing=given["allow_missing"],
-        settings=config.engines.get(renderer.name, {}),
-        volumes=config.paths,
-        snapshot=snapshot,
-        live=True,
-    )
-    terms = read_machine_terms(given)
-    job = JobWish(
-        renderer, wish, given["name"], terms, given["allow_outside"], config.libraries, given["extra"]
-    )
+    job = single_wish(spec, load_config(Paths.locate().config_file))
+    frames = None if given["frame"] is None else (given["frame"],)
     with telling(f"Scanning {scene.name}."):
-        prepared = prepare(job)
-    if snapshot:
-        entry = replace(prepared.files[0], local=snapshot, size=snapshot.stat().st_size)
-        prepared = replace(prepared, files=(entry, *prepared.files[1:]))
+        prepared = prepare(replace(job, wish=replace(job.wish, frames=frames, live=True)))
     for warning in prepared.warnings:
         click.echo(f"Note: {warning}", err=True)
     return prepared

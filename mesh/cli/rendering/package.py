@@ -13,8 +13,8 @@ from typing import Any
 
 import click
 
-from mesh.cli.options.look import check_look, view_options
 from mesh.cli.options.package import SECTIONS, read_request
+from mesh.cli.options.spec import view_options
 from mesh.cli.shared.common import telling
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
@@ -27,6 +27,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.package.checking import CheckedPackage, check_package
 from mesh.jobs.kinds.package.making import PackageProgress, PackageReport, build_package
 from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.jobs.spec.parts import check_look
 from mesh.model import words
 from mesh.model.look import Look
 from mesh.system import processes

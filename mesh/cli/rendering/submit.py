@@ -1,115 +1,36 @@
-"""The submit command and its options. Its steps are in `mesh/cli/submitting`."""
+"""The submit command. Its options are the fields of `JobSpec`, and `mesh/jobs/planning` does the work."""
 
 from __future__ import annotations
 
 import sys
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
 
-from mesh.cli.jobs.collect import output_options
-from mesh.cli.jobs.progressive import progressive_options
+from mesh.api.bodies.plans import PlanNote
 from mesh.cli.local.consent import before_submitting
-from mesh.cli.options.movies import movie_options
-from mesh.cli.options.terms import terms_options
-from mesh.cli.shared.completers import complete_engines
+from mesh.cli.options.spec import typed_spec
 from mesh.cli.shared.misuse import slips
 from mesh.cli.shared.volume_paths import VolumePath
-from mesh.cli.submitting.command import Resolution, SubmitCommand
-from mesh.cli.submitting.flags import read_flags
-from mesh.cli.submitting.planning import check_together, plan_jobs
-from mesh.cli.submitting.repository import repository_options
-from mesh.cli.submitting.scene_movie import notes_to_show
+from mesh.cli.submitting.command import SubmitCommand
+from mesh.cli.submitting.planning import command_caller, print_notes, print_plan
 from mesh.cli.submitting.sending import submit_jobs
+from mesh.jobs.planning.clashes import check_together
+from mesh.jobs.planning.planner import Planner
 
 
 @click.command(cls=SubmitCommand, checks=True)
 @click.argument("scene", nargs=-1, required=True, type=VolumePath(path_type=Path))
 @click.option(
-    "--frames",
-    metavar="SET",
-    help="The frames to render, such as 1-240, 1-240x2 (every second frame) or 1,5,10-20. Default: the scene's range, or 1.",
-)
-@click.option(
-    "--resolution",
-    type=Resolution(),
-    help="Width and height in pixels. Default: the scene's resolution, or 960x540.",
-)
-@click.option(
-    "--engine",
-    metavar="NAME",
-    shell_complete=complete_engines,
-    help="The renderer to use. `mesh submit --engine NAME --help` lists its options. Default: chosen by the file extension of SCENE.",
-)
-@click.option(
-    "--name",
-    default="",
-    metavar="NAME",
-    help="The name of the job, or a prefix for several jobs. Default: the scene file's name, followed by --scene if the file has several.",
-)
-@click.option(
-    "--wait-for-files",
+    "--dry-run",
     is_flag=True,
-    help="Start the job once SCENE and all files that it refers to exist and have stopped changing.",
+    help="Check everything and print the jobs that would be submitted, but submit nothing.",
 )
-@click.option(
-    "--with",
-    "extra",
-    metavar="PATH",
-    multiple=True,
-    type=VolumePath(readable=False),
-    help="Also upload this file, folder or pattern, such as the data of a script. Can be repeated.",
-)
-@click.option(
-    "--allow-missing",
-    is_flag=True,
-    help="Render even if textures or other files are missing or damaged.",
-)
-@click.option(
-    "--allow-outside",
-    is_flag=True,
-    help="Also upload files outside the project folder that SCENE refers or links to.",
-)
-@click.option(
-    "--snapshot",
-    metavar="FILE",
-    type=VolumePath(exists=True, dir_okay=False, path_type=Path),
-    help="Render this copy of a .blend as if it were saved as SCENE. The Blender add-on sends unsaved work this way.",
-)
-@repository_options
-@click.option(
-    "--detach",
-    is_flag=True,
-    help="Submit the job and exit. The frames stay in the mesh until you run `mesh collect`.",
-)
-@click.option(
-    "--deliver",
-    is_flag=True,
-    help="Submit the job and exit. This machine's node writes the frames, also after a restart.",
-)
-@click.option(
-    "--unlisted",
-    is_flag=True,
-    help="Leave the job out of job lists once it is done, as the Blender add-on does with single frames.",
-)
-@click.option(
-    "--scene-output",
-    is_flag=True,
-    help="Write the frames to the output path that is set in the .blend file, instead of -o.",
-)
-@click.option(
-    "--movie",
-    "movie_file",
-    type=VolumePath(path_type=Path),
-    metavar="FILE",
-    help="Also encode the frames as this movie, such as shot.mp4. This machine's node writes it, also with --detach.",
-)
-@movie_options
-@progressive_options
-@terms_options
-@output_options
-def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **given: Any) -> None:
+def submit(
+    scene: tuple[Path, ...], dry_run: bool, job_options: list[str] | None = None, **_given: Any
+) -> None:
     """Render a scene on the mesh and save the frames here.
 
     SCENE is a file of type {kinds}. The files that it refers to are uploaded with it. Frames are written as they finish.
@@ -131,19 +52,23 @@ def submit(scene: tuple[Path, ...], job_options: list[str] | None = None, **give
     Examples:
       {examples}
     """
-    mistakes = slips()
-    if job_options is None:
-        planned = plan_jobs(scene, read_flags(given, mistakes), mistakes)
-        check_together(planned, mistakes)
-    else:
-        from mesh.cli.job_files.planning import plan_job_files
+    context, mistakes, notes = click.get_current_context(), slips(), list[PlanNote]()
+    with Planner(command_caller(notes, is_dry_run=dry_run)) as planner:
+        if job_options is None:
+            jobs = planner.plan(typed_spec(*scene), mistakes)
+            check_together(jobs, mistakes)
+        else:
+            from mesh.jobs.planning.job_files import plan_job_files
 
-        planned = plan_job_files(scene, job_options, mistakes)
-    mistakes.tell()
-    for job in planned:
-        about = f"{job.order.name}: " if len(planned) > 1 else ""
-        for warning in notes_to_show(job.order, job.movie):
-            click.echo(f"Note: {about}{warning}", err=True)
-    for name in dict.fromkeys(job.order.engine.name for job in planned if job.order.engine.runs_programs):
-        before_submitting(name)
-    sys.exit(submit_jobs(planned))
+            assert isinstance(context.command, SubmitCommand)
+            jobs = plan_job_files(
+                planner, scene, partial(context.command.overrides, context, job_options), mistakes
+            )
+        mistakes.tell()
+        print_notes((note for job in jobs for note in job.notes), names_jobs=len(jobs) > 1)
+        if dry_run:
+            print_plan(jobs, notes)
+            return
+        for name in dict.fromkeys(job.scene.engine.name for job in jobs if job.scene.engine.runs_programs):
+            before_submitting(name)
+        sys.exit(submit_jobs(planner, jobs))

@@ -78,6 +78,10 @@ def sentences(error: MeshError) -> list[str]:
 class Slips(Mistakes):
     """Collects click's usage errors as well as MeshErrors."""
 
+    def add(self, error: MeshError) -> None:
+        for one in error.each:
+            super().add(misuse(click.UsageError(str(one))) if one.kind == "BadSpec" else one)
+
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> bool:
@@ -104,6 +108,15 @@ class MeshCommand(click.Command):
     def __init__(self, *args: Any, checks: bool = False, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self._checks = checks
+
+    def invoke(self, ctx: click.Context) -> Any:
+        """An invalid `JobSpec` is reported like any other usage error."""
+        try:
+            return super().invoke(ctx)
+        except MeshError as error:
+            if error.kind != "BadSpec":
+                raise
+            raise click.UsageError(str(error), ctx) from error
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         typed = list(args)
@@ -134,8 +147,14 @@ class MeshCommand(click.Command):
                     command=ctx.command_path,
                 )
             )
-        values, defaults = self._read(ctx, typed), self._read(ctx, [])
-        ctx.params = {name: defaults[name] if value is None else value for name, value in values.items()}
+        lenient, defaults = self._read(ctx, typed), self._read(ctx, []).params
+        ctx.params = {
+            name: defaults[name] if value is None else value for name, value in lenient.params.items()
+        }
+        for name in ctx.params:
+            ctx.set_parameter_source(
+                name, lenient.get_parameter_source(name) or click.ParameterSource.DEFAULT
+            )
         return sure and all(
             ctx.params[str(param.name)] not in (None, ()) for param in self.get_params(ctx) if param.required
         )
@@ -174,8 +193,8 @@ class MeshCommand(click.Command):
                 found.add(misuse(error))
                 typed = now
 
-    def _read(self, ctx: click.Context, typed: list[str]) -> dict[str, Any]:
+    def _read(self, ctx: click.Context, typed: list[str]) -> click.Context:
         """Parse leniently, with None for each value that is invalid."""
         lenient = click.Context(self, ctx.parent, ctx.info_name, resilient_parsing=True)
         super().parse_args(lenient, list(typed))
-        return lenient.params
+        return lenient

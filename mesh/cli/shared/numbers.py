@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import math
 from typing import Any
 
 import click
+
+from mesh.jobs.spec.values import FiniteNumber, WholeNumber, in_words
 
 
 class _InWords(click.ParamType[Any]):
@@ -27,9 +28,9 @@ class Whole(_InWords, click.IntRange):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
         try:
-            return int(super().convert(value, param, ctx))
-        except click.BadParameter:
-            self.fail(f"{value} is not valid; specify a whole number, {self._describe_range()}", param, ctx)
+            return WholeNumber(self.min, self.max)(str(value))
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
 
 
 class Finite(_InWords, click.FloatRange):
@@ -37,21 +38,6 @@ class Finite(_InWords, click.FloatRange):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
         try:
-            number = float(super().convert(value, param, ctx))
-        except click.BadParameter:
-            number = math.nan
-        if not math.isfinite(number):
-            self.fail(f"{value} is not valid; specify a number, {self._describe_range()}", param, ctx)
-        return number
-
-
-def in_words(low: float | None, high: float | None, above: bool = False) -> str:
-    """`1 to 1024`, `0 or more`, `above 0, at most 1000`; `above` leaves out `low` itself. Every range here has a `low`."""
-    assert low is not None
-    if above:
-        return f"above {_plain(low)}" + ("" if high is None else f", at most {_plain(high)}")
-    return f"{_plain(low)} or more" if high is None else f"{_plain(low)} to {_plain(high)}"
-
-
-def _plain(number: float) -> str:
-    return str(int(number)) if number == int(number) else str(number)
+            return FiniteNumber(self.min, self.max, self.min_open)(str(value))
+        except ValueError as error:
+            self.fail(str(error), param, ctx)

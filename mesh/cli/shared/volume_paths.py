@@ -3,37 +3,19 @@
 from __future__ import annotations
 
 import os
-import re
 from typing import Any
 
 import click
 
-from mesh.config.paths import Paths
-from mesh.errors import MeshError
-
-_DRIVE_OR_SHARE = re.compile(r"[A-Za-z]:(?=[\\/])|\\\\[^\\]+\\[^\\]+")
+from mesh.jobs.spec import values
 
 
 def on_this_machine(path: str) -> str:
-    """Translate a path according to `[[paths]]` in mesh.toml.
-
-    Raises click.BadParameter for a Windows drive or share that is not listed there, which would otherwise name a new folder.
-    """
-    if not re.match(r"[/\\]|[A-Za-z]:", path):
-        return path
-    from mesh.config.load import load_config
-    from mesh.config.volumes import local_path
-
+    """Translate a path according to `[[paths]]` in mesh.toml. Raises click.BadParameter."""
     try:
-        local = local_path(path, load_config(Paths.locate().config_file).paths)
-    except MeshError:
-        return path  # commands that need the settings report what is wrong with them
-    unknown = _DRIVE_OR_SHARE.match(local)
-    if unknown and not os.path.isabs(local) and not os.path.lexists(local):
-        raise click.BadParameter(
-            f"{path} is a Windows path. Add {unknown[0]} to [[paths]] in mesh.toml, or use a path of this machine"
-        )
-    return local
+        return values.on_this_machine(path)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from error
 
 
 class VolumePath(click.Path):

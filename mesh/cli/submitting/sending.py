@@ -1,30 +1,42 @@
-"""Uploads and submits planned jobs, then detaches from them or follows them until their frames are written."""
+"""Submits planned jobs from a command, and then detaches from them or waits until their frames are written."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+import sys
+from collections.abc import Sequence
 
 import click
 
-from mesh.api.bodies.core import SubmitReceipt
+from mesh.api.bodies.movies import MovieJobs
 from mesh.cli.following.delivering import where_frames_go
-from mesh.cli.following.movies import report_submitted
+from mesh.cli.following.movies import report_submitted, wait_for_movie
 from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs
 from mesh.cli.jobs.collect import nothing_to_write
 from mesh.cli.shared.printed import collect_command
 from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
-from mesh.cli.submitting.command import note_submitting
 from mesh.cli.submitting.farm import find_farm, hand_over
-from mesh.cli.submitting.movie import attach_movie
-from mesh.cli.submitting.planning import PlannedJob
-from mesh.cli.submitting.repository import release_checkouts
+from mesh.cli.submitting.planning import detach_flag, print_notes
 from mesh.cli.submitting.storing import storing_progress
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.results.destination import destination_of
-from mesh.model.ids import JobId, short
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, late_movie
+from mesh.model.ids import short
+from mesh.system import commands
+
+
+class NothingSubmitted(MeshError):
+    """Interrupted: nothing was submitted. If you run the command again, files that were already stored are not read again."""
+
+    exit_code = ExitCode.INTERRUPTED
+
+
+class PerhapsSubmitted(MeshError):
+    """Interrupted while submitting. Run `mesh jobs` to see whether the job was created."""
+
+    exit_code = ExitCode.INTERRUPTED
 
 
 class FarmUnreachable(MeshError):
@@ -39,126 +51,133 @@ class NodeCannotDeliver(MeshError):
     node, then run: {command} --deliver"""
 
 
-def submit_jobs(jobs: Sequence[PlannedJob]) -> ExitCode:
-    """Submit the frames that are needed. All jobs render at once, and those that do not detach are followed in turn."""
-    jobs = _with_frames(jobs)
+class MovieNotSubmitted(MeshError):
+    """The frames are written, but the node could not submit their movie. Make it with: mesh encode {job} -o {file}"""
+
+    exit_code = ExitCode.FRAMES_FAILED
+
+
+def end_line_of_ctrl_c() -> None:
+    if sys.stderr.isatty():
+        click.echo(err=True)
+
+
+def submit_jobs(planner: Planner, jobs: Sequence[PlannedJob]) -> ExitCode:
+    """Submit the frames that are needed. Once the jobs are being followed, `wait_for_jobs` handles Ctrl-C."""
+    for job in jobs:
+        if not job.frames:
+            nothing_to_write(None, job.pattern, job.spec.as_json)
+    jobs = [job for job in jobs if job.frames]
     if not jobs:
         return ExitCode.DONE
     with any_node(Paths.locate()) as (client, temporary):
         farm = temporary and is_farm_member(Paths.locate())
         if farm:
             _join_farm(client, jobs)
-        ids: dict[PlannedJob, JobId] = {}
-        waiting: dict[PlannedJob, Awaited] = {}
+        submission = PlanSubmission(client, storing=storing_progress)
         try:
-            for planned in jobs:
-                receipt = send_job(client, planned, ids)
-                ids[planned] = receipt.job
-                if planned.flags.detach:
-                    _detach(client, planned, receipt, temporary=temporary, farm=farm)
-                else:
-                    waiting[planned] = _awaited(planned, receipt)
-            release_checkouts()
-            awaited = [
-                replace(one, movie=attach_movie(client, one.receipt.job, planned.movie))
-                for planned, one in waiting.items()
-            ]
-        except BaseException:
-            report_left(list(waiting.values()))
-            raise
-        as_json = any(planned.flags.as_json for planned in jobs)
-        code = wait_for_jobs(client, awaited, as_json=as_json, own_node=temporary, in_farm=farm)
-        followed = [one.receipt.job.hex() for one in awaited]
-        if farm and not all([hand_over(client, job) for job in followed]):  # noqa: C419 - each must run
-            click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
-        return code
+            _submit(planner, submission, jobs)
+            return _finish(client, submission.jobs, temporary=temporary, farm=farm)
+        except KeyboardInterrupt:
+            end_line_of_ctrl_c()
+            raise (PerhapsSubmitted if submission.may_exist else NothingSubmitted)() from None
 
 
-def send_job(
-    client: Client, planned: PlannedJob, ids: Mapping[PlannedJob, JobId], ticket: str = ""
-) -> SubmitReceipt:
-    """Upload and submit one job. `ids` has those of its dependencies that had anything to render."""
-    flags = planned.flags
-    after = (*flags.terms.after, *(ids[other].hex() for other in planned.after if other in ids))
-    order = planned.order.only(planned.frames).with_terms(after=after, ticket=ticket)
-    # With --detach, the node only remembers the place, and only if the user chose one.
-    if flags.deliver or (flags.detach and planned.output is not None):
-        destination = destination_of(planned.output, flags.formats, flags.look, flags.existing)
-        order = order.with_terms(
-            destination=replace(destination, deliver=flags.deliver, within=str(flags.confined_to or ""))
+def _submit(planner: Planner, submission: PlanSubmission, jobs: Sequence[PlannedJob]) -> None:
+    try:
+        submission.submit(jobs)
+    except BaseException:
+        report_left([_awaited(one) for one in submission.jobs])
+        raise
+    finally:
+        if submission.jobs:
+            planner.keep_folders()
+        planner.close()  # other commands may be waiting for the working copies
+    print_notes(note for one in submission.jobs for note in one.notes)
+
+
+def _finish(client: Client, jobs: Sequence[SubmittedJob], *, temporary: bool, farm: bool) -> ExitCode:
+    for one in jobs:
+        if one.planned.spec.detaches:
+            stranded = temporary and not (farm and hand_over(client, one.receipt.job.hex()))
+            _report_detached(client, one, stranded=stranded)
+    followed = [one for one in jobs if not one.planned.spec.detaches]
+    as_json = any(one.planned.spec.as_json for one in jobs)
+    code = wait_for_jobs(
+        client, [_awaited(one) for one in followed], as_json=as_json, own_node=temporary, in_farm=farm
+    )
+    for one in followed:
+        if one.planned.scene.is_late and code is ExitCode.DONE and (movie := _late_movie(client, one)):
+            code = wait_for_movie(client, movie, one.receipt.job.hex(), as_json=as_json)
+    if farm and not all([hand_over(client, one.receipt.job.hex()) for one in followed]):  # noqa: C419 - each must run
+        click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
+    return code
+
+
+def _late_movie(client: Client, job: SubmittedJob) -> MovieJobs | None:
+    """Raises MovieNotSubmitted."""
+    found = late_movie(client, job.receipt.job, job.planned.spec.ticket)
+    if found is None and job.planned.movie is not None:
+        raise MovieNotSubmitted(
+            file=commands.quote(str(job.planned.movie.output)), job=short(job.receipt.job)
         )
-    warnings: list[str] = []
-    with storing_progress() as progress:
-        receipt = order.send(client, note_submitting, warnings.append, progress)
-    for warning in warnings:
-        click.echo(f"Note: {warning}", err=True)
-    return receipt
-
-
-def _with_frames(jobs: Sequence[PlannedJob]) -> list[PlannedJob]:
-    """The jobs that have anything to render. The others are reported."""
-    for planned in jobs:
-        if not planned.frames:
-            nothing_to_write(None, planned.pattern, planned.flags.as_json)
-    return [planned for planned in jobs if planned.frames]
+    return found
 
 
 def _join_farm(client: Client, jobs: Sequence[PlannedJob]) -> None:
     """Have a member's temporary node find the other machines. Raises FarmUnreachable if a job is to be left with them."""
-    if find_farm(client, [name for planned in jobs for name in planned.flags.terms.after]):
+    if find_farm(client, [name for job in jobs for name in job.spec.after]):
         return
-    for planned in jobs:
-        if planned.flags.detach:
-            raise FarmUnreachable(flag=planned.flags.detach_flag)
+    for job in jobs:
+        if job.spec.detaches:
+            raise FarmUnreachable(flag=detach_flag(job.spec))
     click.echo("Note: no other machine of the mesh answers. They join in when they are back.", err=True)
 
 
-def _detach(
-    client: Client, planned: PlannedJob, receipt: SubmitReceipt, *, temporary: bool, farm: bool
-) -> None:
-    movie = attach_movie(client, receipt.job, planned.movie)
-    stranded = temporary and not (farm and hand_over(client, receipt.job.hex()))
-    _report_detached(client, planned, receipt, stranded=stranded)
-    if movie is not None:
-        report_submitted(client, movie, as_json=planned.flags.as_json)
-
-
-def _report_detached(client: Client, planned: PlannedJob, receipt: SubmitReceipt, *, stranded: bool) -> None:
-    """`stranded` means that only a temporary node has the job."""
-    from mesh.cli.following.reports import JsonReport
-
-    order, flags, name = planned.order, planned.flags, short(receipt.job)
-    status = client.job(receipt.job.hex()).status
-    waiting = status.waiting
-    command = collect_command(name, planned.output, flags.formats, flags.look, flags.existing)
-    if flags.deliver and not status.destination:
-        raise NodeCannotDeliver(name=order.name, command=command)
-    if flags.as_json:
-        JsonReport().submitted(
-            receipt.job, receipt.durable_on, name=order.name, waiting=waiting, output=status.destination
-        )
-        return
-    if waiting:
-        click.echo(f"Note: {waiting}.", err=True)
-    safe = f", also stored on {' and '.join(receipt.durable_on)}" if receipt.durable_on else ""
-    ends = ""
-    if stranded:
-        ends = "The temporary node stops with the last command that uses it; resume the job then with `mesh join`. "
-    elif for_commands():
-        ends = "The other machines render it. This machine needs `mesh join` before it can fetch anything. "
-    click.echo(f"{order.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
-
-
-def _awaited(planned: PlannedJob, receipt: SubmitReceipt) -> Awaited:
-    flags = planned.flags
+def _awaited(job: SubmittedJob) -> Awaited:
+    planned, scene = job.planned, job.planned.scene
     return Awaited(
-        planned.order.name,
-        receipt,
+        planned.name,
+        job.receipt,
         planned.frames,
         planned.pattern,
         planned.output,
-        flags.formats,
-        flags.look,
-        flags.existing,
-        encodes=not planned.order.files,
+        planned.spec.formats,
+        scene.look,
+        scene.existing,
+        encodes=not scene.files,
+        movie=job.movie,
     )
+
+
+def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> None:
+    """`stranded` means that only a temporary node has the job."""
+    from mesh.cli.following.reports import JsonReport
+
+    planned, spec, receipt, name = job.planned, job.planned.spec, job.receipt, short(job.receipt.job)
+    status = client.job(receipt.job.hex()).status
+    command = collect_command(name, planned.output, spec.formats, planned.scene.look, planned.scene.existing)
+    if spec.deliver and not status.destination:
+        raise NodeCannotDeliver(name=planned.name, command=command)
+    if spec.as_json:
+        JsonReport().submitted(
+            receipt.job,
+            receipt.durable_on,
+            name=planned.name,
+            waiting=status.waiting,
+            output=status.destination,
+        )
+    else:
+        if status.waiting:
+            click.echo(f"Note: {status.waiting}.", err=True)
+        safe = f", also stored on {' and '.join(receipt.durable_on)}" if receipt.durable_on else ""
+        ends = ""
+        if stranded:
+            ends = "The temporary node stops with the last command that uses it; resume the job then with `mesh join`. "
+        elif for_commands():
+            ends = (
+                "The other machines render it. This machine needs `mesh join` before it can fetch anything. "
+            )
+        click.echo(f"{planned.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
+    if job.movie is not None and planned.movie is not None and planned.movie.deliver:
+        report_submitted(client, job.movie, as_json=spec.as_json)

@@ -9,23 +9,22 @@ from pathlib import Path
 
 import click
 
-from mesh.cli.options.engine import options_of
+from mesh.cli.options.engine import named_engine
 from mesh.cli.shared.volume_paths import on_this_machine
-from mesh.cli.submitting.repository import GUESS
 from mesh.engines.registry import engines
+from mesh.jobs.spec.job_spec import GUESS
+from mesh.jobs.spec.options import is_container, keys_for
 from mesh.system import console
 
-JOB_FILE, ARCHIVE = ".toml", ".zip"
+JOB_FILE = ".toml"
 
 
-def split_job_files(
-    words: Sequence[str], params: Sequence[click.Parameter]
-) -> tuple[tuple[Path, ...], list[str]]:
+def split_job_files(words: Sequence[str]) -> tuple[tuple[Path, ...], list[str]]:
     """Return the job files among `words`, and the other words. With --engine, a .toml is a scene. Raises click.UsageError."""
-    files = files_of_type(JOB_FILE, words, params)
+    files = files_of_type(JOB_FILE, words)
     if not files or not {"-h", "--help"}.isdisjoint(words):
         return (), list(words)
-    if scenes := [word for word in _arguments(words, params) if word not in files and _is_scene(word)]:
+    if scenes := [word for word in _arguments(words) if word not in files and _is_scene(word)]:
         raise click.UsageError(
             f"{scenes[0]} cannot be submitted together with a job file. Add it to {files[0]}."
         )
@@ -33,20 +32,11 @@ def split_job_files(
     return tuple(Path(on_this_machine(file)) for file in files), others
 
 
-def files_of_type(extension: str, words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+def files_of_type(extension: str, words: Sequence[str]) -> list[str]:
     """Return the arguments with this file extension, unless --engine is given or an engine renders such files."""
     if not any(word.lower().endswith(extension) for word in words):
         return []
-    if any(word.partition("=")[0] == "--engine" for word in words) or any(
-        extension in one.endings for one in engines()
-    ):
-        return []
-    return [word for word in _arguments(words, params) if word.lower().endswith(extension)]
-
-
-def is_archive(file: Path, engine: str | None) -> bool:
-    """`engine` is the value of --engine, with which a .zip is a scene."""
-    return not engine and bool(files_of_type(ARCHIVE, [os.path.abspath(file)], ()))
+    return [word for word in _arguments(words) if is_container(word, extension, named_engine(words))]
 
 
 def with_guessed_url(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
@@ -58,21 +48,19 @@ def with_guessed_url(words: Sequence[str], params: Sequence[click.Parameter]) ->
     ]
 
 
-def with_wildcards_expanded(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+def with_wildcards_expanded(words: Sequence[str]) -> list[str]:
     """Expand patterns among the scenes if the shell has not. The values of options stay as they are."""
     matches = {word: console.expand_wildcards(word) for word in words}
     if all(found == [word] for word, found in matches.items()):
         return list(words)
-    scenes = _arguments(words, params)
+    scenes = _arguments(words)
     return [one for word in words for one in (matches[word] if word in scenes else [word])]
 
 
-def _arguments(words: Sequence[str], params: Sequence[click.Parameter]) -> list[str]:
+def _arguments(words: Sequence[str]) -> list[str]:
     """Return the words that are neither options nor their values, whichever engine is chosen."""
-    options = (*params, *(option for one in engines() for option in options_of(one)))
-    with_value = {
-        flag for one in options if isinstance(one, click.Option) and not one.is_flag for flag in one.opts
-    }
+    keys = [key for one in engines() for key in keys_for(one) if not key.is_switch]
+    with_value = {f"--{key.flag}" for key in keys} | {f"-{key.short}" for key in keys if key.short}
     return [
         word
         for before, word in pairwise(("", *words))

@@ -1,1 +1,1 @@
-"""Sources of a job other than a scene file: archives, and checkouts from version control."""
+"""Sources of a job other than a scene file: job files, archives, and checkouts from version control."""

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from mesh.api.bodies.core import Nothing
+from mesh.api.bodies.plans import PlanSummary
 from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.options import spec_from_json
 from mesh.server.handlers import Call
 from mesh.server.route import BYTES, Query, Route, Web
 
@@ -14,6 +17,18 @@ async def upload_project(call: Call) -> UploadedProject:
 
 async def submit_project(call: Call) -> ProjectJob:
     return await call.service.projects.submit(call.path["project"], call.body, call.visitor)
+
+
+async def submit_project_spec(call: Call) -> PlanSummary:
+    query = call.query
+    return await call.service.projects.submit_spec(
+        call.path["project"],
+        call.body,
+        call.visitor,
+        query["submitter"],
+        keep=bool(query["keep"]),
+        dry_run=bool(query["dry_run"]),
+    )
 
 
 async def discard_project(call: Call) -> Nothing:
@@ -42,6 +57,28 @@ PROJECT_ROUTES: tuple[Route, ...] = (
         ProjectJob,
         body=ProjectJobRequest,
         web=Web.ARTIST,  # the service checks the options, once it knows the scene's engine
+    ),
+    Route(
+        "submit_project_spec",
+        "POST",
+        "/v1/projects/{project}/submissions",
+        "Plan and submit scenes of an uploaded project, with any options of `mesh submit`.",
+        submit_project_spec,
+        PlanSummary,
+        query=(
+            Query("submitter", str, "", "As user@host. The default is the user who runs the node."),
+            Query(
+                "keep",
+                int,
+                0,
+                "1 keeps the upload for further jobs. It is always kept if nothing is submitted.",
+                high=1,
+            ),
+            Query("dry_run", int, 0, "1 returns the plan, and submits nothing.", high=1),
+        ),
+        body=JobSpec,
+        read_body=spec_from_json,
+        web=Web.ARTIST,  # the service checks each field's permission
     ),
     Route(
         "discard_project",

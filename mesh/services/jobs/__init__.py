@@ -3,6 +3,7 @@
 opening                  makes a job of a request whose files are stored
 bakes                    finds or opens the bake that a render job reads
 pending, pending_shelf   jobs that wait for their files, and what is stored of them
+pending_plan             plans such a job once its files exist
 finding, history         finds the job or node that a user names; a job's results and attempts
 steering                 turns terms and changes into the scheduler's policy and edits
 actions                  cancels, pauses, resumes, retries and edits a job and its parts

@@ -8,24 +8,29 @@ from __future__ import annotations
 
 import logging
 import os
+import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 import trio
 
 from mesh.api.bodies.core import FramePage, JobDetail, PendingRequest, ResultPage, SubmitRequest
+from mesh.api.client import ApiClient
+from mesh.api.errors import NodeGone, NoNode
 from mesh.api.legacy.settings import read_options
+from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
-from mesh.engines.contract import Wish
-from mesh.engines.options import unpack
-from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.jobs.files.sending import StoredScene
-from mesh.jobs.submission import JobWish, Prepared, prepare
-from mesh.model.delivery import DeliveryState
+from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.planning.clashes import ReadsOldFrames, not_yet_written
+from mesh.jobs.planning.submitting import attach_movie
+from mesh.jobs.submission import JobWish, Prepared
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.ids import DIGEST_SIZE, JobId, short
 from mesh.model.status import FrameStatus, JobState, JobStatus
@@ -33,6 +38,7 @@ from mesh.node.errors import HomeUnwritable, JobHasEnded
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.scenes.arrival import SETTLE_SECONDS, Arrival
 from mesh.scenes.pack import SceneFile, SceneNames
+from mesh.services.jobs.pending_plan import plan_arrived, wish_of
 from mesh.services.jobs.pending_shelf import PendingRecord, PendingShelf
 
 logger = logging.getLogger(__name__)
@@ -83,6 +89,9 @@ class Host:
     """A sentence that people must see."""
     config: NodeConfig = field(default_factory=NodeConfig)
     """Of this machine."""
+    paths: Paths = field(default_factory=Paths.locate)
+    status: Callable[[str], JobStatus | None] = lambda _job: None
+    """Looks up a job that another comes after. Raises UnknownJob."""
 
 
 class PendingJobs:
@@ -238,7 +247,7 @@ class PendingJobs:
     async def _wait(self, job: JobId, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Look at the files of `job` until it has begun, or is cancelled."""
         try:
-            wish = _wish(self._records[job].request, self._host.config)
+            wish = wish_of(self._records[job].request, self._host.config)
         except MeshError as error:  # kept by another version of this program, or with an engine that has gone
             self._tell(job, f"it cannot start: {str(error).rstrip('.')}")
             task_status.started()
@@ -247,10 +256,13 @@ class PendingJobs:
         while True:
             pause = self._pauses.look
             try:
-                lacking = await self._look(job, wish, arrival)
+                lacking = await self._look(job, arrival)
                 reason = f"it starts when {lacking}" if lacking else ""
             except NothingToFollow as error:
                 reason = f"it starts when {error.details['name']} is done, and that job is still waiting for its files"
+            except ReadsOldFrames as error:
+                reason = f"it starts when {error.details['other']} has written {error.details['file']}"
+                pause = self._pauses.again
             except (MeshError, OSError) as error:
                 reason = f"it cannot start yet: {str(error).rstrip('.')}"
                 pause = self._pauses.again
@@ -265,37 +277,70 @@ class PendingJobs:
             self._tell(job, reason)
             await trio.sleep(pause)
 
-    async def _look(self, job: JobId, wish: JobWish, arrival: Arrival) -> str:
+    async def _look(self, job: JobId, arrival: Arrival) -> str:
         """Begins where all files are there; else, what is lacking. Raises what is wrong with them."""
 
         async def look() -> tuple[str, object]:
             seen = await trio.to_thread.run_sync(arrival.look, trio.current_time())
             return seen.lacking, seen.marks
 
+        request = self._records[job].request
+        # The scene may read what those jobs write, and older files of the same names may be there until then.
+        earlier = [status for name in request.terms.after if (status := self._host.status(name))]
         lacking, marks = await look()
+        if not lacking and (other := not_yet_written(earlier)):
+            lacking = f"{other.name} is done{' and its frames are written' * (other.delivery in UNDER_WAY)}"
         if lacking or not self._waits(job):
             return lacking
+        with tempfile.TemporaryDirectory(prefix="mesh-plan-") as folder:
+            planned = await trio.to_thread.run_sync(
+                plan_arrived, request, earlier, self._host.config, self._host.paths, partial(Path, folder)
+            )
+            prepared = planned.scene.prepared
+            assert prepared is not None
+            build = self._host.choose(prepared)
+            self._host.check(prepared.request((), build, request.submitter))
+            stored = await self._host.store(prepared.files)
+            lacking, now = await look()
+            if lacking or now != marks:
+                return lacking or "its files have stopped changing"
+            await trio.to_thread.run_sync(prepared.check_unchanged)
+            if self._waits(job):  # it may have been cancelled meanwhile
+                notes = (*(note.text for note in planned.notes), *prepared.warnings_of(build))
+                await self._start(
+                    job, prepared.request(stored, build, request.submitter), planned.movie, notes
+                )
+        return ""
+
+    async def _start(
+        self, job: JobId, request: SubmitRequest, movie: MovieWish | None, notes: Sequence[str]
+    ) -> None:
+        """The provisional ID leads to the new job only once that has its movie, also if the node is restarted between the two."""
         record = self._records[job]
-        prepared = await trio.to_thread.run_sync(prepare, wish)
-        build = self._host.choose(prepared)
-        submitted_by = record.request.submitter
-        self._host.check(prepared.request((), build, submitted_by))
-        stored = await self._host.store(prepared.files)
-        lacking, now = await look()
-        if lacking or now != marks:
-            return lacking or "its files have stopped changing"
-        if not self._waits(job):
-            return ""  # cancelled meanwhile
-        started = await self._host.submit(prepared.request(stored, build, submitted_by), record.submitted_ms)
+        started = record.submitted or await self._host.submit(request, record.submitted_ms)
+        if movie is not None:
+            self._keep(replace(record, submitted=started))
+            try:
+                await trio.to_thread.run_sync(
+                    _attach,
+                    self._host.paths,
+                    started,
+                    movie,
+                    request.terms.ticket or job.hex(),
+                    limiter=trio.CapacityLimiter(1),
+                )
+            except (NodeGone, NoNode):  # it is starting or stopping, so this is tried again
+                raise
+            except MeshError as error:
+                notes = (*notes, f"its movie is not made. {error}")
         self._keep(replace(record, started=started, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
         self._host.say(
-            "job-begun", f"{prepared.name} has all its files and starts as {short(started)}", started
+            "job-begun", f"{request.name} has all its files and starts as {short(started)}", started
         )
-        for warning in (*prepared.warnings, *prepared.warnings_of(build)):
-            self._host.say("scene-warning", f"{prepared.name}: {warning}", started)
+        for note in notes:
+            self._host.say("scene-warning", f"{request.name}: {note}", started)
         self._host.touch()
-        return ""
 
     def _tell(self, job: JobId, reason: str) -> None:
         if self._waiting.get(job) != reason:
@@ -318,23 +363,9 @@ def _now_ms() -> int:
     return time.time_ns() // 1_000_000
 
 
-def _wish(request: PendingRequest, config: NodeConfig) -> JobWish:
-    """Raises NoEngine, BadOptions."""
-    renderer = engine(request.engine)
-    options = unpack(renderer.options, request.options, renderer.name)
-    wish = Wish(
-        Path(request.scene),
-        options,
-        request.frames,
-        request.size,
-        Path(request.folder),
-        request.allow_missing,
-        config.engines.get(renderer.name, {}),
-        volumes=config.paths,
-    )
-    return JobWish(
-        renderer, wish, request.name, request.terms, request.allow_outside, config.libraries, request.extra
-    )
+def _attach(paths: Paths, job: JobId, movie: MovieWish, ticket: str) -> None:
+    with ApiClient.connect(paths) as client:
+        attach_movie(client, job, movie, ticket)
 
 
 def _names(job: JobWish) -> SceneNames:

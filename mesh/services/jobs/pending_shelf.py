@@ -20,6 +20,8 @@ class PendingRecord:
     request: PendingRequest
     started: JobId | None = None
     ended_ms: int = 0
+    submitted: JobId | None = None
+    """The job that it becomes, while that job's movie is being submitted."""
 
 
 class PendingShelf(Shelf[PendingRecord]):

@@ -2,6 +2,7 @@
 
 errors           the messages
 service          keeps the uploads until they are submitted, discarded or expire
+submitting       runs the planner for an upload
 tasks            runs a task in a child process, and checks its answer
 worker           that process: it unpacks a zip, or plans a job in the sandbox
 archives         safe extraction of zips

@@ -9,36 +9,28 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
 
 import trio
 
-from mesh.api.bodies.core import CheckRequest
+from mesh.api.bodies.plans import PlanSummary
 from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
 from mesh.api.errors import BadRequest
-from mesh.api.plain_options import check_resolution, options_from
-from mesh.config.web import WebPermission
-from mesh.engines.contract import NoBuild, Plan
-from mesh.engines.options import pack, unpack
-from mesh.engines.registry import engine, engine_for, renderers
-from mesh.engines.sandbox.launch import node_environment
+from mesh.api.plain_options import check_resolution
+from mesh.engines.registry import renderers
 from mesh.identity.roles import Right
-from mesh.jobs.progressive import with_default_total
-from mesh.jobs.submission import Prepared, choose_build, submitter
-from mesh.model.frames import parse_frames
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.parts import with_terms
 from mesh.node.errors import MayNotSubmit
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.runtime import Node
 from mesh.scenes.pack import listed
-from mesh.services.farm import Farm
 from mesh.services.projects.errors import BadProject, NoRoomForUpload, UnknownProject
-from mesh.services.projects.tasks import checked_files, run_task, without_folder
-from mesh.services.projects.worker import PlanTask, UnpackTask, WorkerTask
-from mesh.services.uploads import Uploads
+from mesh.services.projects.submitting import UploadSubmission
+from mesh.services.projects.tasks import run_task
+from mesh.services.projects.worker import UnpackTask, WorkerTask
 from mesh.services.web.errors import UploadTooLarge
-from mesh.services.web.permissions import check_job
 from mesh.services.web.visitor import Visitor
-from mesh.system import files, sandbox
+from mesh.system import files
 from mesh.system import paths as system_paths
 
 MAX_PROJECTS = 16
@@ -64,10 +56,8 @@ class _Project:
 
 
 class ProjectUploads:
-    def __init__(self, node: Node, service: Farm, uploads: Uploads) -> None:
+    def __init__(self, node: Node) -> None:
         self._node = node
-        self._service = service
-        self._uploads = uploads
         self._folder = node.paths.spool / "projects"
         self._projects: dict[str, _Project] = {}
         self._tasks = ServiceTasks("uploads")
@@ -162,96 +152,47 @@ class ProjectUploads:
     # --- submitting -----------------------------------------------------------------------------------
 
     async def submit(self, key: str, request: ProjectJobRequest, visitor: Visitor | None) -> ProjectJob:
+        """The released form of `submit_spec`, for one scene."""
+        check_resolution(request.resolution)
+        spec = JobSpec(
+            (request.scene,) if request.scene else (),
+            options=request.options,
+            frames=request.frames or None,
+            resolution=request.resolution,
+            engine=request.engine or None,
+            name=request.name,
+            allow_missing=request.allow_missing,
+        )
+        plan = await self.submit_spec(
+            key, with_terms(spec, request.terms), visitor, request.submitter, keep=request.keep
+        )
+        return ProjectJob(plan.jobs[0], tuple(note.text for note in plan.notes))
+
+    async def submit_spec(
+        self,
+        key: str,
+        spec: JobSpec,
+        visitor: Visitor | None,
+        submitted_by: str,
+        *,
+        keep: bool,
+        dry_run: bool = False,
+    ) -> PlanSummary:
         """Raises UnknownProject, BadProject, NotAllowedOnWeb, and what `mesh submit` would report."""
         async with self._find(key).busy:
             project = self._find(key)  # it may have been submitted in the meantime
             project.life.deadline = trio.current_time() + KEEP_SECONDS
             work = project.folder / "plan"
+            spec = replace(spec, files=tuple(_chosen_scene(project, file) for file in spec.files or ("",)))
             try:
                 with _disk_errors():
-                    prepared = await self._prepare(project, request, visitor, work)
-                build = await self._choose_build(prepared)
-                stored = await self._uploads.store(prepared.files)
-                receipt = await self._service.submit(
-                    prepared.request(stored, build, request.submitter or submitter())
-                )
+                    submission = UploadSubmission(self._node, project.files, work, visitor, self._workers)
+                    plan = await submission.run(spec, submitted_by, dry_run=dry_run)
             finally:
                 await _remove(work)
-            if not request.keep:
+            if not (keep or dry_run):
                 project.life.cancel()
-        notes = (*prepared.warnings, *prepared.warnings_of(build))
-        shown = tuple(without_folder(note, str(project.files)) for note in notes)
-        return ProjectJob(self._service.job(receipt.job).status, shown)
-
-    async def _prepare(
-        self, project: _Project, request: ProjectJobRequest, visitor: Visitor | None, work: Path
-    ) -> Prepared:
-        config, scene = self._node.config, _chosen_scene(project, request.scene)
-        renderer = engine(request.engine) if request.engine else engine_for(Path(scene))
-        options = with_default_total(
-            options_from(renderer, request.options),
-            request.terms.progressive,
-            has_samples="samples" in request.options,
-        )
-        if visitor is not None:
-            check_job(renderer.name, options, request.terms, visitor)
-        if renderer.internal:
-            raise BadProject(name=scene, reason=f"the engine {renderer.name} renders no scenes")
-        if renderer.runs_programs and not (sandbox.confinement().whole or self._node.permission.answer):
-            raise BadProject(
-                name=scene, reason="this node has no sandbox to open it in. Upload it to another node"
-            )
-        check_resolution(request.resolution)
-        self._service.check(CheckRequest(request.terms))
-        frames = parse_frames(request.frames) if request.frames else None
-        may_read = visitor is None or WebPermission.FILES in visitor.allowed
-        libraries = tuple(map(os.path.expanduser, filter(None, config.libraries))) if may_read else ()
-        settings = dict(config.engines.get(renderer.name, {}))
-        await trio.to_thread.run_sync(renderer.explore, settings, abandon_on_cancel=True)
-        task = PlanTask(
-            scene=scene,
-            name=request.name,
-            engine=renderer.name,
-            options=pack(options),
-            frames=frames,
-            size=request.resolution,
-            allow_missing=request.allow_missing,
-            settings=settings,
-            builds=await trio.to_thread.run_sync(renderer.builds, settings),
-            libraries=libraries,
-            progressive=request.terms.progressive,
-        )
-        environment = node_environment(self._node.paths, config.engines)
-        async with self._workers:
-            planned = (
-                await run_task(WorkerTask(str(project.files), plan=task), scene, work, environment)
-            ).planned
-        if planned is None:
-            raise BadProject(name=scene, reason="the process that opens it returned no plan")
-        folders = (
-            project.folder,
-            *map(Path, libraries),
-            *(Path(one) for build in task.builds for one in build.reads),
-        )
-        found = await trio.to_thread.run_sync(checked_files, planned, scene, folders)
-        options = unpack(renderer.options, planned.options, renderer.name)
-        if visitor is not None:
-            check_job(renderer.name, options, request.terms, visitor)
-        plan: Plan[Any] = Plan((), planned.frames, planned.picture, options, needs=planned.needs)
-        terms = replace(request.terms, memory_bytes=max(request.terms.memory_bytes, planned.memory))
-        # It has no `Source`, so the node never looks on its own disk for files that a renderer misses.
-        return Prepared(planned.name, renderer, plan, found, planned.notes, terms)
-
-    async def _choose_build(self, prepared: Prepared) -> str:
-        """Wait for nodes that are still detecting their renderers. Raises NoBuild."""
-        while True:
-            mesh = self._service.status()
-            try:
-                return choose_build(prepared.engine, prepared.plan.options, prepared.plan.needs, mesh)
-            except NoBuild:
-                if not any(node.exploring for node in mesh.nodes):
-                    raise
-            await self._service.wait_status(mesh.revision, 1.0)
+        return plan
 
 
 def _chosen_scene(project: _Project, scene: str) -> str:

@@ -19,7 +19,7 @@ from mesh.errors import ExitCode, Mistakes
 from mesh.scenes.pack import SceneFile
 from mesh.services.projects import worker
 from mesh.services.projects.errors import BadProject
-from mesh.services.projects.worker import ANSWER_FILE, TASK_FILE, PlannedUpload, WorkerAnswer, WorkerTask
+from mesh.services.projects.worker import ANSWER_FILE, TASK_FILE, WorkerAnswer, WorkerTask
 from mesh.system.child import Child
 
 TASK_SECONDS = 1800.0
@@ -43,7 +43,7 @@ async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping
         raise BadProject(name=name, reason=reason)
     mistakes = Mistakes()
     for refusal in answer.refusals:
-        mistakes.add(_rebuilt(without_folder(refusal.error, task.folder), refusal.kind, refusal.exit_code))
+        mistakes.add(rebuilt(without_folder(refusal.error, task.folder), refusal.kind, refusal.exit_code))
     mistakes.tell()
     return answer
 
@@ -53,13 +53,13 @@ def without_folder(message: str, folder: str) -> str:
     return message.replace(f"{folder}{os.sep}", "").replace(os.path.dirname(folder), os.pardir)
 
 
-def checked_files(planned: PlannedUpload, name: str, folders: Iterable[Path]) -> tuple[SceneFile, ...]:
+def checked_files(
+    planned: Iterable[tuple[str, str, int]], name: str, folders: Iterable[Path]
+) -> tuple[SceneFile, ...]:
     """The files that the node is to read. Raises BadProject unless all are regular files in `folders`."""
     places = [os.path.join(os.path.realpath(folder), "") for folder in folders]
     with suppress(ValueError):
-        files = [
-            SceneFile(inside, Path(os.path.realpath(path)), size) for inside, path, size in planned.files
-        ]
+        files = [SceneFile(inside, Path(os.path.realpath(path)), size) for inside, path, size in planned]
         if files and all(str(one.local).startswith(tuple(places)) and one.local.is_file() for one in files):
             return tuple(files)
     raise BadProject(name=name, reason="it asked for files outside the upload")
@@ -73,7 +73,7 @@ def _read_answer(work: Path) -> WorkerAnswer | None:
     return None
 
 
-def _rebuilt(message: str, kind: str, exit_code: int) -> RefusedByNode:
+def rebuilt(message: str, kind: str, exit_code: int) -> RefusedByNode:
     error = from_node(message, kind, ExitCode.USAGE if exit_code == ExitCode.USAGE else ExitCode.REFUSED)
     error.kind = kind
     return error

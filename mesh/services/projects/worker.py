@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from mesh.api.bodies.core import Refusal
@@ -18,7 +18,10 @@ from mesh.engines.contract import Build, Wish
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
 from mesh.engines.sandbox.launch import enter_sandbox
+from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
+from mesh.media.settings import MovieSettings
+from mesh.model.look import Look
 from mesh.model.progressive import Progressive
 from mesh.model.traits import Picture
 from mesh.services.projects.archives import extract
@@ -38,12 +41,16 @@ class UnpackTask:
 @dataclass(frozen=True, slots=True)
 class PlanTask:
     scene: str
+    folder: str
     name: str
     engine: str
     options: bytes
     frames: tuple[int, ...] | None
     size: tuple[int, int] | None
     allow_missing: bool
+    name_after_scene: bool
+    extra: tuple[str, ...]
+    look: Look
     settings: dict[str, Json]
     builds: tuple[Build, ...]
     libraries: tuple[str, ...]
@@ -59,6 +66,16 @@ class WorkerTask:
 
 
 @dataclass(frozen=True, slots=True)
+class UploadMovie:
+    """See `SceneMovie`."""
+
+    name: str
+    settings: MovieSettings
+    sound: str
+    notes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class PlannedUpload:
     name: str
     files: tuple[tuple[str, str, int], ...]
@@ -69,6 +86,10 @@ class PlannedUpload:
     needs: tuple[str, ...]
     memory: int
     notes: tuple[str, ...]
+    beside: tuple[str, ...] = ()
+    manual_note: str = ""
+    movie: UploadMovie | None = None
+    movie_error: Refusal | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,17 +121,27 @@ def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
         options,
         task.frames,
         task.size,
-        scene.parent,
+        Path(task.folder),
         task.allow_missing,
         task.settings,
         builds=task.builds,
+        name_after_scene=task.name_after_scene,
     )
     terms = JobTerms(progressive=task.progressive)
     prepared = prepare(
-        JobWish(renderer, wish, task.name, terms, libraries=task.libraries, confined_to=folder)
+        JobWish(
+            renderer,
+            wish,
+            task.name,
+            terms,
+            libraries=task.libraries,
+            extra=task.extra,
+            confined_to=folder,
+            look=task.look,
+        )
     )
     plan = prepared.plan
-    return PlannedUpload(
+    planned = PlannedUpload(
         name=prepared.name,
         files=tuple((file.tree_path, str(file.local), file.size) for file in prepared.files),
         frames=plan.frames,
@@ -119,7 +150,22 @@ def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
         needs=plan.needs,
         memory=prepared.terms.memory_bytes,
         notes=prepared.warnings,
+        beside=plan.beside,
     )
+    return planned if plan.movie is None else _with_movie(planned, plan.movie)
+
+
+def _with_movie(planned: PlannedUpload, export: MovieExport) -> PlannedUpload:
+    folder = Path("movie").absolute()
+    folder.mkdir()
+    try:
+        found = export.movie(folder) if export.movie else None
+    except MeshError as error:  # the frames are rendered all the same
+        return replace(planned, movie_error=_refusal(error))
+    movie = (
+        UploadMovie(found.output.name, found.settings, str(found.sound or ""), found.notes) if found else None
+    )
+    return replace(planned, manual_note=export.manual_note, movie=movie)
 
 
 def _refusal(error: MeshError) -> Refusal:

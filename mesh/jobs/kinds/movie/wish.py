@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from fractions import Fraction
 from pathlib import Path
@@ -47,9 +48,23 @@ class MovieWish:
     """For frames of the built-in renderer."""
     within: str = ""
     """See `Destination.within`."""
+    is_sound_checked: bool = False
 
 
-def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
+SoundCheck = Callable[[Path, int, MovieSettings], None]
+"""Raises an error unless a file holds sound for a movie of so many frames."""
+
+
+def check_sound_here(path: Path, frames: int, settings: MovieSettings) -> None:
+    """The `SoundCheck` of a process that may load PyAV."""
+    from mesh.media.sound import check_sound
+
+    check_sound(path, frames, settings)
+
+
+def check_movie(
+    source: FrameSource, wish: MovieWish, check_sound: SoundCheck = check_sound_here
+) -> MovieSettings:
     """Return the settings of the movie. Raises every validation error together, and otherwise NoEncoder."""
     mistakes, rate = Mistakes(), wish.rate or source.rate
     with mistakes:
@@ -69,9 +84,7 @@ def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
     mistakes.tell()
     if not codec_version():
         raise NoEncoder(file=wish.output, remedy=HOW_TO_INSTALL)
-    if wish.sound is not None:
-        from mesh.media.sound import check_sound
-
+    if wish.sound is not None and not wish.is_sound_checked:
         check_sound(wish.sound, len(source.frames), settings)
     return settings
 

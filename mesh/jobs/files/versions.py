@@ -1,0 +1,77 @@
+"""Makes sure that the files which are uploaded are the ones that were scanned."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import NamedTuple, TypeVar
+
+from mesh.blocks.errors import FileChanged
+from mesh.engines.file_map import is_temporary
+
+Scanned = TypeVar("Scanned")
+_MAX_SCANS = 3
+
+
+class FileVersion(NamedTuple):
+    """The status change time is left out, because a backup or a new hard link changes it too."""
+
+    inode: int
+    size: int
+    modified_ns: int
+
+
+@dataclass(frozen=True, slots=True)
+class FileVersions:
+    known: Mapping[Path, FileVersion | None] = field(default_factory=dict)
+
+    def check(self) -> None:
+        """Raises FileChanged."""
+        for file, version in self.known.items():
+            if _version(_status(file)) != version:
+                raise FileChanged(file=file)
+
+
+def scan_unchanged(
+    scan: Callable[[], Scanned], scene: Path, files_of: Callable[[Scanned], Iterable[Path]]
+) -> tuple[Scanned, FileVersions]:
+    """Call `scan` until none of the files that it finds was saved while it ran. Raises FileChanged.
+
+    Only a scan reveals the other files of a scene. If one of them has a time from during the scan, a second scan decides,
+    because the clock of a file server may differ from ours.
+    """
+    before = {scene: _version(_status(scene))}
+    for _ in range(_MAX_SCANS):
+        began = time.time_ns()
+        scanned = scan()
+        ended = time.time_ns()
+        found = {file: _status(file) for file in (scene, *files_of(scanned)) if not is_temporary(file)}
+        suspects = [
+            file
+            for file, status in found.items()
+            if (before[file] != _version(status) if file in before else _is_from(status, began, ended))
+        ]
+        before = {file: _version(status) for file, status in found.items()}
+        if not suspects:
+            return scanned, FileVersions(before)
+    raise FileChanged(file=suspects[0])
+
+
+def _status(file: Path) -> os.stat_result | None:
+    try:
+        return os.stat(file)
+    except (OSError, ValueError):
+        return None
+
+
+def _version(status: os.stat_result | None) -> FileVersion | None:
+    return None if status is None else FileVersion(status.st_ino, status.st_size, status.st_mtime_ns)
+
+
+def _is_from(status: os.stat_result | None, began: int, ended: int) -> bool:
+    return status is not None and any(
+        began <= one <= ended for one in (status.st_mtime_ns, status.st_ctime_ns)
+    )

@@ -1,0 +1,15 @@
+"""The planner: turns a `JobSpec` into a graph of jobs, and submits it. Every route uses it (docs/design/planning.md).
+
+caller         what differs between the routes: how to report, what may be read and written, and how to reach the node
+planner        inspects each scene and checks its output. It uploads and submits nothing.
+plan           its result, and a summary for people and programs
+wishes         what an engine is asked to inspect
+targets        one entry for each job: the files, and the scenes chosen within them
+checking_out   checks the scenes out of Git or Subversion
+archived       plans a job from an archive
+movies         the movie that the spec or the scene asks for
+clashes        jobs that write the same files, or read what another is about to write
+job_files      plans the entries of job files, in the order of their dependencies
+submitting     uploads and submits a plan, whole or not at all
+whole          plans and submits in one call
+"""

@@ -1,0 +1,41 @@
+"""What the planner needs from the route that a request has come by."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.api.bodies.plans import PlanNote
+from mesh.api.client import ApiClient
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.jobs.kinds.movie.wish import SoundCheck, check_sound_here
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.submission import JobWish, Prepared
+
+
+@dataclass(frozen=True, slots=True)
+class Caller:
+    paths: Paths
+    connect: Callable[[JobSpec], AbstractContextManager[ApiClient | None]]
+    """Gives a client of the node. Without one, the checks that need the node are made when the jobs are submitted."""
+    note: Callable[[PlanNote], None] = lambda _note: None
+    """Gets the notes about the whole request, as they arise. Each planned job has its own."""
+    say: Callable[[str], None] = lambda _message: None
+    """Gets messages about progress."""
+    working: Callable[[str], AbstractContextManager[object]] = nullcontext
+    """Surrounds each step that may be slow, and gets a sentence that describes it."""
+    config: NodeConfig | None = None
+    """The default is what mesh.toml has now."""
+    readable: Path | None = None
+    """If set, scenes can use only the files in this folder or in their checkout, and in the configured libraries."""
+    writable: Path | None = None
+    """If set, results can be written only inside this folder."""
+    may_guess: bool = True
+    """Whether git or svn may be run in the scene's folder, to find out about the user's working copy."""
+    is_dry_run: bool = False
+    prepare: Callable[[JobWish], Prepared] | None = None
+    """Replaces `mesh.jobs.submission.prepare`, for scenes that must be opened in a sandbox."""
+    check_sound: SoundCheck = check_sound_here

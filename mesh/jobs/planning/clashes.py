@@ -1,0 +1,130 @@
+"""Finds jobs of a request that would write the same files, or upload files that another job is about to replace."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.kinds.movie.wish import BadMovie
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.frames import parse_frames
+from mesh.model.status import JobState, JobStatus
+
+
+class SameFileNames(MeshError):
+    """{first} and {second} would both write {pattern}. {remedy}"""
+
+    exit_code = ExitCode.USAGE
+
+
+class ReadsOldFrames(MeshError):
+    """{name} reads {file}, which {other} has yet to write, so it would get the old file. To wait for the new one, submit
+    {name} with --after {other}, --wait-for-files and --frames."""
+
+    kind = "ReadsOldFrames"
+    exit_code = ExitCode.USAGE
+
+
+def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
+    """Add an error to `mistakes` for each kind of clash among the jobs of one request."""
+    with mistakes:
+        _check_names_differ(jobs)
+    with mistakes:
+        _check_inputs_are_not_outputs(jobs)
+    movies = [job.movie.output for job in jobs if job.movie is not None and job.movie.deliver]
+    if len(set(map(_folded, movies))) < len(movies):
+        mistakes.add(BadMovie(file=movies[0], reason="several jobs would write it. Submit them one by one"))
+
+
+def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:
+    writers: dict[str, list[PlannedJob]] = {}
+    for job in jobs:
+        for pattern in _patterns(job) if job.output or not job.spec.scene_output else ():
+            others = writers.setdefault(_folded(pattern.folder / pattern.stem), [])
+            for other in others:
+                if other is not job and not set(job.scene.frames).isdisjoint(other.scene.frames):
+                    remedy = (
+                        "Give -o a folder, in which frames are named after their job, or submit the scenes one by one with different folders."
+                        if pattern is job.pattern
+                        else "The scenes themselves choose that name, for example in a File Output node. Rename it in one of them, "
+                        "or submit them one by one with different folders."
+                    )
+                    raise SameFileNames(first=other.name, second=job.name, pattern=pattern, remedy=remedy)
+            others.append(job)
+
+
+def _check_inputs_are_not_outputs(jobs: Sequence[PlannedJob]) -> None:
+    writers = [job for job in jobs if job.frames]
+    if len(jobs) < 2:
+        return
+    folders = {_real(pattern.folder) for job in writers if job.is_written for pattern in _patterns(job)}
+    movies = {_real(job.movie.output): job for job in writers if job.movie and job.movie.deliver}
+    for reader in writers:
+        for file, real in _inputs(reader.scene, folders | {os.path.dirname(movie) for movie in movies}):
+            found = (
+                job
+                for job in writers
+                if job.is_written and any(_writes(one, job.frames, real) for one in _patterns(job))
+            )
+            writer = movies.get(real) or next((job for job in found if job is not reader), None)
+            if writer is not None and writer is not reader:
+                raise ReadsOldFrames(name=reader.name, file=file, other=writer.name)
+
+
+def check_reads_current(scene: InspectedScene, earlier: Iterable[JobStatus]) -> None:
+    """Raise ReadsOldFrames if the scene uses a file that one of the jobs that it comes after has yet to write here."""
+    for job in earlier:
+        is_over = job.state is JobState.CANCELLED or job.delivery in (
+            DeliveryState.DELIVERED,
+            DeliveryState.REPLACED,
+        )
+        if job.destination and not is_over:
+            path = Path(job.destination)
+            endings = path.suffix.strip(".{}").split(",")
+            pattern = OutputPattern(path.parent, path.stem, tuple(f".{ending}" for ending in endings))
+            for file, real in _inputs(scene, {_real(path.parent)}):
+                if _writes(pattern, parse_frames(job.frames), real):
+                    raise ReadsOldFrames(name=scene.name, file=file, other=job.name)
+
+
+def not_yet_written(earlier: Iterable[JobStatus]) -> JobStatus | None:
+    """Return the first of these jobs that is not done, or whose frames are still being written."""
+    return next((job for job in earlier if job.state is not JobState.DONE or job.delivery in UNDER_WAY), None)
+
+
+def _patterns(job: PlannedJob) -> tuple[OutputPattern, ...]:
+    return (job.pattern, *map(job.pattern.beside, job.scene.beside))
+
+
+def _inputs(scene: InspectedScene, folders: set[str]) -> Iterator[tuple[Path, str]]:
+    """Yield the scene's files in these real folders, each with its real path."""
+    real_folders: dict[Path, str] = {}
+    for file in scene.prepared.files if scene.prepared else ():
+        folder = file.local.parent
+        if folder not in real_folders:
+            real_folders[folder] = _real(folder)
+        if real_folders[folder] in folders:
+            yield file.local, os.path.join(real_folders[folder], file.local.name.casefold())
+
+
+def _writes(pattern: OutputPattern, frames: Sequence[int], real: str) -> bool:
+    folder, name = os.path.split(real)
+    stem = r"(-?\d+)".join(map(re.escape, re.split("#+", pattern.stem.casefold())))
+    match = re.fullmatch(f"{stem}(?:{'|'.join(map(re.escape, pattern.endings))})", name, re.IGNORECASE)
+    return bool(
+        match and all(int(number) in frames for number in match.groups()) and _real(pattern.folder) == folder
+    )
+
+
+def _real(path: Path) -> str:
+    return os.path.realpath(path).casefold()
+
+
+def _folded(path: Path) -> str:
+    """Case is ignored, as some file systems do."""
+    return os.path.abspath(path).casefold()

@@ -1,0 +1,118 @@
+"""Plans a job's movie: the one that the spec names, or else the one that the scene's own output asks for."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.errors import MeshError
+from mesh.jobs.files.outside import inside_test
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, NoEncoder, check_movie
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.spec.job_spec import BadSpec, JobSpec
+from mesh.jobs.submission import Prepared
+from mesh.media.codecs import HOW_TO_INSTALL, codec_version
+from mesh.media.settings import parse_rate
+from mesh.model.look import Look
+from mesh.model.traits import Picture
+from mesh.system import commands
+
+_ANY_SIZE, _ANY_RATE = (1920, 1080), Fraction(24)
+"""They stand in for what a scene that does not exist yet will specify. The node checks the movie again then."""
+
+
+def movie_wish(spec: JobSpec, output: Path, look: Look) -> MovieWish:
+    rate = None if spec.fps is None else parse_rate(spec.fps)
+    sound = None if spec.sound is None else Path(spec.sound)
+    return MovieWish(output, spec.preset, rate, sound, spec.burn_in, spec.overwrite, look=look)
+
+
+def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Path]) -> PlannedJob:
+    """Return the job with its movie, if it has one, and with the notes about that. Raises every validation error."""
+    spec, prepared = job.spec, job.scene.prepared
+    if spec.movie is not None:
+        job = _named_movie(job, spec.movie, caller)
+    elif spec.preset or spec.fps or spec.sound or spec.burn_in:
+        raise BadSpec(reason="--preset, --fps, --sound and --burn-in need --movie FILE.")
+    elif prepared is not None and not spec.unlisted:
+        try:
+            job = _scene_movie(job, prepared, caller, scratch_folder)
+        except MeshError as error:
+            job = _noted(job, f"{error} Only the frames are rendered.")
+    if job.movie is None:
+        return job
+    export = prepared.plan.movie if prepared else None
+    notes = tuple(note for note in job.notes if export is None or note.text != export.manual_note)
+    return replace(
+        job, movie=replace(job.movie, within=str(caller.writable or ""), is_sound_checked=True), notes=notes
+    )
+
+
+def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
+    scene, prepared = job.scene, job.scene.prepared
+    if job.frames != scene.frames:
+        reason = "--skip-existing leaves out some of its frames. Render without --movie, then run `mesh encode` on the folder"
+        raise BadMovie(file=output, reason=reason)
+    wish = replace(movie_wish(job.spec, Path(output), scene.look), deliver=not job.spec.keep_movie)
+    if prepared is None:
+        source = FrameSource(job.name, job.frames, Picture(*(job.spec.resolution or _ANY_SIZE)), _ANY_RATE)
+        checked = replace(wish, is_sound_checked=wish.rate is None)
+    else:
+        local = {file.tree_path: file.local for file in prepared.files}
+        playback = prepared.engine.playback(
+            prepared.plan.options, lambda name: local[name].read_bytes() if name in local else None
+        )
+        source, checked = FrameSource(job.name, job.frames, prepared.plan.picture, playback.rate), wish
+    try:
+        check_movie(source, checked, caller.check_sound)
+    except NoEncoder as error:
+        return _noted(job, f"{error} The frames are rendered all the same, and `mesh encode` can use them.")
+    return replace(job, movie=wish)
+
+
+def _scene_movie(
+    job: PlannedJob, prepared: Prepared, caller: Caller, scratch_folder: Callable[[], Path]
+) -> PlannedJob:
+    """The movie goes where the frames go. If they stay on the farm, so does the movie."""
+    plan, readable, destination = prepared.plan, job.scene.readable, job.spec.destination
+    if plan.movie is None or plan.movie.movie is None:
+        return job
+    if not codec_version():
+        raise NoEncoder(file=f"of {job.name}", remedy=HOW_TO_INSTALL)
+    if job.frames != prepared.frames:
+        raise BadMovie(file=f"of {job.name}", reason="the frames that already exist are skipped")
+    movie = plan.movie.movie(scratch_folder())
+    if movie is None:
+        return job
+    if readable and not all(map(inside_test((readable,)), movie.mixed)):
+        raise BadMovie(file=f"of {job.name}", reason=f"it has sounds from outside {readable}")
+    folder, overwrite = job.pattern.folder, job.spec.overwrite
+    if destination is not None:
+        folder = parse_output(destination.output, job.name, (), len(job.frames), job.scene.files).folder
+        overwrite = destination.overwrite
+    wish = MovieWish(
+        folder / movie.output.name,
+        sound=movie.sound,
+        overwrite=overwrite,
+        deliver=job.is_written,
+        settings=movie.settings,
+    )
+    check_movie(
+        FrameSource(job.name, job.frames, plan.picture, movie.settings.rate), wish, caller.check_sound
+    )
+    where = str(wish.output)
+    if not wish.deliver:
+        where = f"{wish.output.name} on the farm. Fetch it with: {commands.join(('mesh', 'collect', wish.output.name))}"
+    return _noted(
+        replace(job, movie=wish), f"the frames are kept as images, and encoded as {where}", *movie.notes
+    )
+
+
+def _noted(job: PlannedJob, *texts: str) -> PlannedJob:
+    return replace(job, notes=(*(PlanNote(NoteKind.MOVIE, text, job.name) for text in texts), *job.notes))

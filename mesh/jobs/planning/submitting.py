@@ -1,0 +1,139 @@
+"""Uploads and submits the jobs of a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
+from dataclasses import dataclass, field, replace
+
+from mesh import __version__
+from mesh.api.bodies.core import SubmitReceipt
+from mesh.api.bodies.movies import MovieJobs
+from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.api.client import ApiClient
+from mesh.api.convert import to_json
+from mesh.errors import MeshError
+from mesh.jobs.files.sending import Progress
+from mesh.jobs.kinds.movie.sources import job_frames
+from mesh.jobs.kinds.movie.submitting import submit_movie
+from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.results.outputs import DEFAULT_FOLDER
+from mesh.jobs.spec.options import with_absolute_paths
+from mesh.jobs.submission import pending_request, submit, submitter
+from mesh.model.ids import JobId
+
+
+class NodeIsOlder(MeshError):
+    """The node on this machine still runs release {release}, which cannot make the movie of a job that waits for its files. Restart the node."""
+
+    kind = "NodeIsOlder"
+
+
+@dataclass(frozen=True, slots=True)
+class SubmittedJob:
+    planned: PlannedJob
+    receipt: SubmitReceipt
+    movie: MovieJobs | None = None
+    notes: tuple[PlanNote, ...] = ()
+    """What has come up while it was submitted."""
+
+
+@dataclass(slots=True)
+class PlanSubmission:
+    client: ApiClient
+    submitted_by: str = field(default_factory=submitter)
+    storing: Callable[[], AbstractContextManager[Progress]] = lambda: nullcontext(lambda _transfer: None)
+    """Surrounds the upload of each job, and gives a function that gets its progress."""
+    jobs: list[SubmittedJob] = field(default_factory=list)
+    """The jobs that exist. After an interruption, these are the ones that stay submitted."""
+    may_exist: bool = False
+    """Whether the node has been sent a job, even if it has not answered."""
+
+    def submit(self, plan: Sequence[PlannedJob]) -> list[SubmittedJob]:
+        """Submit the jobs that have anything to render. If one is refused, those before it are deleted again.
+
+        Raises FileChanged and the errors of `mesh.jobs.submission.submit`.
+        """
+        ids = {job: job.submitted_as for job in plan if job.submitted_as is not None}
+        new = [job for job in plan if job.frames and job not in ids]
+        for job in new:
+            if job.scene.prepared is not None:
+                job.scene.prepared.check_unchanged()
+        try:
+            for job in new:
+                ids[job] = self._submit(job, [ids[other].hex() for other in job.after if other in ids])
+        except MeshError:
+            self._withdraw()
+            raise
+        return self.jobs
+
+    def _submit(self, job: PlannedJob, after: Sequence[str]) -> JobId:
+        scene, warnings = job.scene, list[str]()
+        own = scene.prepared or scene.wish
+        assert own is not None, "a planned job is valid"
+        terms = replace(
+            own.terms, after=(*own.terms.after, *after), destination=job.destination, ticket=job.spec.ticket
+        )
+        if scene.prepared is None:
+            assert scene.wish is not None
+            if job.movie is not None and (release := self.client.program().version) != __version__:
+                raise NodeIsOlder(release=release)
+            spec = replace(job.spec, output=job.output or DEFAULT_FOLDER, new_version=False)
+            if job.movie is None:  # this machine cannot encode it, as a note has said
+                spec = replace(spec, movie=None, preset=None, fps=None, sound=None, burn_in=False)
+            wish = replace(scene.wish, terms=terms, wish=replace(scene.wish.wish, frames=job.frames))
+            request = replace(pending_request(wish), spec=to_json(with_absolute_paths(spec)))
+            self._note_sending()
+            self.jobs.append(SubmittedJob(job, self.client.submit_pending(request)))
+            return self.jobs[-1].receipt.job
+        prepared = replace(scene.prepared, terms=terms, plan=replace(scene.prepared.plan, frames=job.frames))
+        with self.storing() as progress:
+            receipt = submit(
+                self.client,
+                prepared,
+                submits=self._note_sending,
+                warn=warnings.append,
+                progress=progress,
+                submitted_by=self.submitted_by,
+            )
+        notes = tuple(PlanNote(NoteKind.BUILD, text, job.name) for text in warnings)
+        self.jobs.append(SubmittedJob(job, receipt, notes=notes))
+        if job.movie is not None:
+            self.jobs[-1] = replace(
+                self.jobs[-1], movie=attach_movie(self.client, receipt.job, job.movie, terms.ticket)
+            )
+        return receipt.job
+
+    def _note_sending(self) -> None:
+        self.may_exist = True
+
+    def _withdraw(self) -> None:
+        """If the node cannot be reached, the jobs stay in `jobs`."""
+        made: list[JobId] = []
+        for one in self.jobs:
+            made += [one.receipt.job, *((one.movie.segments, one.movie.movie) if one.movie else ())]
+        if made:
+            with suppress(MeshError):
+                self.client.delete_jobs(*(job.hex() for job in made))
+                self.jobs.clear()
+
+
+def attach_movie(client: ApiClient, job: JobId, wish: MovieWish, ticket: str = "") -> MovieJobs:
+    """Submit a job's movie. `ticket` is that of the job."""
+    frames = job_frames(client, job.hex())
+    terms = replace(frames.terms, ticket=ticket and movie_ticket(ticket))
+    return submit_movie(client, replace(frames, terms=terms), wish, attached=True)
+
+
+def movie_ticket(ticket: str) -> str:
+    return f"{ticket}/movie"
+
+
+def late_movie(client: ApiClient, provisional: JobId, ticket: str) -> MovieJobs | None:
+    """Return the movie that the node has attached to a job that waited for its files, and has started."""
+    wanted = movie_ticket(ticket or provisional.hex())
+    found = {
+        job.unlisted: JobId(bytes.fromhex(job.job)) for job in reversed(client.jobs()) if job.ticket == wanted
+    }
+    return MovieJobs(segments=found[True], movie=found[False]) if len(found) == 2 else None

@@ -1,0 +1,35 @@
+"""Plans and submits a spec in one call, for programs that do not wait for the frames."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from mesh.api.bodies.plans import PlanNote, PlanSummary
+from mesh.api.client import ApiClient
+from mesh.errors import Mistakes
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.clashes import check_together
+from mesh.jobs.planning.plan import steps_of
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.submitting import PlanSubmission
+from mesh.jobs.spec.job_spec import BadSpec, JobSpec
+from mesh.jobs.submission import submitter
+
+
+def plan_and_submit(client: ApiClient, spec: JobSpec, caller: Caller, submitted_by: str = "") -> PlanSummary:
+    """Raises every validation error together, and the errors of `PlanSubmission.submit`."""
+    if not spec.files:
+        raise BadSpec(reason="The request names no scene. Put one into `files`.")
+    notes, mistakes = list[PlanNote](), Mistakes()
+    with Planner(replace(caller, note=notes.append)) as planner:
+        jobs = planner.plan(replace(spec, detach=True), mistakes)
+        check_together(jobs, mistakes)
+        mistakes.tell()
+        notes += (note for job in jobs for note in job.notes)
+        if caller.is_dry_run:
+            return PlanSummary(steps_of(jobs), tuple(notes))
+        submitted = PlanSubmission(client, submitted_by or submitter()).submit(jobs)
+        planner.keep_folders()
+    notes += (note for one in submitted for note in one.notes)
+    ids = (job for one in submitted for job in (one.receipt.job, *([one.movie.movie] if one.movie else ())))
+    return PlanSummary(steps_of(jobs), tuple(notes), tuple(client.job(job.hex()).status for job in ids))

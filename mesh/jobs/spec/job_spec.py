@@ -1,0 +1,344 @@
+"""What a user asks to have rendered. Every route builds a `JobSpec`, and the planner takes nothing else.
+
+A field declared here is an option of `mesh submit`, a key of job files and a field of the API, in this order of fields.
+CONTRIBUTING.md shows how to add one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from mesh.api.convert import Json
+from mesh.config.values import read_memory
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.outputs import Format
+from mesh.jobs.spec import values
+from mesh.jobs.spec.keys import PathBase, Permission, key
+from mesh.jobs.spec.values import Duration, FiniteNumber, NameList, OneOf, WholeNumber
+from mesh.media.settings import PRESETS
+from mesh.model.delivery import Destination
+from mesh.model.look import Depth, Metering, View
+from mesh.model.policy import FrameOrder
+from mesh.model.progressive import DEFAULT_SAMPLES, MAX_SYNC_INTERVAL, MAX_TIME_LIMIT, Progressive
+from mesh.model.provenance import SourceRevision
+
+NONE, READ, WRITE, OUTSIDE = Permission.NONE, Permission.READ, Permission.WRITE, Permission.OUTSIDE
+GUESS = "."
+"""In place of a URL, it stands for the repository of the working copy that contains the scene."""
+
+
+class BadSpec(MeshError):
+    """{reason}"""
+
+    kind = "BadSpec"
+    exit_code = ExitCode.USAGE
+
+
+def _formats(text: str) -> tuple[Format, ...]:
+    try:
+        return tuple(dict.fromkeys(Format(part.strip().lower()) for part in text.split(",")))
+    except ValueError:
+        raise ValueError(f"{text!r} is not exr, png or exr,png") from None
+
+
+@dataclass(frozen=True, slots=True)
+class JobSpec:
+    files: tuple[str, ...] = key((), permission=READ, path=PathBase.FOLDER, flag="file", repeats=True)
+    """The scene files or archives. Each becomes a job."""
+    folder: str = key("")
+    """Where the paths of `PathBase.FOLDER` start. The default is the current folder."""
+    options: dict[str, Json] = field(default_factory=dict)
+    """The engine's options that the user has specified, as plain values. Each has a permission of its own."""
+
+    frames: str | None = key(
+        None,
+        "The frames to render, such as 1-240, 1-240x2 (every second frame) or 1,5,10-20. Default: the scene's range, or 1.",
+        NONE,
+        metavar="SET",
+        section="What to render",
+    )
+    resolution: tuple[int, int] | None = key(
+        None,
+        "Width and height in pixels. Default: the scene's resolution, or 960x540.",
+        NONE,
+        read=values.resolution,
+        metavar="WxH",
+    )
+    engine: str | None = key(
+        None,
+        "The renderer to use. `mesh submit --engine NAME --help` lists its options. Default: chosen by the file extension of SCENE.",
+        NONE,
+        metavar="NAME",
+    )
+
+    name: str = key(
+        "",
+        "The name of the job, or a prefix for several jobs. Default: the scene file's name, followed by --scene if the file has several.",
+        NONE,
+        metavar="NAME",
+        section="Job",
+    )
+    wait_for_files: bool = key(
+        False,
+        "Start the job once SCENE and all files that it refers to exist and have stopped changing.",
+        NONE,
+    )
+    extra: tuple[str, ...] = key(
+        (),
+        "Also upload this file, folder or pattern, such as the data of a script. Can be repeated.",
+        READ,
+        path=PathBase.FOLDER,
+        metavar="PATH",
+        flag="with",
+        repeats=True,
+    )
+    allow_missing: bool = key(False, "Render even if textures or other files are missing or damaged.", NONE)
+    allow_outside: bool = key(
+        False, "Also upload files outside the project folder that SCENE refers or links to.", OUTSIDE
+    )
+    snapshot: str | None = key(
+        None,
+        "Render this copy of a .blend as if it were saved as SCENE. The Blender add-on sends unsaved work this way.",
+        OUTSIDE,
+        path=PathBase.CURRENT,
+        metavar="FILE",
+    )
+    git: str | None = key(
+        None,
+        "Check SCENE out from this Git repository, with Git LFS and submodules. In a working copy, leave out the URL.",
+        Permission.CHECKOUT,
+        metavar="URL",
+    )
+    svn: str | None = key(
+        None, "Like --git, for a Subversion repository.", Permission.CHECKOUT, metavar="URL"
+    )
+    rev: str | None = key(
+        None,
+        "The branch, tag, commit or revision number to check out. Default: that of your working copy, or the newest.",
+        Permission.CHECKOUT,
+        metavar="REV",
+    )
+    detach: bool = key(
+        False, "Submit the job and exit. The frames stay in the mesh until you run `mesh collect`.", NONE
+    )
+    deliver: bool = key(
+        False, "Submit the job and exit. This machine's node writes the frames, also after a restart.", WRITE
+    )
+    unlisted: bool = key(
+        False,
+        "Leave the job out of job lists once it is done, as the Blender add-on does with single frames.",
+        NONE,
+    )
+    scene_output: bool = key(
+        False, "Write the frames to the output path that is set in the .blend file, instead of -o.", WRITE
+    )
+
+    movie: str | None = key(
+        None,
+        "Also encode the frames as this movie, such as shot.mp4. This machine's node writes it, also with --detach.",
+        WRITE,
+        path=PathBase.CURRENT,
+        metavar="FILE",
+        section="Movie",
+    )
+    preset: str | None = key(
+        None,
+        f"The movie's codec ({'; '.join(f'{name}: {about}' for name, about in PRESETS.items())}). Default: chosen by the file extension.",
+        NONE,
+        metavar="NAME",
+    )
+    fps: str | None = key(
+        None, "The movie's frame rate, such as 23.976. Default: the job's.", NONE, metavar="RATE"
+    )
+    sound: str | None = key(
+        None,
+        "The movie's sound. It must be as long as the frames.",
+        READ,
+        path=PathBase.CURRENT,
+        metavar="FILE",
+    )
+    burn_in: bool = key(False, "Show frame numbers in the movie.", NONE)
+
+    progressive: bool = key(
+        False,
+        "Refine one frame as a whole, until it has --samples, reaches a limit, or you run `mesh finish`. "
+        f"With a limit, --samples defaults to {DEFAULT_SAMPLES}.",
+        NONE,
+        section="Progressive still",
+    )
+    time_limit: float | None = key(
+        None,
+        "Stop after rendering for this long, such as 10m. Waiting, loading and post-processing do not count.",
+        NONE,
+        read=Duration(MAX_TIME_LIMIT, "30 days"),
+        metavar="TIME",
+    )
+    noise_limit: float | None = key(
+        None,
+        "Stop when the estimated noise of the whole picture is this low, such as 0.01 for 1 % of white.",
+        NONE,
+        read=FiniteNumber(0, 1, above=True),
+        metavar="ERROR",
+    )
+    sync_interval: float | None = key(
+        None,
+        f"How often each node sends its samples. Default: {Progressive().sync_interval:g}s.",
+        NONE,
+        read=Duration(MAX_SYNC_INTERVAL, "1 hour"),
+        metavar="TIME",
+    )
+
+    priority: int = key(
+        1,
+        "The job's relative share of the nodes. A job with priority 2 gets twice as many nodes as one with priority 1.",
+        NONE,
+        read=WholeNumber(1, 1000),
+        metavar="N",
+        section="Scheduling",
+    )
+    category: str = key(
+        "",
+        "Put the job in this category. All categories that have work get equal shares of the mesh.",
+        NONE,
+        metavar="NAME",
+    )
+    tags: tuple[str, ...] = key(
+        (), "Render only on nodes that have all of these tags.", NONE, read=NameList(), metavar="A,B"
+    )
+    site: str = key(
+        "",
+        "Render only on nodes at this site, such as paris/floor2. Other nodes cannot download the scene, but can collect "
+        "the frames. Each node declares its own site.",
+        NONE,
+        metavar="PATH",
+    )
+    on: tuple[str, ...] = key(
+        (),
+        "Render only on these nodes. `local` is this machine. Default: any.",
+        NONE,
+        read=NameList("any"),
+        metavar="any|local|NODE,...",
+    )
+    memory: int = key(
+        0,
+        "Render only on nodes with at least this much memory, such as 16GB.",
+        NONE,
+        read=values.expecting(read_memory),
+        metavar="SIZE",
+    )
+    chunk: int = key(
+        0,
+        "Assign at most this many frames to a node at a time. Default: chosen automatically.",
+        NONE,
+        read=WholeNumber(0),
+        metavar="FRAMES",
+    )
+    order: FrameOrder = key(
+        FrameOrder.FORWARD,
+        "The order in which frames are rendered. first-last-middle and scattered give an early preview of the whole animation.",
+        NONE,
+        read=OneOf(FrameOrder),
+    )
+    after: tuple[str, ...] = key(
+        (),
+        "Start only after these jobs are done, with no failed frames.",
+        NONE,
+        read=NameList(),
+        metavar="JOB,...",
+    )
+    paused: bool = key(False, "Submit the job paused. Start it with `mesh resume`.", NONE)
+
+    output: str | None = key(
+        None,
+        "Where to write the frames: a folder, or a pattern such as out/shot.####.exr, in which #### stands for the "
+        "padded frame number. Default: renders.",
+        WRITE,
+        path=PathBase.CURRENT,
+        metavar="PATH",
+        short="o",
+        section="Output",
+    )
+    new_version: bool = key(
+        False, "Write into the next free version folder of the output, such as renders/v003.", WRITE
+    )
+    formats: tuple[Format, ...] = key(
+        (),
+        "The file formats to write: exr, png or both. Default: both.",
+        NONE,
+        read=_formats,
+        metavar="exr,png",
+        flag="format",
+        of_pixels=True,
+    )
+    view: str | None = key(
+        None,
+        f"The view transform (tone mapping) for PNGs.  [default: {View.AGX.value}]",
+        NONE,
+        metavar="|".join(View),
+        of_pixels=True,
+    )
+    exposure: str = key(
+        Metering.NEEDED,
+        "Brighten or darken the PNGs by this many stops. `auto` chooses one exposure for the whole job. "
+        "Default: 0, or auto if the PNGs would be white or black.",
+        NONE,
+        read=values.exposure,
+        metavar="STOPS|auto",
+        of_pixels=True,
+    )
+    denoise: bool = key(False, "Denoise the PNGs. The EXRs stay as rendered.", NONE, of_pixels=True)
+    ocio: str | None = key(
+        None,
+        "Take --view from this OpenColorIO configuration: a file, or a built-in one such as ocio://default.",
+        OUTSIDE,
+        path=PathBase.CURRENT,
+        metavar="CONFIG",
+        of_pixels=True,
+    )
+    display: str = key(
+        "",
+        "The OpenColorIO display to use with --ocio. Default: the configuration's default.",
+        NONE,
+        metavar="NAME",
+        of_pixels=True,
+    )
+    exr_bits: Depth = key(
+        Depth.HALF,
+        "Bits per colour channel in EXRs. Distances, positions and IDs always have 32.",
+        NONE,
+        read=OneOf(Depth),
+        of_pixels=True,
+    )
+
+    overwrite: bool = key(
+        False, "Replace files that already exist.", NONE, section="Existing files and scripting"
+    )
+    skip_existing: bool = key(False, "Skip frames whose files already exist.", NONE)
+    as_json: bool = key(False, "Print progress as one JSON object per line, for scripts.", NONE, flag="json")
+
+    destination: Destination | None = key(None, permission=WRITE)
+    """As in `JobTerms`. The node gets it as it is, in place of the output options."""
+    keep_movie: bool = key(False, permission=NONE)
+    """Leave the movie on the farm, from where it can be downloaded. `movie` then only names it."""
+    source: SourceRevision | None = key(None, permission=NONE)
+    ticket: str = key("", permission=NONE)
+
+    @property
+    def detaches(self) -> bool:
+        """Whether the caller leaves once the jobs are submitted."""
+        return self.detach or self.deliver
+
+    @property
+    def checks_out(self) -> bool:
+        return (self.git, self.svn, self.rev) != (None, None, None)
+
+    @property
+    def scenes(self) -> list[Path]:
+        """The paths of `files`, unless they are checked out."""
+        return [Path(self.folder, file) for file in self.files]
+
+
+def is_built_in_config(name: str, value: object) -> bool:
+    """Whether the value of a field is an OpenColorIO configuration that is no file."""
+    return name == "ocio" and str(value).startswith("ocio://")

@@ -1,0 +1,152 @@
+"""Combines the fields of `JobSpec` with the options of an engine, and turns values for both into a spec."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from mesh.api.convert import BadValue, Json, from_json, to_json
+from mesh.api.plain_options import check_resolution, options_from
+from mesh.engines.contract import Engine
+from mesh.engines.registry import engine, engines
+from mesh.errors import Mistakes
+from mesh.jobs.spec import values
+from mesh.jobs.spec.job_spec import BadSpec, JobSpec, is_built_in_config
+from mesh.jobs.spec.keys import Key, declared_keys, engine_keys
+
+FIELDS = {one.name: one for one in declared_keys(JobSpec)}
+ARCHIVE = ".zip"
+
+_OLDER_THAN_ENGINES = (
+    *(
+        "name",
+        "wait_for_files",
+        "allow_missing",
+        "allow_outside",
+        "detach",
+        "priority",
+        "category",
+        "tags",
+        "site",
+        "on",
+    ),
+    *("memory", "chunk", "order", "after", "paused", "output", "overwrite", "skip_existing", "as_json"),
+)
+"""These keep their flags. Every other option yields to an engine's option of the same name, which may be older."""
+
+
+def keys_for(renderer: Engine[Any]) -> list[Key]:
+    """Return the options of a request for this engine, in the order of the help."""
+    kept = {
+        one.flag
+        for one in FIELDS.values()
+        if one.name in _OLDER_THAN_ENGINES or (one.of_pixels and not renderer.writes_files)
+    }
+    own = [one for one in engine_keys(renderer) if one.flag not in kept]
+    taken = {one.flag for one in own}
+    general = [one for one in FIELDS.values() if one.help and one.flag not in taken]
+    place = general.index(FIELDS["name"])
+    return [*general[:place], *own, *general[place:]]
+
+
+def read_text(key: Key, text: str) -> Any:
+    """Return what a spec holds for a value that the user has written. Raises ValueError."""
+    text = values.on_this_machine(text) if key.path else text
+    value = key.read(text)
+    # An engine's own reader may return anything, so the text is kept and read again when the job is planned.
+    is_plain = key.read is str or isinstance(
+        key.read, values.WholeNumber | values.FiniteNumber | values.OneOf
+    )
+    return value if is_plain or not key.of_engine else text
+
+
+def with_values(spec: JobSpec, given: Iterable[tuple[Key, Any]]) -> JobSpec:
+    """Return the spec with these values, which `read_text` has returned."""
+    pairs = list(given)
+    options = {key.name: to_json(value) for key, value in pairs if key.of_engine}
+    fields = {key.name: value for key, value in pairs if not key.of_engine}
+    return replace(spec, options=spec.options | options, **fields)
+
+
+def guess_engine(name: str | None, files: Iterable[str | Path]) -> Engine[Any]:
+    """Return the engine whose options apply: the named one, that of the first scene file, or else the first registered.
+
+    Raises NoEngine and BadSpec.
+    """
+    if name:
+        if engine(name).internal:
+            raise BadSpec(reason=f"{name} renders no scenes; see `mesh encode --help`")
+        return engine(name)
+    suffixes = (Path(file).suffix.lower() for file in files)
+    return next((one for suffix in suffixes for one in engines() if suffix in one.endings), engines()[0])
+
+
+def is_container(file: str | Path, extension: str, engine_name: str | None) -> bool:
+    """Whether a file is an archive or a job file by its `extension`. It is a scene if an engine is named or takes such files."""
+    return (
+        not engine_name
+        and os.fspath(file).lower().endswith(extension)
+        and not any(extension in one.endings for one in engines())
+    )
+
+
+def chosen_scenes(renderer: Engine[Any], spec: JobSpec) -> tuple[str, ...]:
+    """Return the scenes that the spec chooses within each file. Empty means the file's default."""
+    chosen = spec.options.get(renderer.scene_option) if renderer.scene_option else None
+    names = chosen if isinstance(chosen, list | tuple) else [chosen]
+    return tuple(dict.fromkeys(name for name in names if isinstance(name, str)))
+
+
+def engine_options(renderer: Engine[Any], spec: JobSpec, scene: str = "") -> Any:
+    """Return the engine's options for one of the `chosen_scenes`. Raises BadOption."""
+    given = dict(spec.options)
+    if isinstance(given.get(renderer.scene_option), list | tuple) and all(
+        isinstance(name, str) for name in given[renderer.scene_option]
+    ):
+        given[renderer.scene_option] = scene
+    return options_from(renderer, given)
+
+
+def with_absolute_paths(spec: JobSpec) -> JobSpec:
+    """Return a spec that means the same in a process with another current folder."""
+    here = os.getcwd()
+    paths = {
+        name: os.path.join(here, value)
+        for name, one in FIELDS.items()
+        if one.path and isinstance(value := getattr(spec, name), str) and not is_built_in_config(name, value)
+    }
+    return replace(spec, folder=os.path.join(here, spec.folder), **paths)  # type: ignore[arg-type]
+
+
+def spec_from_json(body: Mapping[str, Json]) -> JobSpec:
+    """Read a spec as the API takes it. Raises BadSpec or BadOption for every unknown field and invalid value."""
+    try:
+        spec = from_json(JobSpec, body)
+    except BadValue as error:
+        raise BadSpec(reason=f"{error}.") from error
+    mistakes = Mistakes()
+    for name in body:
+        with mistakes:
+            _check_field(spec, name)
+    mistakes.tell()
+    return spec
+
+
+def _check_field(spec: JobSpec, name: str) -> None:
+    if name not in FIELDS:
+        raise BadSpec(reason=f"There is no field {name[:64]}. The fields are: {', '.join(FIELDS)}.")
+    one, value = FIELDS[name], getattr(spec, name)
+    if value == one.default:
+        return
+    if name == "resolution":
+        check_resolution(value)
+    elif one.path and "\0" in "".join(value):
+        raise BadSpec(reason=f"{name} contains a null character.")
+    elif name != "memory" and not (one.is_switch or isinstance(value, tuple)):  # its number is in bytes
+        try:
+            one.read(str(value))
+        except ValueError as error:
+            raise BadSpec(reason=f"{name}: {error}.") from error

@@ -1,0 +1,101 @@
+"""Turns the fields of a spec into the records that the node and the collector take. Each function raises BadSpec."""
+
+from __future__ import annotations
+
+import importlib.util
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.terms import JobTerms
+from mesh.engines.output.writer_client import WriterClient
+from mesh.engines.protocol import Existing
+from mesh.jobs.spec import values
+from mesh.jobs.spec.job_spec import BadSpec, JobSpec, is_built_in_config
+from mesh.model.look import DenoiserMissing, Look, Metering, OcioView, View
+from mesh.model.progressive import Progressive
+from mesh.model.words import listed
+
+_LIMITS = ("time_limit", "noise_limit", "sync_interval")
+_TERMS = (
+    *("priority", "category", "tags", "on", "chunk", "order", "after", "paused", "site"),
+    *("destination", "unlisted", "source", "ticket"),
+)
+"""The fields that `JobSpec` and `JobTerms` have in common."""
+
+
+def terms_of(spec: JobSpec) -> JobTerms:
+    limits = {name: value for name in _LIMITS if (value := getattr(spec, name)) is not None}
+    if limits and not spec.progressive:
+        raise BadSpec(reason=f"--{next(iter(limits)).replace('_', '-')} needs --progressive.")
+    return JobTerms(
+        memory_bytes=spec.memory,
+        progressive=Progressive(**limits) if spec.progressive else None,
+        **{name: getattr(spec, name) for name in _TERMS},
+    )
+
+
+def with_terms(spec: JobSpec, terms: JobTerms) -> JobSpec:
+    """The reverse of `terms_of`, for the released interfaces that take terms."""
+    limits = {name: getattr(terms.progressive, name) for name in _LIMITS} if terms.progressive else {}
+    common = {name: getattr(terms, name) for name in _TERMS}
+    return replace(spec, memory=terms.memory_bytes, progressive=bool(limits), **limits, **common)
+
+
+def existing_of(spec: JobSpec) -> Existing:
+    if spec.overwrite and spec.skip_existing:
+        raise BadSpec(reason="--overwrite and --skip-existing cannot be used together.")
+    if spec.overwrite:
+        return Existing.OVERWRITE
+    return Existing.SKIP if spec.skip_existing else Existing.REFUSE
+
+
+def look_of(spec: JobSpec) -> Look:
+    """A look that cannot be applied is refused now, and not at the first frame. Also raises DenoiserMissing and WriterRefused."""
+    view, config = spec.view, spec.ocio
+    stops, metering = values.metering_of(spec.exposure)
+    if spec.denoise and importlib.util.find_spec("pyoidn") is None:
+        raise DenoiserMissing()
+    if config is None:
+        if spec.display:
+            raise BadSpec(reason="--display requires --ocio.")
+        if view not in (None, *View):
+            raise BadSpec(
+                reason=f"--view: {view!r} is not one of {', '.join(View)}; other views require --ocio."
+            )
+        return Look(View(view or View.AGX), stops, spec.denoise, spec.exr_bits, metering=metering)
+    if not is_built_in_config("ocio", config) and not Path(config).is_file():
+        raise BadSpec(
+            reason=f"--ocio: there is no file {config!r}; specify an existing file or ocio://default."
+        )
+    look = Look(
+        View.AGX, stops, spec.denoise, spec.exr_bits, OcioView(config, spec.display, view or ""), metering
+    )
+    with WriterClient() as writer:
+        writer.check(look)
+    return look
+
+
+def check_look(look: Look, files: Sequence[str]) -> None:
+    """Refuse a look for `files` that the renderer writes itself."""
+    if files and look != Look():
+        endings = listed(file.removeprefix("*") for file in files)
+        raise BadSpec(
+            reason=f"{' '.join(look_words(look))} cannot change the {endings} files that this renderer writes itself. "
+            "Change the setting in the scene, or with an option listed by `mesh submit SCENE --help`, and submit again."
+        )
+
+
+def look_words(look: Look) -> list[str]:
+    """Return the options that give this look."""
+    words, default = [], Look()
+    if look.ocio is not None:
+        words += ["--ocio", look.ocio.config]
+        words += ["--display", look.ocio.display] if look.ocio.display else []
+        words += ["--view", look.ocio.view] if look.ocio.view else []
+    elif look.view is not default.view:
+        words += ["--view", look.view.value]
+    if look.metering is not Metering.NEEDED:
+        words += ["--exposure", "auto" if look.metering is Metering.ALWAYS else f"{look.exposure:g}"]
+    words += ["--denoise"] if look.denoise else []
+    return words + (["--exr-bits", look.depth.value] if look.depth is not default.depth else [])

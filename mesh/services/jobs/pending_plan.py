@@ -1,0 +1,91 @@
+"""Plans a job that has waited for its files, now that they exist. These functions block."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from mesh.api.bodies.core import PendingRequest
+from mesh.api.convert import from_json
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.engines.contract import Wish
+from mesh.engines.options import unpack
+from mesh.engines.protocol import Existing
+from mesh.engines.registry import engine
+from mesh.engines.sandbox.launch import node_environment
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.clashes import check_reads_current
+from mesh.jobs.planning.movies import plan_movie
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
+from mesh.jobs.planning.targets import SceneTarget
+from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.parts import look_of, with_terms
+from mesh.jobs.submission import JobWish, prepare
+from mesh.model.status import JobStatus
+from mesh.services.sound_check import check_sound_in_child
+
+
+def wish_of(request: PendingRequest, config: NodeConfig) -> JobWish:
+    """Raises NoEngine, BadOptions."""
+    renderer = engine(request.engine)
+    options = unpack(renderer.options, request.options, renderer.name)
+    wish = Wish(
+        Path(request.scene),
+        options,
+        request.frames,
+        request.size,
+        Path(request.folder),
+        request.allow_missing,
+        config.engines.get(renderer.name, {}),
+        volumes=config.paths,
+    )
+    return JobWish(
+        renderer, wish, request.name, request.terms, request.allow_outside, config.libraries, request.extra
+    )
+
+
+def plan_arrived(
+    request: PendingRequest,
+    earlier: Sequence[JobStatus],
+    config: NodeConfig,
+    paths: Paths,
+    scratch_folder: Callable[[], Path],
+) -> PlannedJob:
+    """Its output was checked when it was submitted. `earlier` are the jobs that it comes after.
+
+    Raises ReadsOldFrames, and every error of the scene or its movie.
+    """
+    spec = (
+        with_terms(JobSpec(detach=True), request.terms)
+        if request.spec is None
+        else from_json(JobSpec, request.spec)
+    )
+    wish = replace(wish_of(request, config), look=look_of(spec))
+    prepared = prepare(wish)
+    target = SceneTarget(wish.wish.scene)
+    scene = InspectedScene(
+        spec,
+        target,
+        wish.engine,
+        request.frames,
+        request.terms,
+        wish.look,
+        Existing.REFUSE,
+        None,
+        wish,
+        prepared,
+    )
+    check_reads_current(scene, earlier)
+    pattern = parse_output(spec.output, scene.name, (), len(scene.frames), scene.files)
+    job = PlannedJob(
+        scene, pattern, scene.frames, spec.output, request.terms.destination, notes=scene_notes(scene)
+    )
+    check_sound = partial(check_sound_in_child, node_environment(paths, config.engines))
+    return plan_movie(
+        job, Caller(paths, lambda _spec: nullcontext(), check_sound=check_sound), scratch_folder
+    )

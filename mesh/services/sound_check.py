@@ -1,0 +1,68 @@
+"""Checks a movie's sound for the node, which loads no codecs: `python -m mesh.services.sound_check`.
+
+The file may be a stranger's, so the process confines itself before it reads it.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import tempfile
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from mesh.api.bodies.core import Refusal
+from mesh.api.convert import from_json, to_json
+from mesh.api.errors import from_node
+from mesh.engines.movie_options import ENGINE
+from mesh.engines.sandbox.launch import enter_sandbox, launch
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.kinds.movie.wish import BadMovie, check_sound_here
+from mesh.media.settings import MovieSettings
+from mesh.system.child import Child
+
+_SECONDS = 600.0
+_MODULE = "mesh.services.sound_check"
+
+
+@dataclass(frozen=True, slots=True)
+class _Task:
+    path: str
+    frames: int
+    settings: MovieSettings
+
+
+def check_sound_in_child(
+    environment: Mapping[str, str], path: Path, frames: int, settings: MovieSettings
+) -> None:
+    """A `SoundCheck`, once it has the `environment` that the node gives its renderers. It blocks."""
+    task = json.dumps(to_json(_Task(os.path.realpath(path), frames, settings))).encode()
+    with tempfile.TemporaryDirectory(prefix="mesh-sound-") as work, tempfile.TemporaryFile() as output:
+        how = launch(_MODULE, Path(work), environment)
+        with Child(how.command, send=task, stdout=output, env=how.environment, cwd=how.folder) as child:
+            if child.wait(_SECONDS) == 0:
+                return
+        output.seek(0)
+        try:
+            refusal = from_json(Refusal, json.loads(output.read(1 << 16)))
+        except ValueError:
+            raise BadMovie(
+                file=f"with {path.name}", reason="that sound cannot be read. Export it again"
+            ) from None
+    raise from_node(refusal.error, refusal.kind, ExitCode.USAGE)
+
+
+def main() -> None:
+    task = from_json(_Task, json.load(sys.stdin))
+    enter_sandbox(ENGINE, (task.path,), gpu=False)
+    try:
+        check_sound_here(Path(task.path), task.frames, task.settings)
+    except MeshError as error:
+        json.dump(to_json(Refusal(str(error), error.kind, error.exit_code)), sys.stdout)
+        sys.exit(1)
+
+
+if __name__ == "__main__":
+    main()

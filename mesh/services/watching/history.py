@@ -1,0 +1,135 @@
+"""Decides which jobs of a watched file were submitted before, from its status and from the tickets on the farm."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+
+from mesh.api.bodies.core import JobAction
+from mesh.api.client import ApiClient
+from mesh.api.terms import JobChange
+from mesh.engines.file_map import is_temporary
+from mesh.jobs.inputs.job_files.reading import JobEntry
+from mesh.jobs.planning.submitting import movie_ticket
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.submission import Prepared
+from mesh.model.status import JobState, JobStatus
+from mesh.services.watching.status import WatchedJob, WatchState
+
+_CHANGEABLE = ("priority", "category", "tags", "on", "paused")
+"""The keys that are applied to a job that is already on the farm."""
+_PERMISSIVE = ("overwrite", "skip-existing", "wait-for-files", "deliver", "detach", "json")
+"""The keys that only affect how a job is submitted. Changing them is no reason to render it again."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobIdentity:
+    """The fields `request`, `keys` and `scene` are as in `WatchedJob`."""
+
+    ticket: str
+    request: str
+    keys: str
+    scene: str
+    submitted: WatchedJob | None
+    """The job that renders this request and this version of the scene, if there is one."""
+    may_lack_movie: bool = False
+    """The node that submitted the job died before it had written the status, and maybe before it submitted the movie."""
+
+
+class FileHistory:
+    def __init__(self, ticket: str, jobs: Sequence[WatchedJob], client: ApiClient) -> None:
+        """`ticket` and `jobs` are those of the file's status."""
+        self._ticket, self._client = ticket, client
+        self._known = {job.job: job for job in client.status().jobs}
+        self._listed = [job.with_progress(self._known) for job in jobs]
+
+    def is_known(self, job: WatchedJob) -> bool:
+        return job.job in self._known
+
+    def identify(self, entry: JobEntry, prepared: Prepared) -> JobIdentity:
+        request, keys, scene = _request_digest(entry), _keys_digest(entry, ()), _scene_digest(prepared)
+        ticket = f"{self._ticket}/{keys}/{prepared.name}/frames"
+        for job in self._listed:
+            is_same_request = (
+                job.request == request and job.name == prepared.name and job.ticket.endswith("/frames")
+            )
+            if is_same_request or job.ticket == ticket:  # a status of release 0.2.0 has only the ticket
+                if job.scene in ("", scene) and (self.is_known(job) or job.state is WatchState.DONE):
+                    return JobIdentity(job.ticket, request, keys, scene, job)
+                ticket = f"{self._ticket}/{keys}.{scene}/{prepared.name}/frames"
+                break
+        found = _by_ticket(self._known.values())
+        unlisted = WatchedJob.of(found[ticket]) if ticket in found else None
+        return JobIdentity(
+            ticket, request, keys, scene, unlisted, movie_ticket(ticket) not in found and unlisted is not None
+        )
+
+    def apply_changes(self, identity: JobIdentity, spec: JobSpec) -> None:
+        """If the job's keys were edited, apply those that can be changed while it runs."""
+        job = identity.submitted
+        if (
+            job is None
+            or job.keys in ("", identity.keys)
+            or (status := self._known[job.job]).state in (JobState.DONE, JobState.CANCELLED)
+        ):
+            return
+        self._client.change(job.job, JobChange(spec.priority, spec.category, spec.tags, spec.on))
+        if status.state is not JobState.FAILED and spec.paused != (status.state is JobState.PAUSED):
+            self._client.act(job.job, JobAction.PAUSE if spec.paused else JobAction.RESUME)
+
+    def jobs_of(self, identities: Iterable[JobIdentity]) -> list[WatchedJob]:
+        """Return these render jobs and their movies as they are now."""
+        now = {job.job: job for job in self._client.status().jobs}
+        found = {ticket: WatchedJob.of(job) for ticket, job in _by_ticket(now.values()).items()}
+        found |= {
+            job.ticket: job.with_progress(now)
+            for job in self._listed
+            if job.job in now or job.ticket not in found
+        }
+        return [
+            replace(found[ticket], request=one.request, keys=one.keys, scene=one.scene)
+            for one in identities
+            for ticket in (one.ticket, movie_ticket(one.ticket))
+            if ticket in found
+        ]
+
+    def jobs_of_entry(self, entry: JobEntry) -> list[WatchedJob]:
+        """Return the jobs that the status lists for an entry which is not inspected now."""
+        return [job for job in self._listed if job.request == _request_digest(entry)]
+
+
+def _by_ticket(jobs: Iterable[JobStatus]) -> dict[str, JobStatus]:
+    """Of several jobs with one ticket, one that is not cancelled counts. A movie's segments have its ticket too."""
+    current = (
+        job for job in jobs if not job.successor and not (job.unlisted and job.ticket.endswith("/movie"))
+    )
+    return {job.ticket: job for job in sorted(current, key=lambda job: job.state is not JobState.CANCELLED)}
+
+
+def _request_digest(entry: JobEntry) -> str:
+    return _keys_digest(entry, (*_CHANGEABLE, *_PERMISSIVE))
+
+
+def _keys_digest(entry: JobEntry, without: Sequence[str]) -> str:
+    return _digest(sorted((name, key.value) for name, key in entry.keys.items() if name not in without))
+
+
+def _scene_digest(prepared: Prepared) -> str:
+    """It is the same on every machine that mounts the share."""
+    if prepared.terms.source is not None:
+        return _digest(prepared.terms.source.revision)
+    files = (
+        (file, prepared.versions.known.get(file.local))
+        for file in prepared.files
+        if not is_temporary(file.local)
+    )
+    return _digest(
+        sorted(
+            (file.local.name, file.size, version and version.modified_ns // 10**6) for file, version in files
+        )
+    )
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(repr(value).encode()).hexdigest()[:16]

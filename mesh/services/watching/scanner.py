@@ -1,0 +1,163 @@
+"""Scans a watched folder: starts an attempt at each job file that is due, and updates the status of submitted ones."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, Future
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.bodies.core import JobAction
+from mesh.api.errors import RefusedByNode
+from mesh.config.watch import WatchConfig
+from mesh.control.client import Client
+from mesh.jobs.inputs.job_files.reading import MAX_BYTES
+from mesh.model.status import ENDED, MeshStatus
+from mesh.services.watching.attempt import Submitter, attempt, submit_in_child
+from mesh.services.watching.claims import LEASE_SECONDS, SeenClaim, current_claim
+from mesh.services.watching.status import (
+    FileStatus,
+    WatchState,
+    is_about,
+    read_regular,
+    read_status,
+    status_file,
+    write_status,
+)
+
+_OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")
+_MAX_RETRY_SECONDS = 300.0
+
+
+class FolderScanner:
+    def __init__(
+        self,
+        config: WatchConfig,
+        client: Client,
+        pool: Executor,
+        report: Callable[[str, bool], None],
+        submit: Submitter = submit_in_child,
+    ) -> None:
+        """`report` gets a message and whether it is a warning. An empty message only shows that the scan is advancing."""
+        self._config, self._client, self._pool = config, client, pool
+        self._report, self._submit = report, submit
+        self._root = Path(config.folder).expanduser()
+        self._attempts: dict[Path, Future[FileStatus | None]] = {}
+        self._seen: dict[Path, tuple[object, float]] = {}
+        """What each unsubmitted file looked like, and since when."""
+        self._warnings: dict[Path, str] = {}
+
+    def scan(self, now: float) -> None:
+        """`now` is in seconds on a clock that only runs forward."""
+        found = set(self._job_files(self._root, self._config.depth))
+        self._seen = {file: seen for file, seen in self._seen.items() if file in found}
+        if not found and not self._attempts:
+            return
+        mesh = self._client.status()
+        for file in sorted(found | self._attempts.keys()):
+            try:
+                if file in self._attempts:
+                    self._finish(file)
+                else:
+                    self._check(file, mesh, now)
+            except OSError as error:
+                self._warn(file, f"{file} cannot be handled: {error.strerror} ({error.filename})")
+            self._report("", False)
+
+    def _job_files(self, folder: Path, depth: int) -> Iterator[Path]:
+        """Hidden files, and links to files or folders, are skipped."""
+        self._report("", False)
+        try:
+            with os.scandir(folder) as listing:
+                entries = [entry for entry in listing if not entry.name.startswith(".")]
+                folders = [entry.path for entry in entries if depth and entry.is_dir(follow_symlinks=False)]
+        except OSError as error:
+            self._warn(folder, f"{folder} cannot be scanned for job files: {error.strerror}")
+            return
+        self._warnings.pop(folder, None)
+        names = (entry.name for entry in entries)
+        yield from (
+            folder / name for name in names if name.lower().endswith(".toml") and name not in _OTHER_TOML
+        )
+        for inner in folders:
+            yield from self._job_files(Path(inner), depth - 1)
+
+    def _check(self, file: Path, mesh: MeshStatus, now: float) -> None:
+        found = read_regular(file, MAX_BYTES + 1)
+        if found is None or not found[0]:
+            return
+        content, modified = found[0], int(found[1].st_mtime)
+        digest, stored = hashlib.sha256(content).hexdigest(), read_status(file)
+        status = stored if stored is not None and is_about(stored, file, self._root) else None
+        current = status if status is not None and status.sha256 == digest else None
+        is_unsaved = current is not None and current.modified == modified
+        if current is not None and is_unsaved and current.state is not WatchState.SUBMITTING:
+            stored = self._follow(file, current, mesh)
+            if current.state is not WatchState.WAITING:
+                return
+        claim = current_claim(file)
+        looks = (digest, found[1].st_mtime_ns, stored and replace(stored, jobs=()), claim)
+        if file not in self._seen or self._seen[file][0] != looks:
+            self._seen[file] = (looks, now)
+        if now - self._seen[file][1] >= self._delay(current if is_unsaved else None, claim, mesh.me):
+            del self._seen[file]
+            begun = FileStatus(
+                WatchState.SUBMITTING,
+                jobs=status.jobs if status else (),
+                node=next(node.name for node in mesh.nodes if node.is_me),
+                node_id=mesh.me,
+                sha256=digest,
+                modified=modified,
+                ticket=status.ticket if status else "",
+                attempts=current.attempts if current else 0,
+                file=file.relative_to(self._root).as_posix(),
+            )
+            arguments = (self._config, file, content, (stored, claim), begun, self._submit)
+            self._attempts[file] = self._pool.submit(attempt, *arguments)
+
+    def _delay(self, status: FileStatus | None, claim: SeenClaim, me: str) -> float:
+        """Return how long a file, its status and its claim must stay unchanged before this node makes an attempt."""
+        settle = self._config.settle_seconds
+        if claim.number and claim.node_id != me:  # our own claim is left over from before a restart
+            return max(settle, LEASE_SECONDS)
+        if status is not None and status.state is WatchState.WAITING:
+            return max(settle, min(_MAX_RETRY_SECONDS, settle * 1.5 ** min(status.attempts, 32)))
+        return settle
+
+    def _finish(self, file: Path) -> None:
+        if not self._attempts[file].done() or (status := self._attempts.pop(file).result()) is None:
+            return
+        self._warnings.pop(file, None)
+        if status.state is WatchState.REFUSED:
+            self._report(f"{file} was refused. The reasons are in {status_file(file).name}", True)
+        elif status.state.is_submitted:
+            self._report(f"{file} was submitted", False)
+
+    def _follow(self, file: Path, status: FileStatus, mesh: MeshStatus) -> FileStatus:
+        """Write the progress if this node submitted the file, and return the status that is stored.
+
+        Also cancels any second copy of the jobs. There is one if a node submitted a job and was cut off before any other heard of it.
+        """
+        updated = status.with_progress({job.job: job for job in mesh.jobs})
+        ids = {job.ticket: job.job for job in updated.jobs if job.ticket.startswith(f"{status.ticket}/")}
+        for job in mesh.jobs:
+            if ids.get(job.ticket, job.job) != job.job and job.destination and job.state not in ENDED:
+                with suppress(RefusedByNode):  # it has just ended
+                    self._client.act(job.job, JobAction.CANCEL)
+                    self._report(
+                        f"{job.name} ({job.short}) is cancelled, because another node has submitted {file}",
+                        False,
+                    )
+        updated = replace(updated, file=file.relative_to(self._root).as_posix())
+        if status.node_id != mesh.me or updated == status or current_claim(file).node_id not in ("", mesh.me):
+            return status
+        write_status(file, updated)
+        return updated
+
+    def _warn(self, path: Path, text: str) -> None:
+        if self._warnings.get(path) != text:
+            self._warnings[path] = text
+            self._report(text, True)

@@ -1,0 +1,55 @@
+"""Runs the process that watches a folder, and logs what it reports.
+
+The node itself never touches the folder, so a share that hangs stops only that process.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from typing import TYPE_CHECKING
+
+import trio
+
+from mesh.api.convert import to_json
+from mesh.config.watch import WatchConfig
+from mesh.errors import MeshError
+from mesh.system.child import Child
+
+if TYPE_CHECKING:
+    from mesh.node.monitoring.event_log import EventLog
+
+SILENT_SECONDS = 60.0
+"""A watcher reports after each folder that it has read. If it is silent for this long, the share hangs."""
+_KIND = "watched-folder"
+
+
+class NotWatched(MeshError):
+    """{folder} is not being watched, because {reason}."""
+
+
+async def watch_folder(config: WatchConfig, log: EventLog) -> None:
+    """Run a watcher until it fails. Raises NotWatched, after which the supervisor starts it again."""
+    command = (sys.executable, "-P", "-m", "mesh.services.watching.watcher", json.dumps(to_json(config)))
+    with Child(command, keep_input_open=True, stderr=None) as child:
+        error = NotWatched(folder=config.folder, reason=await log_reports(child, log))
+    log.warn(_KIND, str(error))
+    await (
+        child.exited()
+    )  # one that waits for a dead server may not even die, and a second would only hang beside it
+    raise error
+
+
+async def log_reports(child: Child, log: EventLog) -> str:
+    """Log the watcher's reports until it ends or falls silent, and return which."""
+    try:
+        async for line in child.lines(SILENT_SECONDS):
+            try:
+                report = json.loads(line)
+                is_warning, text = report["warning"], str(report["text"])
+            except (ValueError, TypeError, KeyError):  # a library has printed something
+                is_warning, text = False, line.decode(errors="replace")
+            (log.warn if is_warning else log.say)(_KIND, text)
+    except trio.TooSlowError:
+        return f"it has not answered for {SILENT_SECONDS:.0f} s. Check its server. Watching resumes by itself"
+    return "its watcher has exited. It is started again"

@@ -1,0 +1,218 @@
+"""The process that submits one watched job file. It reads a `WatchRequest`, and prints the outcome as a `FileStatus`."""
+
+from __future__ import annotations
+
+import json
+import sys
+import time
+from collections.abc import Iterable, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.client import ApiClient
+from mesh.api.convert import from_json, to_json
+from mesh.blocks.errors import DiskFull, FileChanged
+from mesh.blocks.marks import mark_from
+from mesh.config.paths import Paths
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.clashes import not_yet_written
+from mesh.jobs.planning.job_files import plan_entries
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.submitting import PlanSubmission, attach_movie
+from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.model.ids import JobId
+from mesh.services.watching.history import FileHistory, JobIdentity
+from mesh.services.watching.request import WatchRequest
+from mesh.services.watching.restrictions import in_terms_of_keys, refusals
+from mesh.services.watching.status import FileStatus, WatchedJob, WatchState
+from mesh.system.child import end_with_parent
+
+
+class StillWritten(MeshError):
+    """{file} is still being written."""
+
+
+_TEMPORARY = (StillWritten.kind, FileChanged.kind, DiskFull.kind)
+
+
+class WatchedSubmission:
+    def __init__(self, request: WatchRequest, client: ApiClient, paths: Paths) -> None:
+        self._request, self._client = request, client
+        self._history = FileHistory(request.ticket, request.jobs, client)
+        self._notes: list[str] = []
+        root = None if request.config.allow_outside else Path(request.config.folder).expanduser()
+        self._planner = Planner(
+            Caller(
+                paths,
+                lambda _spec: nullcontext(client),
+                lambda note: self._notes.append(note.text),
+                readable=root,
+                writable=root,
+                may_guess=False,
+            )
+        )
+        self._identities: dict[str, JobIdentity] = {}
+        """By the tickets of the planned jobs."""
+        self._unfinished: dict[JobEntry, str] = {}
+        """The entries whose frames are not all written, each with the name of such a job."""
+        self._held: dict[JobEntry, str] = {}
+        """The entries that cannot be inspected yet, each with the reason."""
+        self._marks: dict[Path, str] = {}
+        self._expects_files = False
+        """Whether the errors may only mean that files have yet to arrive."""
+        self._is_refused = False
+
+    def run(self) -> FileStatus:
+        try:
+            with self._planner:
+                jobs = self._submit(self._plan())
+        except MeshError as error:
+            is_temporary = error.exit_code is ExitCode.NO_MESH or error.kind in _TEMPORARY
+            waits = (self._expects_files or is_temporary) and not self._is_refused
+            return self._status(WatchState.WAITING if waits else WatchState.REFUSED, map(str, error.each))
+        jobs += (job for entry in self._held for job in self._history.jobs_of_entry(entry))
+        return self._status(
+            WatchState.WAITING if self._held else WatchState.SUBMITTED, self._held.values(), jobs
+        )
+
+    def _status(
+        self, state: WatchState, errors: Iterable[str], jobs: Sequence[WatchedJob] = ()
+    ) -> FileStatus:
+        return FileStatus(
+            state,
+            tuple(map(in_terms_of_keys, errors)),
+            tuple(map(in_terms_of_keys, self._notes)),
+            tuple(jobs),
+        )
+
+    def _plan(self) -> list[PlannedJob]:
+        """Raises every error together, or StillWritten."""
+        request, mistakes = self._request, Mistakes()
+        entries = parse_job_file(Path(request.file), request.content, self._notes.append)
+        planned = plan_entries(self._planner, entries, self._plan_entry, mistakes)
+        if self._marks and not self._is_refused:
+            time.sleep(request.config.settle_seconds)
+            if changed := [file for file, mark in self._marks.items() if _mark(file) != mark]:
+                raise StillWritten(file=changed[0])
+        mistakes.tell()
+        return planned
+
+    def _plan_entry(
+        self, entry: JobEntry, spec: JobSpec, after: Sequence[JobEntry], mistakes: Mistakes
+    ) -> list[PlannedJob]:
+        for refusal in refusals(entry, spec, self._request.config):
+            mistakes.add(refusal)
+        if mistakes:
+            self._is_refused = True
+            return []
+        if other := self._awaited_job(spec, after):
+            self._unfinished[entry] = other
+            self._held[entry] = (
+                f"{entry.place}: This job is submitted once the frames of {other} are written."
+            )
+            return []
+        # The node would wait for files without our restrictions, and on a share that may hang. The scanner tries again instead.
+        waits, spec = spec.wait_for_files, replace(spec, wait_for_files=False, deliver=True)
+        if not spec.checks_out:
+            self._remember(spec.scenes)
+            waits = waits or not all(scene.exists() for scene in spec.scenes)
+        placed = [self._place(entry, scene, mistakes) for scene in self._planner.inspect(spec, mistakes)]
+        self._expects_files |= waits and bool(mistakes)
+        return [job for job in placed if job is not None]
+
+    def _awaited_job(self, spec: JobSpec, after: Sequence[JobEntry]) -> str:
+        """Name a job that must have written its frames before this scene is read, because it may use them."""
+        if name := next((self._unfinished[one] for one in after if one in self._held), ""):
+            return name
+        if not spec.wait_for_files:
+            return ""
+        on_farm = not_yet_written(self._client.job(name).status for name in spec.after)
+        return next(
+            (self._unfinished[one] for one in after if one in self._unfinished),
+            on_farm.name if on_farm else "",
+        )
+
+    def _place(self, entry: JobEntry, scene: InspectedScene, mistakes: Mistakes) -> PlannedJob | None:
+        if scene.prepared is None:
+            return self._planner.place(scene, mistakes)
+        self._remember(file.local for file in scene.prepared.files)
+        identity = self._history.identify(entry, scene.prepared)
+        self._identities[identity.ticket] = identity
+        scene = replace(scene, spec=replace(scene.spec, ticket=identity.ticket))
+        job = (
+            self._planner.place(scene, mistakes)
+            if identity.submitted is None
+            else self._kept(scene, identity, mistakes)
+        )
+        is_written = (
+            identity.submitted.state is WatchState.DONE if identity.submitted else job and not job.frames
+        )
+        if not is_written:
+            self._unfinished[entry] = scene.name
+        return job
+
+    def _kept(self, scene: InspectedScene, identity: JobIdentity, mistakes: Mistakes) -> PlannedJob | None:
+        """Plan a job that was submitted before, and whose own files may be there already."""
+        assert identity.submitted is not None
+        job_id = (
+            JobId(bytes.fromhex(identity.submitted.job))
+            if self._history.is_known(identity.submitted)
+            else None
+        )
+        if job_id is not None and identity.may_lack_movie:
+            spec = replace(scene.spec, overwrite=True, skip_existing=False, deliver=False, new_version=False)
+            spec = replace(spec, detach=True, destination=self._client.delivery(job_id.hex()).destination)
+            job = self._planner.place(replace(scene, spec=spec), mistakes)
+            return job and replace(job, frames=(), submitted_as=job_id, notes=())
+        pattern = parse_output(
+            scene.spec.output, scene.name, scene.spec.formats, len(scene.frames), scene.files
+        )
+        return PlannedJob(scene, pattern, (), submitted_as=job_id)
+
+    def _remember(self, files: Iterable[Path]) -> None:
+        self._marks = {file: _mark(file) for file in files} | self._marks
+
+    def _submit(self, plan: Sequence[PlannedJob]) -> list[WatchedJob]:
+        """Submit what is new, apply the changed terms of the rest, and return the file's jobs."""
+        for one in PlanSubmission(self._client).submit(plan):
+            self._notes += (f"{note.job}: {note.text}" for note in (*one.planned.notes, *one.notes))
+        self._planner.keep_folders()
+        for job in plan:
+            identity = self._identities[job.spec.ticket]
+            if job.submitted_as is not None:
+                self._history.apply_changes(identity, job.spec)
+                if job.movie is not None:
+                    attach_movie(self._client, job.submitted_as, job.movie, identity.ticket)
+            elif not job.frames and identity.submitted is None:
+                self._notes.append(f"every frame is already in {job.pattern}")
+        return self._history.jobs_of(self._identities[job.spec.ticket] for job in plan)
+
+
+def _mark(file: Path) -> str:
+    try:
+        return mark_from(file.stat())
+    except OSError:
+        return ""
+
+
+def submit_watched(request: WatchRequest, paths: Paths) -> FileStatus:
+    try:
+        with ApiClient.connect(paths) as client:
+            return WatchedSubmission(request, client, paths).run()
+    except MeshError as error:  # the node has stopped
+        return FileStatus(WatchState.WAITING, (str(error),))
+
+
+def main() -> None:
+    request = from_json(WatchRequest, json.loads(sys.stdin.readline()))
+    end_with_parent()
+    sys.stdout.write(f"\n{json.dumps(to_json(submit_watched(request, Paths.locate())))}\n")
+
+
+if __name__ == "__main__":
+    main()
