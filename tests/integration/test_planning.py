@@ -1,0 +1,225 @@
+"""A shot's second pass through the planner, on a real node. Each frame is a copy of a file of its scene."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import sys
+import wave
+from itertools import count
+from pathlib import Path
+
+import pytest
+from PIL import Image
+
+from mesh.blocks.errors import DiskFull
+from mesh.config.watch import WatchConfig
+from mesh.jobs.planning import submitting
+from mesh.model.delivery import DeliveryState
+from mesh.services.watching.request import WatchRequest
+from mesh.services.watching.status import WatchState
+from mesh.services.watching.submission import submit_watched
+from tests.integration.test_commands import mesh_command
+from tests.support.fake_service import free_port
+from tests.support.real_nodes import job_in, wait_for
+from tests.support.web_requests import WebUser, zipped
+from tools.harness.processes import running_mesh
+
+SCRIPT = "import os, shutil, sys; s, o = sys.argv[1:]; shutil.copy(os.path.join(os.path.dirname(s), open(s).read()), o)"
+KEYS = {"engine": "command", "resolution": [32, 16]}
+TOML = 'engine = "command"\ntemplate = "copy"\nresolution = "32x16"\n'
+WORDS = ("--engine", "command", "--template", "copy", "--resolution", "32x16")
+RED, GREEN = (255, 0, 0), (0, 255, 0)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    root = tmp_path_factory.mktemp("planning")
+    (root / "ada").mkdir()
+    run = json.dumps([sys.executable, "-S", "-c", SCRIPT, "{scene}", "{output}"])
+    (root / "ada/mesh.toml").write_text(
+        f'[web]\nlisten = "{free_port()}"\nallow = ["commands"]\n[engines.command.copy]\nrun = {run}\noutput = ".png"\n'
+    )
+    with running_mesh(root, ("ada",)) as nodes:
+        yield nodes["ada"]
+
+
+@pytest.fixture
+def client(node, tmp_path, monkeypatch):
+    """`bg.txt` renders `colour.png`, and `comp.txt` renders the first frame of `bg`."""
+    monkeypatch.chdir(tmp_path)
+    paint("colour.png", RED)
+    Path("bg.txt").write_text("colour.png")
+    Path("comp.txt").write_text("plate/bg.0001.png")
+    with node.connect() as connected:
+        yield connected
+        if jobs := connected.jobs():
+            connected.delete_jobs(*(job.job for job in jobs))
+
+
+_MOMENTS = count(1_700_000_000)
+
+
+def paint(file, colour):
+    Path(file).parent.mkdir(exist_ok=True)
+    Image.new("RGB", (32, 16), colour).save(file)
+    os.utime(file, (next(_MOMENTS),) * 2)
+
+
+def colour_of(file):
+    with Image.open(file) as image:
+        return image.getpixel((0, 0))
+
+
+def delivered(client, job):
+    wait_for(client, lambda mesh: job_in(mesh, job).delivery is DeliveryState.DELIVERED)
+
+
+class WatchedFile:
+    """Makes the attempts that a watcher would make at one job file."""
+
+    def __init__(self, node):
+        self._paths, self.jobs = node.paths, ()
+
+    def save(self, text):
+        config = WatchConfig(str(Path.cwd()), settle_seconds=0, allow_templates=("copy",))
+        request = WatchRequest(
+            config, str(Path.cwd() / "job.toml"), f"{TOML}{text}".encode(), "ticket", self.jobs
+        )
+        status = submit_watched(request, self._paths)
+        self.jobs = status.jobs or self.jobs
+        return status
+
+
+BG = '[[job]]\nfile = "bg.txt"\nwith = "colour.png"\noutput = "plate/"\n'
+COMP = '[[job]]\nfile = "comp.txt"\nwith = "plate"\nafter = "bg"\nwait-for-files = true\n'
+
+
+def test_editing_a_watched_file_changes_the_priority_of_its_queued_job(node, client):
+    file = WatchedFile(node)
+    (first,) = file.save(f"{BG}paused = true").jobs
+    (second,) = file.save(f"{BG}paused = true\npriority = 7").jobs
+    assert (second.job, client.job(first.job).status.priority) == (first.job, 7)
+    file.save(BG)
+    delivered(client, first.job)
+
+
+def test_saving_a_watched_file_renders_a_changed_scene_again_and_keeps_a_forgotten_job(node, client):
+    file = WatchedFile(node)
+    (first,) = file.save(BG).jobs
+    delivered(client, first.job)
+    assert [job.job for job in file.save(BG).jobs] == [first.job]
+    paint("colour.png", GREEN)
+    refused = file.save(BG)
+    assert (refused.state, "Add overwrite = true" in refused.errors[0]) == (WatchState.REFUSED, True)
+    (second,) = file.save(f"{BG}overwrite = true").jobs
+    delivered(client, second.job)
+    assert colour_of("plate/bg.0001.png") == GREEN
+
+    file.save(BG)
+    client.delete_jobs(first.job, second.job)
+    kept, added = file.save(f'{BG}{BG}name = "more"').jobs
+    assert (kept.job, kept.state, added.name) == (second.job, WatchState.DONE, "more")
+
+
+def test_a_watched_comp_is_read_once_its_background_is_written(node, client):
+    paint("plate/bg.0001.png", GREEN)
+    file, text = WatchedFile(node), f"overwrite = true\n{BG}paused = true\n{COMP}"
+    waiting = file.save(text)
+    assert (waiting.state, [job.name for job in waiting.jobs]) == (WatchState.WAITING, ["bg"])
+    assert "once the frames of bg are written" in waiting.errors[0]
+    client.act("bg", "resume")
+    delivered(client, waiting.jobs[0].job)
+    _, comp = file.save(text).jobs
+    delivered(client, comp.job)
+    assert colour_of("renders/comp.0001.png") == RED
+
+
+def test_a_comp_that_waits_for_files_gets_today_s_background_and_its_movie(node, client):
+    paint("plate/bg.0001.png", GREEN)
+    options = {"template": "copy", "with": ["colour.png"]}
+    client.submit_spec(
+        {
+            **KEYS,
+            "files": ["bg.txt"],
+            "options": options,
+            "output": "plate/",
+            "deliver": True,
+            "overwrite": True,
+            "paused": True,
+        }
+    )
+    words = ("submit", "comp.txt", *WORDS, "--with", "plate", "--after", "bg", "--deliver")
+    assert "which bg has yet to write" in mesh_command(node.home, *words).stderr
+    late = mesh_command(
+        node.home, *words, "--wait-for-files", "--frames", "1", "--movie", "comp.mp4", "--fps", "24"
+    )
+    assert late.returncode == 0, late.stderr
+    wait_for(client, lambda mesh: any("when bg is done" in job.waiting for job in mesh.jobs))
+    client.act("bg", "resume")
+    wait_for(client, lambda mesh: sum(job.delivery is DeliveryState.DELIVERED for job in mesh.jobs) == 3)
+    assert (colour_of("renders/comp.0001.png"), Path("comp.mp4").exists()) == (RED, True)
+
+
+def test_a_command_that_waits_for_files_also_waits_for_the_movie(node, client):
+    words = ("bg.txt", *WORDS, "--with", "colour.png", "--wait-for-files", "--movie", "bg.mp4", "--fps", "24")
+    done = mesh_command(node.home, "submit", *words)
+    assert (done.returncode, Path("bg.mp4").exists()) == (0, True), done.stderr
+
+
+def test_a_request_that_fails_halfway_leaves_no_job(client, monkeypatch):
+    shutil.copy("bg.txt", "second.txt")
+    original = submitting.submit
+
+    def fail_at_the_second(connection, prepared, **more):
+        if prepared.name == "second":
+            assert [job.name for job in client.jobs()] == ["bg"]
+            raise DiskFull(folder="store")
+        return original(connection, prepared, **more)
+
+    monkeypatch.setattr(submitting, "submit", fail_at_the_second)
+    with pytest.raises(DiskFull):
+        client.submit_spec({**KEYS, "files": ["bg.txt", "second.txt"], "options": {"template": "copy"}})
+    assert client.jobs() == ()
+
+
+def test_an_upload_takes_a_spec_with_a_movie_and_sound_and_no_permission_that_the_owner_withholds(
+    client, tmp_path
+):
+    for name, seconds in (("mix.wav", 1), ("long.wav", 3)):
+        with wave.open(name, "wb") as sound:
+            sound.setparams((1, 2, 8000, 0, "NONE", ""))
+            sound.writeframes(bytes(16000 * seconds))
+    user = WebUser.of(client, "artist")
+    files = {
+        f"film/{name}": Path(name).read_bytes() for name in ("bg.txt", "colour.png", "mix.wav", "long.wav")
+    }
+    route = f"/v1/projects/{user.post('/v1/projects?name=film.zip', zipped(files)).json['id']}/submissions"
+    spec = {
+        **KEYS,
+        "files": ["film/bg.txt"],
+        "options": {"template": "copy", "with": ["colour.png"]},
+        "frames": "1-2",
+    }
+    movie = {"movie": "bg.mov", "keep_movie": True, "fps": "2"}
+    for more, kind in (
+        ({"output": str(tmp_path / "out"), "deliver": True}, "NotAllowedOnWeb"),
+        ({"movie": str(tmp_path / "a.mp4")}, "NotAllowedOnWeb"),
+        ({**movie, "sound": str(tmp_path / "mix.wav")}, "BadProject"),
+        ({**movie, "sound": "long.wav"}, "WrongSoundLength"),
+        ({"git": str(tmp_path)}, "BadProject"),
+        ({"allow_outside": True}, "BadProject"),
+        ({"folder": str(tmp_path)}, "BadRequest"),
+    ):
+        answer = user.post(route, spec | more)
+        assert (answer.kind, "spool" in answer.json["error"]) == (kind, False), answer.body
+    spec |= {**movie, "sound": "mix.wav"}
+    assert [step["kind"] for step in user.post(f"{route}?dry_run=1", spec).json["steps"]] == [
+        "render",
+        "movie",
+    ]
+    assert client.jobs() == ()
+    shot, made = user.post(route, spec).json["jobs"]
+    assert (shot["name"], client.wait(made["job"]).state) == ("bg", "done")
+    assert b"soun" in user.get(f"/v1/jobs/{made['job']}/movie").body

@@ -1,0 +1,136 @@
+"""`JobSpec` is the one list of options: the command, job files, the API and the permissions derive from it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import click
+import pytest
+
+from mesh.api.convert import to_json
+from mesh.api.terms import JobTerms
+from mesh.cli.rendering.submit import submit
+from mesh.config.watch import WatchConfig
+from mesh.engines.options import option
+from mesh.engines.registry import engine
+from mesh.engines.sleep import Sleep
+from mesh.errors import MeshError, Mistakes
+from mesh.jobs.inputs.job_files.reading import parse_job_file
+from mesh.jobs.inputs.job_files.specs import entry_spec
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.keys import Permission
+from mesh.jobs.spec.options import FIELDS, keys_for, spec_from_json
+from mesh.jobs.spec.parts import terms_of, with_terms
+from mesh.jobs.spec.permissions import permission_needs
+from mesh.model.delivery import Destination
+from mesh.model.policy import FrameOrder
+from mesh.model.progressive import Progressive
+from mesh.model.provenance import SourceRevision
+from mesh.server.openapi import document
+from mesh.services.watching.restrictions import in_terms_of_keys, refusals
+
+
+def spec_of(text, file=Path("/share/job.toml")):
+    (entry,) = parse_job_file(file, f'file = "a.glb"\n{text}'.encode(), pytest.fail)
+    mistakes = Mistakes()
+    spec = entry_spec(entry, engine("builtin"), (), pytest.fail, mistakes)
+    mistakes.tell()
+    return entry, spec
+
+
+def test_the_command_and_the_api_have_every_field():
+    flags = {flag for one in submit.get_params(click.Context(submit)) for flag in one.opts}
+    assert {f"--{one.flag}" for one in FIELDS.values() if one.help} <= flags
+    assert list(document()["components"]["schemas"]["JobSpec"]["properties"]) == list(FIELDS)
+
+
+def test_a_spec_survives_json():
+    _, spec = spec_of(
+        'samples = 3\nresolution = [8, 4]\nformat = "png"\nexposure = 1.5\nexr-bits = 32\norder = "scattered"\n'
+        'memory = "2GB"\nprogressive = true\ntime-limit = "1m"\nwith = ["a", "b"]\nmovie = "a.mp4"'
+    )
+    assert spec_from_json(to_json(spec)) == spec != JobSpec(spec.files, spec.folder)
+
+
+@pytest.mark.parametrize(
+    ("body", "words"),
+    [
+        ({"priorty": 2}, "There is no field priorty"),
+        ({"priority": 0}, "priority: 0 is not valid"),
+        ({"priority": "2"}, "must be of type int"),
+        ({"resolution": [0, 5]}, "Each side"),
+        ({"exposure": "bright"}, "exposure: bright is not valid"),
+        ({"files": ["a\0"]}, "null character"),
+        ([], "must be an object"),
+    ],
+)
+def test_json_is_checked_like_an_option(body, words):
+    with pytest.raises(MeshError, match=words):
+        spec_from_json(body)
+
+
+def test_released_terms_lose_nothing_in_a_spec():
+    terms = JobTerms(
+        2,
+        "ads",
+        ("gpu",),
+        ("ada",),
+        3,
+        FrameOrder.SCATTERED,
+        ("bg",),
+        True,
+        5,
+        "paris",
+        Destination("/out"),
+        True,
+        SourceRevision("git", "url", "rev", "path"),
+        "ticket",
+        Progressive(1.0, 0.5, 2.0),
+    )
+    assert terms_of(with_terms(JobSpec(), terms)) == terms
+
+
+def test_an_engine_s_option_wins_over_a_newer_field_and_not_over_an_older_one():
+    @dataclass(frozen=True)
+    class Options:
+        new_version: int = option(0, "Its own.")
+        priority: int = option(0, "Its own.")
+
+    keys = keys_for(type("Own", (Sleep,), {"options": Options})())
+    assert [(one.flag, one.of_engine) for one in keys if one.flag in ("new-version", "priority")] == [
+        ("new-version", True),
+        ("priority", False),
+    ]
+
+
+def test_every_option_declares_its_permission_and_every_path_needs_one():
+    assert [name for name, one in FIELDS.items() if one.permission is None] == ["folder", "options"]
+    assert [name for name, one in FIELDS.items() if one.path and one.permission is Permission.NONE] == []
+
+
+def test_a_field_without_a_permission_is_refused_whatever_the_owner_allows(monkeypatch):
+    entry, spec = spec_of("paused = true")
+    config = WatchConfig("/share", allow_scripts=True, allow_outside=True)
+    assert list(refusals(entry, spec, config)) == []
+    monkeypatch.setitem(FIELDS, "paused", replace(FIELDS["paused"], permission=None))
+    assert [str(one) for one in refusals(entry, spec, config)] == [
+        "/share/job.toml, line 2: A watched job file cannot use paused."
+    ]
+    needs = permission_needs(spec, engine("builtin"), Path("/share"), "the upload")
+    assert [need.key for need in needs if need.permission is None] == ["paused"]
+
+
+@pytest.mark.parametrize(
+    ("message", "advice"),
+    [
+        ("Add --overwrite to replace them.", "Add overwrite = true to replace them."),
+        ("Choose another with -o.", "Choose another with the key output."),
+        ("such as --frames=3", "such as frames = 3"),
+        ("See `mesh submit --overwrite`.", None),
+        ("Run: mesh encode shot -o a.mp4", None),
+        ("There is no file my--frames or --frames.png or --nothing.", None),
+    ],
+)
+def test_advice_for_a_watched_file_names_keys(message, advice):
+    assert in_terms_of_keys(message) == (advice or message)

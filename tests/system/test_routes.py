@@ -1,0 +1,87 @@
+"""One request means the same by every route."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.bodies.machines import MachineRequest
+from mesh.engines.options import unpack
+from mesh.engines.registry import engine
+from mesh.services.watching.status import WatchState, read_status
+from tests.integration.test_commands import mesh_command
+from tests.support.real_nodes import wait_for
+from tests.support.web_requests import WebUser
+from tests.system.test_addon import addon, press
+from tools.harness.processes import running_mesh
+from tools.harness.system_blender import configure_blender, wait_for_blender
+
+
+def take_graph(client):
+    """Describe the farm's jobs without their IDs and paths, and delete them."""
+    jobs = client.jobs()
+    kinds = {job.job: job.kind for job in jobs}
+    graph = {}
+    for job in jobs:
+        manifest = client.plan(job.job).manifest
+        options = unpack(engine(job.engine).options, manifest.options, job.engine)
+        if job.engine == "blender":  # the add-on names the active scene, and an upload has a path of its own
+            options = replace(options, scene="", origin="")
+        reads = manifest.inputs and kinds[manifest.inputs.job.hex()]
+        graph[job.kind] = (job.name, job.frames, manifest.picture, options, reads, kinds.get(job.part_of))
+    client.delete_jobs(*kinds)
+    return graph
+
+
+def test_all_six_routes_make_the_same_graph_of_jobs(blender, tmp_path):
+    share, scene = tmp_path / "share", tmp_path / "share/shot.blend"
+    share.mkdir()
+    configure_blender(tmp_path / "ada", blender)
+    with (tmp_path / "ada/mesh.toml").open("a") as settings:
+        settings.write(f'\n[[watch]]\nfolder = "{share}"\nsettle_seconds = 0.1\n')
+    with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
+        home, graphs = nodes["ada"].home, {}
+        wait_for_blender(nodes["ada"], "")
+        client.drain_machines(MachineRequest(all=True))
+
+        pressed = press(
+            [blender, Path(__file__).with_name("addon_routes.py"), scene, addon(home, tmp_path)], tmp_path, {}
+        )
+        assert pressed["job"], pressed
+        wait_for(client, lambda mesh: len(mesh.jobs) == 4)
+        graphs["add-on"] = take_graph(client)
+
+        (tmp_path / "job.toml").write_text('file = "share/shot.blend"\ndeliver = true')
+        for route, words in (
+            ("command", (scene, "--deliver", "-o", tmp_path / "out")),
+            ("job file", (tmp_path / "job.toml",)),
+        ):
+            done = mesh_command(home, "submit", *map(str, words))
+            assert done.returncode == 0, done.stderr
+            graphs[route] = take_graph(client)
+
+        (share / "job.toml").write_text('file = "shot.blend"')
+        ended = (WatchState.SUBMITTED, WatchState.REFUSED)
+        wait_for(client, lambda _: (status := read_status(share / "job.toml")) and status.state in ended)
+        graphs["watched folder"] = take_graph(client)
+
+        client.submit_scene(scene)
+        graphs["Python"] = take_graph(client)
+
+        answer = WebUser.of(client, "artist").submit("shot.blend", scene.read_bytes())
+        assert answer.kind == "ok", answer.body
+        graphs["page"] = take_graph(client)
+
+        planned = json.loads(
+            mesh_command(home, "submit", str(scene), "--detach", "--dry-run", "--json").stdout
+        )
+
+    assert set(graphs["command"]) == {"bake", "render", "segments", "movie"}
+    for route, graph in graphs.items():
+        assert graph == graphs["command"], route
+    assert [(step["kind"], step["needs"]) for step in planned["steps"]] == [
+        ("bake", []),
+        ("render", [0]),
+        ("movie", [1]),
+    ]
