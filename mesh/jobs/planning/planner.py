@@ -24,6 +24,7 @@ from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
 from mesh.jobs.planning.targets import SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
+from mesh.jobs.results.client_delivery import check_names
 from mesh.jobs.results.destination import check_within, destination_of
 from mesh.jobs.results.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
 from mesh.jobs.results.versions import in_version, next_version
@@ -139,7 +140,7 @@ class Planner:
             if scene.is_valid or not scene.spec.scene_output:
                 planned = self._place(scene)
         with mistakes:
-            self._ask_node(scene)
+            self._ask_node(scene, planned)
         return planned
 
     def _place(self, scene: InspectedScene) -> PlannedJob | None:
@@ -195,7 +196,7 @@ class Planner:
             self._unused_folders += [*missing, os.path.join(parent, version)] if reserves else []
         return self._versions[parent]
 
-    def _ask_node(self, scene: InspectedScene) -> None:
+    def _ask_node(self, scene: InspectedScene, job: PlannedJob | None) -> None:
         """Have the node check the request against the nodes and jobs that it knows. Raises every validation error together."""
         # A job that waits for files may depend on jobs that are still waiting for their own.
         terms = replace(scene.terms, after=()) if scene.spec.wait_for_files else scene.terms
@@ -203,6 +204,8 @@ class Planner:
             if client is None:
                 return
             client.check(CheckRequest(terms))
+            if job is not None and job.is_written and scene.spec.destination is None:
+                check_names(client, job.pattern, job.frames, scene.existing)
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job
                     check_reads_current(scene, [client.job(name).status])
