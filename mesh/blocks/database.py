@@ -19,6 +19,7 @@ from mesh.blocks import salvage
 from mesh.blocks.disk import fault, objection
 from mesh.blocks.errors import DiskFault, StoreTooNew, StoreTooOld
 from mesh.config.aside import set_aside
+from mesh.system.sync_guard import check_may_sync
 
 _PIECES = (256, 64, 16, 4, 1)
 """Rows in one statement: few different numbers, so that statements are compiled once."""
@@ -99,10 +100,12 @@ class Database:
                 connection.execute("BEGIN IMMEDIATE")
                 return work(connection)
 
+        check_may_sync()
         return self.run(whole)
 
     def close(self) -> None:
         if self._connection is not None:
+            check_may_sync()
             self._connection.close()
 
     def _opened(self) -> sqlite3.Connection:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import os
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -23,6 +24,7 @@ from mesh.net.errors import NoSuchAddress
 from mesh.net.transport.endpoint import Endpoint, open_endpoint
 from mesh.node.errors import HomeFull
 from mesh.node.membership.local_member import check_member
+from mesh.node.monitoring.internal_errors import STRICT
 from mesh.node.monitoring.service_health import first_error
 from mesh.node.network.monitor import POLL_SECONDS
 from mesh.node.runtime import Node
@@ -36,6 +38,7 @@ from mesh.node.storage.data_folder import (
 from mesh.node.storage.folder_lock import wait_until_unused
 from mesh.orders.events import ServesOneCommand
 from mesh.system import pipes, processes, resources
+from mesh.system.sync_guard import forbid_syncs
 from mesh.wire.effects import Address
 
 logger = logging.getLogger(__name__)
@@ -65,7 +68,7 @@ def run_node(
 
     Returns whether an order asks for a restart.
 
-    `peers` are asked for until somebody is there, and so are those of earlier lives; `ready` is told where this node
+    `peers` are asked for until somebody is there, and so are those of earlier lives; `ready` is told, in a thread, where this node
     listens. The caller holds the data folder (`node/storage/folder_lock.py`). Raises
     RemovedFromMesh, HomeUnwritable, PortInUse, NoSuchAddress, CannotListen, ControlPortInUse, DiskFault.
     """
@@ -88,9 +91,9 @@ def run_node(
     try:
         restarts = trio.run(partial(_run, config, paths, identity, tuple(known), life, ready))
     except ExceptionGroup as errors:
-        if errors.split(MeshError)[1] is None:  # users get its message, not "ExceptionGroup"
-            raise first_error(errors) from None
-        raise
+        if errors.split(MeshError)[1] is not None:
+            logger.exception("An internal error has stopped the node.")
+        raise first_error(errors) from None  # "ExceptionGroup" would tell users nothing
     check_member(identity)
     return restarts
 
@@ -113,6 +116,8 @@ async def _run(
             return node
 
         node = await _with_room(make, resources, paths, patient=not life.ephemeral)
+        if os.environ.get(STRICT):  # until here, nothing else has been running on the loop
+            resources.enter_context(forbid_syncs())
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_leave_on_signal, node, nursery.cancel_scope)
             if life.ephemeral:
@@ -123,7 +128,7 @@ async def _run(
             api = NodeService(node, paths.pending)
             for service in services_of(node, api, stays=not (life.solo or life.leaves)):
                 await nursery.start(supervise, service, node.health)
-            ready(node.network_monitor.address)
+            await trio.to_thread.run_sync(ready, node.network_monitor.address)
             await node.stopping.wait()
             nursery.cancel_scope.cancel()
     return node.orders.restarts

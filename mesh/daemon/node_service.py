@@ -298,9 +298,10 @@ class NodeService:
     async def act(self, job: JobId, action: JobAction) -> None:
         """Raises NotYourJob, JobHasEnded where it is too late, and NotBegun where it is too early."""
         if action is JobAction.CANCEL and self.pending.name(job) is not None:
-            self.pending.cancel(job)
-        else:
-            actions.act(self._node, self._view(job), action)
+            if (started := await self.pending.cancel(job)) is None:
+                return
+            job = started
+        actions.act(self._node, self._view(job), action)
 
     async def change(self, job: JobId, change: JobChange) -> None:
         """Raises NotYourJob, JobHasEnded where it is too late, and what `Steering.edits` raises."""
@@ -308,6 +309,9 @@ class NodeService:
         actions.check_right(self._node, view, "change")
         edits = self._new_steering(reading=False).edits(job, change, view.manifest.frames)
         actions.edit(self._node, view, edits)
+
+    async def saved(self) -> None:
+        await self._node.writes.written()
 
     async def leave(self) -> None:
         """Hand back claimed work, tell the others, and stop the node."""

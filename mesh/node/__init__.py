@@ -24,6 +24,6 @@ it, and that component feeds the result back as a new event. The components make
     presence                          what this node announces about itself
     machines | network | rendering    the state machines and their timers | peers, routes and reachability | engines and units
     membership | storage              identity, roster and rights | data folder, stores and free space
-    monitoring                        event log, progress and internal errors
+    monitoring | writes               event log, progress and internal errors | saves small files in the background
     errors                            errors that users see
 """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 from mesh.blocks import events as blocks
 from mesh.node.machines.timers import TimerQueue
@@ -10,6 +11,7 @@ from mesh.node.network.reachability import ReachabilityProber
 from mesh.node.network.transport import Transport
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.storage.disk import NodeDisk
+from mesh.node.writes import BackgroundWrites
 from mesh.sites import events as sites
 from mesh.wire.effects import (
     Compare,
@@ -26,6 +28,12 @@ from mesh.wire.effects import (
     StoreBlob,
     Unpin,
 )
+from mesh.wire.gossip import MeshKeyNews
+from mesh.wire.orders import ORDER_MESSAGES
+from mesh.wire.roster import ROSTER_MESSAGES
+
+_AFTER_SAVING = frozenset((*ORDER_MESSAGES.values(), *ROSTER_MESSAGES.values(), MeshKeyNews))
+"""Messages that pass on or confirm what this node saves in the background. They must not overtake that."""
 
 
 class EffectDispatcher:
@@ -36,6 +44,7 @@ class EffectDispatcher:
         disk: NodeDisk,
         rendering: RenderExecutor,
         prober: ReachabilityProber,
+        writes: BackgroundWrites,
         notice: Callable[[object], None],
     ) -> None:
         """`notice` receives the notifications that are addressed to the node itself."""
@@ -44,11 +53,14 @@ class EffectDispatcher:
         self._disk = disk
         self._rendering = rendering
         self._prober = prober
+        self._writes = writes
         self._notice = notice
 
     def carry_out(self, effect: object) -> None:
         """Start the effect without waiting for it."""
         match effect:
+            case Send(to=to, message=message) if type(message) in _AFTER_SAVING:
+                self._writes.after(partial(self._transport.send, to, message))
             case Send(to=to, message=message):
                 self._transport.send(to, message)
             case SendDatagram():

@@ -60,9 +60,10 @@ from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.installed import Installed
 from mesh.node.rendering.permission import OwnersPermission
 from mesh.node.storage.blob_waiters import BlobWaiters
-from mesh.node.storage.order_file import load_orders
+from mesh.node.storage.order_file import load_orders, order_file
 from mesh.node.storage.stores import Stores
 from mesh.node.storage.volumes.reader import VolumeReader
+from mesh.node.writes import BackgroundWrites
 from mesh.orders.events import HoldChanged
 from mesh.roster import roster
 from mesh.sched.views import Views
@@ -108,6 +109,7 @@ class NodeParts(ABC):
         self.before_leaving: list[Callable[[], Awaitable[None]]] = []
         """Awaited before the node stops in order."""
         self.revision = Revision()
+        self.writes = BackgroundWrites(self._survive)
         self.blob_waiters = BlobWaiters(self.feed)
         advertised_address = AdvertisedAddress(
             listen=config.listen, bound=endpoint.hosts, port=endpoint.port, others=known
@@ -124,7 +126,7 @@ class NodeParts(ABC):
         self._create_membership()
         self._create_discovery(endpoint.port, advertised_address)
         self._dispatcher = EffectDispatcher(
-            self._transport, self._timers, self.disk, self.rendering, self.prober, self._notice
+            self._transport, self._timers, self.disk, self.rendering, self.prober, self.writes, self._notice
         )
 
     def _create_presence(self) -> None:
@@ -137,7 +139,7 @@ class NodeParts(ABC):
 
     def _create_trust(self, identity: Identity) -> None:
         """Load the keys and the roster, which determine who is a member."""
-        self.credentials = Credentials(identity)
+        self.credentials = Credentials(identity, self.writes)
         self.roster = roster.Roster(
             roster.RosterConfig(),
             root_of(identity),
@@ -241,8 +243,8 @@ class NodeParts(ABC):
         )
         self.orders = OrderAgent(
             self.core,
-            self.paths.home,
-            self.identity.fingerprint,
+            order_file(self.paths.home, self.identity.fingerprint),
+            self.writes,
             self._announcer,
             self.rendering,
             self.event_log,
@@ -259,6 +261,7 @@ class NodeParts(ABC):
             admins=self.directory.admins,
             talk=self._talk,
             peers=self.directory.peers_for_joiner,
+            saved=self.writes.written,
         )
         self.prober = ReachabilityProber(
             identity=lambda: self.identity,
@@ -277,7 +280,10 @@ class NodeParts(ABC):
             self.credentials,
             join_endpoint=JoinEndpoint(lambda: self.identity, admission.ask),
             admin_endpoint=AdminEndpoint(
-                identity=lambda: self.identity, admit=admission.admit, is_admitted=admission.may_renew
+                identity=lambda: self.identity,
+                admit=admission.admit,
+                is_admitted=admission.may_renew,
+                saved=self.writes.written,
             ),
             reachability_endpoint=ReachabilityEndpoint(
                 identity=lambda: self.identity, reached=self.prober.reached, directions=self.routing.to
@@ -304,6 +310,7 @@ class NodeParts(ABC):
         )
         self.local_member = LocalMember(
             self.credentials,
+            self.writes,
             self.event_log,
             cut=self._transport.drop_all,
             renew=self._renewer.look_now,
@@ -404,9 +411,9 @@ class NodeParts(ABC):
         if isinstance(message, RosterNews):
             self.feed(MessageReceived(by, message))
 
-    def _adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
+    async def _adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
         """Save and use a renewed certificate. Raises OSError if it cannot be saved."""
-        self.credentials.renew(certificate, issuer)
+        await self.credentials.renew(certificate, issuer)
         self._keys.use(self.identity)
         self._transport.use(self.identity)
         self.feed(gossip.Vouched())

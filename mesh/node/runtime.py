@@ -59,6 +59,7 @@ class Node(NodeParts):
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run until `stopping` is set or the task is cancelled."""
         async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.writes.run)
             await nursery.start(self.disk.run)
             await nursery.start(self.rendering.run)
             await nursery.start(self._transport.run)
@@ -123,6 +124,7 @@ class Node(NodeParts):
         for finish in self.before_leaving:
             with self.survived(finish):  # the node must still stop
                 await finish()
+        await self.writes.written()
 
     # --- events in, effects out -----------------------------------------------------------------------
 

@@ -105,6 +105,8 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
         if visitor is not None:
             check_call(route, call, visitor)
         answer = await route.handler(call)
+        if route.method != "GET":
+            await service.saved()
         if route.answer is BYTES:
             if not isinstance(answer, Content):
                 answer = Content(cast(AsyncGenerator[bytes, None], answer))

@@ -71,7 +71,7 @@ async def _serve_loopback(app: ASGIApp, paths: Paths, port: int, task_status: tr
         try:
             with writing_in(paths.home):
                 for file, text in zip(_published(paths), (token, token, f"127.0.0.1:{port}"), strict=True):
-                    write_private(file, text.encode())
+                    await trio.to_thread.run_sync(write_private, file, text.encode())
             task_status.started()
             await _serve(listener, partial(serve_connection, Guard(app, token, port, paths.control_token)))
         finally:

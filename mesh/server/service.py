@@ -216,6 +216,10 @@ class MeshService(Farm, Protocol):
     @property
     def machines(self) -> MachineControl: ...
 
+    async def saved(self) -> None:
+        """Wait until the changes to the roster, the keys and the machine orders are on the disk."""
+        ...
+
     async def leave(self) -> None:
         """Hand back claimed work, tell the others, and stop the node."""
         ...

@@ -27,7 +27,7 @@ module, and `posix/` has what the first two share.
     sockets      the local control socket, and TCP and UDP options
     user_input   the time since the last keyboard or mouse input
 
-`child.py` builds on these areas to run helper processes.
+`child.py` builds on these areas to run helper processes. `sync_guard.py` lets tests notice a sync on the event loop.
 
 An area is loaded when it is first imported, so a command pays only for the areas that it uses.
 

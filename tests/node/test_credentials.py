@@ -8,14 +8,20 @@ import shutil
 from pathlib import Path
 
 import pytest
+import trio
 
 from mesh.gossip.keyring import KeyForgotten, KeyInUse, KeyLearned
 from mesh.identity.folder import found_mesh, load
 from mesh.identity.identity import key_file
 from mesh.node.membership.credentials import Credentials, key_in, news_of
+from mesh.node.writes import BackgroundWrites
 from tests.support.members import trust_of
 
 ADA, GRACE = ("127.0.0.1", 7401), ("127.0.0.1", 7402)
+
+
+def save(credentials: Credentials) -> None:
+    trio.run(credentials._writes._write_next)
 
 
 @pytest.fixture
@@ -24,7 +30,9 @@ def pair(tmp_path: Path) -> tuple[Credentials, Credentials]:
     founder = found_mesh(tmp_path / "ada", "studio", "ada")
     shutil.copytree(tmp_path / "ada", tmp_path / "grace")
     shutil.copy(key_file(tmp_path / "ada"), key_file(tmp_path / "grace"))
-    return Credentials(founder), Credentials(load(tmp_path / "grace"))
+    return Credentials(founder, BackgroundWrites(print)), Credentials(
+        load(tmp_path / "grace"), BackgroundWrites(print)
+    )
 
 
 def test_no_datagram_is_lost_while_a_key_is_rotated(pair: tuple[Credentials, Credentials]) -> None:
@@ -73,9 +81,11 @@ def test_a_learned_key_is_on_disk_and_a_forgotten_one_is_not(pair: tuple[Credent
     ada, grace = pair
     news = news_of(ada.identity.next_mesh_key())
     grace.notice(KeyLearned(news))
+    save(grace)
     assert [key.number for key in load(grace.identity.folder).gossip_keys] == [2, 1]
     grace.notice(KeyInUse(2))
     grace.notice(KeyForgotten(1))
+    save(grace)
     assert load(grace.identity.folder).gossip_keys == (key_in(news),)
 
 
@@ -106,6 +116,7 @@ def test_a_key_that_no_disk_takes_holds_all_the_same(
     for seals in pair:
         seals.notice(KeyLearned(news))
         seals.notice(KeyInUse(2))
+        save(seals)
 
     assert grace.unseal(ADA, ada.seal(GRACE, b"to grace")) == b"to grace"
     assert [key.number for key in ada.identity.gossip_keys] == [2, 1]

@@ -27,6 +27,7 @@ from mesh.net.transport.websocket import WebSocket, dialled
 from mesh.node.membership.credentials import Credentials
 from mesh.node.membership.renewal import FAILURES_BEFORE_WARNING, POLL_SECONDS, CertificateRenewer
 from mesh.node.monitoring.event_log import EventLog
+from mesh.node.writes import BackgroundWrites
 from mesh.wire.admission import Renewed, RenewRequest
 from mesh.wire.effects import Address
 from tests.identity.test_renewal import FALSE_ANSWERS, Answer
@@ -56,8 +57,8 @@ class Keeper:
     """Instead of the true time."""
     node: Node | None = None
 
-    def adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
-        self.seals.renew(certificate, issuer)
+    async def adopt(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
+        await self.seals.renew(certificate, issuer)
         if self.node is not None:
             self.node.links.use(self.seals.identity)
 
@@ -102,7 +103,9 @@ def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: P
             bob = await net.start(bob_identity)
             bob.links.send(ann.id, control(1))
             assert await ann.inbox.receive() == (bob.id, control(1))
-            keeper = Keeper(Credentials(bob_identity), {ann.id: ann.address}, node=bob)
+            keeper = Keeper(
+                Credentials(bob_identity, BackgroundWrites(print)), {ann.id: ann.address}, node=bob
+            )
             renewing = keeper.renewing()
 
             assert await renewing.step() == 0.0
@@ -125,7 +128,7 @@ def test_a_member_is_renewed_by_the_issuer_and_shows_it_from_then_on(tmp_path: P
 
 def test_a_founder_signs_its_own_and_asks_nobody(tmp_path: Path) -> None:
     (ann,) = make_mesh(tmp_path, "ann")
-    keeper = Keeper(Credentials(aged(ann, ann, NEARLY_OVER)))
+    keeper = Keeper(Credentials(aged(ann, ann, NEARLY_OVER), BackgroundWrites(print)))
 
     assert run(keeper.renewing().step) == 0.0
 
@@ -159,7 +162,7 @@ def test_a_false_answer_changes_nothing(tmp_path: Path, falsehood: str) -> None:
     before = (bob.folder / "node.crt").read_bytes()
     talks: dict[str, Talk] = {"garbage": _garbage, "nothing": _silence}
     talk = talks.get(falsehood) or saying(FALSE_ANSWERS[falsehood](ann, bob, utc_now()))
-    keeper = Keeper(Credentials(bob))
+    keeper = Keeper(Credentials(bob, BackgroundWrites(print)))
 
     async def test() -> None:
         async with network() as net:
@@ -176,7 +179,7 @@ def test_an_expired_certificate_gets_nothing_from_an_issuer_that_knows_the_time(
     ann, bob_identity = make_mesh(tmp_path, "ann", "bob")
     bob = aged(ann, bob_identity, NEARLY_OVER)
     later = bob.certificate.not_valid_after_utc + timedelta(seconds=1)
-    keeper = Keeper(Credentials(bob))
+    keeper = Keeper(Credentials(bob, BackgroundWrites(print)))
 
     async def test() -> None:
         async with network() as net:
@@ -196,7 +199,7 @@ def test_an_expired_certificate_gets_nothing_from_an_issuer_that_knows_the_time(
 
 def test_a_member_without_issuers_key_is_asked_in_vain(tmp_path: Path) -> None:
     ann, bob, carol_identity = make_mesh(tmp_path, "ann", "bob", "carol")
-    keeper = Keeper(Credentials(aged(ann, carol_identity, NEARLY_OVER)))
+    keeper = Keeper(Credentials(aged(ann, carol_identity, NEARLY_OVER), BackgroundWrites(print)))
 
     async def test() -> None:
         async with network() as net:
@@ -212,7 +215,7 @@ def test_where_no_issuer_is_in_reach_people_are_told_once_before_and_once_after_
 ) -> None:
     ann, bob_identity = make_mesh(tmp_path, "ann", "bob")
     bob = aged(ann, bob_identity, timedelta(days=70))
-    keeper = Keeper(Credentials(bob))
+    keeper = Keeper(Credentials(bob, BackgroundWrites(print)))
     renewing = keeper.renewing()
     start, ends = utc_now(), bob.certificate.not_valid_after_utc
 
@@ -244,7 +247,7 @@ def test_a_certificate_that_cannot_be_kept_is_not_used(
 ) -> None:
     (ann,) = make_mesh(tmp_path, "ann")
     old = aged(ann, ann, NEARLY_OVER)
-    keeper = Keeper(Credentials(old))
+    keeper = Keeper(Credentials(old, BackgroundWrites(print)))
     monkeypatch.setattr(os, "fsync", full_disk)
 
     assert run(keeper.renewing().step) > 0.0

@@ -19,6 +19,7 @@ from mesh.net.transport.endpoint import Endpoint, open_endpoint
 from mesh.node.membership.credentials import Credentials
 from mesh.node.network.transport import Transport
 from mesh.node.storage.disk import NodeDisk
+from mesh.node.writes import BackgroundWrites
 from mesh.wire.blocks import BlockMissing, BlockRequest, BlocksComing, BlocksHeld, PullThrough
 from mesh.wire.effects import DatagramReceived, SendDatagram
 from mesh.wire.gossip import Handle, Ping
@@ -49,7 +50,7 @@ def test_a_member_at_an_odd_place_keeps_nobody_from_the_others(tmp_path: Path, h
         return Transport(
             identity,
             endpoint,
-            Credentials(identity),
+            Credentials(identity, BackgroundWrites(print)),
             cast(Any, None),
             cast(Any, None),
             cast(Any, None),
@@ -97,7 +98,7 @@ def test_what_is_withheld_is_missing_however_it_is_asked_for(
             traffic = Transport(
                 ann,
                 endpoint,
-                Credentials(ann),
+                Credentials(ann, BackgroundWrites(print)),
                 unused,
                 unused,
                 unused,

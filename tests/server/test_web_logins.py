@@ -13,7 +13,7 @@ from mesh.server.web.exchange import make_passive
 from mesh.server.web.rate_limit import RequestLimit
 from mesh.services.web import certificates
 from mesh.services.web.certificates import GeneratedCertificate, OwnersCertificate
-from mesh.services.web.errors import TooManyRequests
+from mesh.services.web.errors import BadLoginLink, TooManyRequests
 from mesh.services.web.logins import LoginStore
 from mesh.services.web.service import qr_rows
 
@@ -60,6 +60,17 @@ def test_links_that_a_guest_creates_end_with_the_guest_s_link(node):
     assert grandchild.expires_ms == guest.expires_ms
     assert store.revoke([guest.id]) == [guest, child, grandchild]
     assert node.start().links() == [other]
+
+
+def test_a_request_that_waited_for_its_turn_cannot_use_a_link_that_has_ended_meanwhile(node):
+    store = node.start()
+    (once, _), (guest, _) = create(store, once=True), create(store)
+    store.log_in(once.id)
+    store.revoke([guest.id])
+    with pytest.raises(BadLoginLink):
+        store.log_in(once.id)
+    with pytest.raises(BadLoginLink):
+        create(store, guest)
 
 
 def test_a_damaged_file_ends_the_links_with_a_warning(node):

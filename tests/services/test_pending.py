@@ -46,7 +46,7 @@ class Node:
     said: list[tuple[str, str, JobId]] = field(default_factory=list)
     refusals: list[Exception] = field(default_factory=list)
     warned: list[str] = field(default_factory=list)
-    while_storing: Callable[[], None] = lambda: None
+    while_storing: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint
     changed: trio.Event = field(default_factory=trio.Event)
 
     def host(self) -> Host:
@@ -66,7 +66,7 @@ class Node:
     async def put_file(self, path: Path) -> tuple[Digest, int]:
         self.stored.append(path.name)
         data = await trio.Path(path).read_bytes()
-        self.while_storing()
+        await self.while_storing()
         return Digest(data.ljust(32, b".")[:32]), len(data)
 
     def check(self, request: SubmitRequest) -> None:
@@ -203,11 +203,11 @@ def test_a_cancelled_one_never_begins(tmp_path: Path) -> None:
 
     async def cancel(pending: PendingJobs) -> None:
         jobs.append(await pending.add(a_request(tmp_path)))
-        pending.cancel(jobs[0])
+        await pending.cancel(jobs[0])
         assert pending.status(jobs[0]).state is JobState.CANCELLED
         assert pending.status(jobs[0]).waiting == ""
         with pytest.raises(JobHasEnded, match="shot is cancelled already"):
-            pending.cancel(jobs[0])
+            await pending.cancel(jobs[0])
         with pytest.raises(JobHasEnded):
             pending.check_begun(jobs[0])
 
@@ -226,10 +226,10 @@ def test_one_that_is_cancelled_while_its_files_are_stored_does_not_begin(tmp_pat
     node = Node()
 
     async def life(pending: PendingJobs) -> None:
-        def cancel() -> None:
+        async def cancel() -> None:
             for job in pending.ids():
                 if pending.status(job).state is JobState.WAITING:
-                    pending.cancel(job)
+                    await pending.cancel(job)
 
         node.while_storing = cancel
         write_all(tmp_path)
@@ -242,7 +242,7 @@ def test_one_that_is_cancelled_while_its_files_are_stored_does_not_begin(tmp_pat
 
 def test_ended_ones_are_forgotten_in_time(tmp_path: Path) -> None:
     async def cancel(pending: PendingJobs) -> None:
-        pending.cancel(await pending.add(a_request(tmp_path)))
+        await pending.cancel(await pending.add(a_request(tmp_path)))
 
     async def look(pending: PendingJobs) -> None:
         assert pending.ids() == ()
@@ -256,7 +256,7 @@ def test_files_that_change_while_they_are_read_are_read_again(tmp_path: Path) ->
     node = Node()
     contents = iter([b"wooden", b"wooden again"])
 
-    def write() -> None:
+    async def write() -> None:
         data = next(contents, None)
         if data is not None:
             (tmp_path / "wood.png").write_bytes(data)
@@ -338,7 +338,7 @@ def test_a_job_whose_file_is_damaged_is_said_to_be_lost_and_the_others_are_not(
 
 def test_the_name_of_a_deleted_job_outlives_a_restart_and_expires(tmp_path: Path) -> None:
     async def delete(pending: PendingJobs) -> None:
-        pending.delete(await pending.add(a_request(tmp_path)))
+        await pending.delete(await pending.add(a_request(tmp_path)))
 
     async def remembered(pending: PendingJobs) -> None:
         assert (pending.ids(), list(pending.deleted_names().values())) == ((), ["shot"])

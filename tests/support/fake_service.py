@@ -372,6 +372,9 @@ class FakeService:
             await self.changed.wait()
         return self.events(after)
 
+    async def saved(self) -> None:
+        pass
+
     async def leave(self) -> None:
         self.left = True
 

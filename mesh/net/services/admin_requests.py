@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager
 from datetime import datetime
 
@@ -54,14 +54,16 @@ class AdminEndpoint:
         admit: Admit,
         is_admitted: Callable[[bytes], bool],
         clock: Callable[[], datetime] = utc_now,
+        saved: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
     ) -> None:
         """`identity` returns the current identity, which changes on renewal. `admit` decides on join
         requests.
 
         `is_admitted` checks a certificate (DER) against the roster, and only those nodes are renewed.
         Otherwise a node that an admin certified in secret would stay a member after that admin was
-        removed.
+        removed. `saved` waits until what these two have added to the roster is on the disk.
         """
+        self._saved = saved
         self._identity = identity
         self._admit = admit
         self._is_admitted = is_admitted
@@ -83,6 +85,7 @@ class AdminEndpoint:
                     answer = self._renew(certificate)
                 else:
                     raise Broken(f"the roster has no admission for node {short(node)}")
+                await self._saved()
                 await send_message(websocket, answer)
         except trio.TooSlowError:
             raise Broken(f"a member took longer than {TALK_SECONDS:g} s") from None

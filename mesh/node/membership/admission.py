@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
+
+import trio
 
 from mesh.identity.certificates import common_name, der, key_in, node_id_of, parse_der, role_in, signed_by
 from mesh.identity.errors import InviteExpired, InviteSpent, NotInvited, Untrusted
@@ -50,9 +52,12 @@ class Admission:
         admins: Callable[[], Sequence[NodeId]],
         talk: Talk,
         peers: Callable[[], Sequence[Peer]],
+        saved: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
     ) -> None:
         """`say` adds a statement to the roster. `admins` returns the other reachable admin nodes, and
-        `talk` connects to one. `peers` returns the members to list for a new node, including this one."""
+        `talk` connects to one. `peers` returns the members to list for a new node, including this one.
+        `saved` waits until the roster is on the disk."""
+        self._saved = saved
         self._identity = identity
         self._roster = roster
         self._say = say
@@ -65,6 +70,7 @@ class Admission:
         identity = self._identity()
         answer = judge(identity, der(identity.certificate), request, self.admit)
         if answer != _NOBODY:
+            await self._saved()
             return answer
         for admin in self._admins():
             try:

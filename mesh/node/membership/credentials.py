@@ -6,19 +6,19 @@ that its key is out of date.
 
 from __future__ import annotations
 
-import logging
 from collections import OrderedDict
 from dataclasses import replace
+from functools import partial
 
+import trio
 from cryptography import x509
 
 from mesh.gossip.keyring import KeyForgotten, KeyInUse, KeyLearned
 from mesh.identity.identity import MAX_GOSSIP_KEYS, Identity, MeshKey
+from mesh.node.writes import BackgroundWrites
 from mesh.wire.effects import Address
 from mesh.wire.gossip import MeshKeyNews
 from mesh.wire.seal import BadSeal, KeyId, Sealer
-
-logger = logging.getLogger(__name__)
 
 _MAX_BEHIND = 1024
 
@@ -32,19 +32,24 @@ def key_in(news: MeshKeyNews) -> MeshKey:
 
 
 class Credentials:
-    def __init__(self, identity: Identity) -> None:
+    def __init__(self, identity: Identity, writes: BackgroundWrites) -> None:
+        self._writes = writes
         self.identity = identity
         """The current identity. It is replaced and saved whenever a key or certificate changes."""
         self._sealer = Sealer(identity.gossip_keys)
         self._behind: OrderedDict[Address, KeyId] = OrderedDict()
 
-    def renew(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
+    async def renew(self, certificate: x509.Certificate, issuer: x509.Certificate) -> None:
         """Save and use a renewed certificate. If saving fails, raises OSError and changes nothing."""
-        self.identity = self.identity.with_certificate(certificate, issuer)
+        await trio.to_thread.run_sync(self.identity.with_certificate, certificate, issuer)
+        self.identity = replace(self.identity, certificate=certificate, issuer=issuer)
 
     def appoint(self, own_issuer: x509.Certificate | None) -> None:
-        """Save this node's issuer certificate, or remove it if None. Raises OSError."""
-        self.identity = self.identity.with_issuer(own_issuer)
+        """Use and save this node's issuer certificate, or remove it if None."""
+        self.identity = identity = replace(self.identity, own_issuer=own_issuer)
+        self._writes.submit(
+            f"This node's role in {identity.folder}", partial(identity.with_issuer, own_issuer)
+        )
 
     def seal(self, to: Address, plain: bytes) -> bytes:
         return self._sealer.seal(plain, self._behind.get(to))
@@ -88,12 +93,9 @@ class Credentials:
         for old in others[MAX_GOSSIP_KEYS - 1 :]:
             self._sealer.drop(KeyId(old.number % 256))
         kept = tuple(key for key in keys if key not in others[MAX_GOSSIP_KEYS - 1 :])
-        try:
-            self.identity = self.identity.with_gossip_keys(kept)
-        except OSError as error:
-            # Keep the keys in memory. After a restart, peers send them again over TLS.
-            logger.warning("Cannot save the mesh keys in %s: %s", self.identity.folder, error.strerror)
-            self.identity = replace(self.identity, gossip_keys=kept)
+        self.identity = identity = replace(self.identity, gossip_keys=kept)
+        # If this fails, peers send the keys again over TLS after a restart.
+        self._writes.submit(f"The mesh keys in {identity.folder}", partial(identity.with_gossip_keys, kept))
 
     def _older(self) -> set[KeyId]:
         """Return the keys that are older than the key in use."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 from mesh.errors import ExitCode, MeshError
@@ -18,6 +19,7 @@ from mesh.model.ids import NodeId
 from mesh.node.membership.credentials import Credentials
 from mesh.node.membership.statements import founding
 from mesh.node.monitoring.event_log import EventLog
+from mesh.node.writes import BackgroundWrites
 from mesh.roster.roster import RosterChanged
 from mesh.roster.standing import Standing, judge, name_of
 from mesh.wire.codec import BadMessage, decode_record, encode_record
@@ -67,6 +69,7 @@ class LocalMember:
     def __init__(
         self,
         credentials: Credentials,
+        writes: BackgroundWrites,
         event_log: EventLog,
         cut: Callable[[Callable[[NodeId], bool]], None],
         renew: Callable[[], None],
@@ -75,6 +78,7 @@ class LocalMember:
         """`cut(predicate)` closes the connections to matching nodes. `renew` triggers a certificate check.
         `out` stops this node after it has been removed."""
         self._credentials = credentials
+        self._writes = writes
         self._event_log = event_log
         self._cut = cut
         self._renew = renew
@@ -95,10 +99,9 @@ class LocalMember:
     def notice(self, changed: RosterChanged) -> None:
         """Apply a roster change. This runs before other components are notified."""
         identity = self._credentials.identity
-        try:
-            keep_statements(identity, changed.statements)
-        except OSError as error:
-            logger.warning("The roster cannot be saved in %s: %s.", identity.folder, error.strerror)
+        self._writes.submit(
+            f"The roster in {identity.folder}", partial(keep_statements, identity, changed.statements)
+        )
         self._cut(lambda node: node in changed.out)
         if changed.standing.ended - self._ended:
             # The revoked admin may have certified nodes in secret. Valid nodes simply reconnect.
@@ -122,11 +125,7 @@ class LocalMember:
     def _appoint(self, statements: tuple[Statement, ...]) -> None:
         me = self._credentials.identity.public_key
         grants = [one for one in statements if one.deed is Deed.GRANTED and one.key == me]
-        try:
-            self._credentials.appoint(parse_der(grants[-1].certificate) if grants else None)
-        except OSError as error:
-            logger.warning("This node's new role cannot be saved: %s.", error.strerror)
-            return
+        self._credentials.appoint(parse_der(grants[-1].certificate) if grants else None)
         text = "this machine is now an admin" if grants else "this machine is no longer an admin"
         self._event_log.say("admin", text)
 

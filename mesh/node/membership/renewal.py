@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import logging
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from datetime import datetime
 
 import trio
@@ -37,7 +37,7 @@ class CertificateRenewer:
         is_void: Callable[[], bool],
         admins: Callable[[], Sequence[NodeId]],
         talk: Talk,
-        adopt: Callable[[x509.Certificate, x509.Certificate], None],
+        adopt: Callable[[x509.Certificate, x509.Certificate], Awaitable[None]],
         event_log: EventLog,
         rng: random.Random,
         clock: Callable[[], datetime] = utc_now,
@@ -91,7 +91,7 @@ class CertificateRenewer:
         try:
             match step:
                 case renewal.SignOwn():
-                    self._take(renewal.sign_own(identity, now))
+                    await self._take(renewal.sign_own(identity, now))
                 case renewal.Ask(issuer=issuer):
                     await self._ask(issuer)
                 case renewal.NobodyToAsk():
@@ -110,13 +110,13 @@ class CertificateRenewer:
     async def _ask(self, issuer: NodeId) -> None:
         answer = await ask_to_renew(self._talk, issuer)
         try:
-            self._take((certificates.parse_der(answer.node), certificates.parse_der(answer.issuer)))
+            await self._take((certificates.parse_der(answer.node), certificates.parse_der(answer.issuer)))
         except Untrusted as error:
             raise Broken(f"node {short(issuer)} sent an invalid certificate: {error}") from None
 
-    def _take(self, renewed: tuple[x509.Certificate, x509.Certificate]) -> None:
+    async def _take(self, renewed: tuple[x509.Certificate, x509.Certificate]) -> None:
         renewal.check_renewal(self._identity(), *renewed, self._clock())
-        self._adopt(*renewed)
+        await self._adopt(*renewed)
         ends = renewed[0].not_valid_after_utc
         self._event_log.say("certificate", f"this node's certificate is renewed until {ends:%Y-%m-%d}")
 

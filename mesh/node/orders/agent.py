@@ -5,11 +5,12 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Awaitable, Callable
+from functools import partial
 from itertools import count
-from pathlib import Path
 
 import trio
 
+from mesh.blocks.record_file import RecordFile
 from mesh.model.ids import NodeId
 from mesh.model.machines import hold_text
 from mesh.model.status import Stage
@@ -21,10 +22,10 @@ from mesh.node.orders.usage import UsageMeter
 from mesh.node.orders.wake import local_adapters, send_magic_packets
 from mesh.node.presence.announcer import Announcer
 from mesh.node.rendering.executor import RenderExecutor
-from mesh.node.storage.order_file import order_file
+from mesh.node.writes import BackgroundWrites
 from mesh.orders import events as ev
 from mesh.sites.events import ReachChanged
-from mesh.wire.orders import Adapter, MachineOrder, MachineProfile
+from mesh.wire.orders import Adapter, MachineOrder, MachineProfile, SavedOrders
 
 logger = logging.getLogger(__name__)
 
@@ -38,25 +39,23 @@ class OrderAgent:
     def __init__(
         self,
         core: NodeCore,
-        home: Path,
-        mesh: bytes,
+        file: RecordFile[SavedOrders],
+        writes: BackgroundWrites,
         announcer: Announcer,
         rendering: RenderExecutor,
         event_log: EventLog,
         name: Callable[[NodeId], str],
         feed: Callable[[object], None],
     ) -> None:
-        """`mesh` is the mesh's fingerprint."""
         self._orders = core.orders
         self._membership = core.membership
-        self._home, self._mesh = home, mesh
+        self._file, self._writes = file, writes
         self._announcer = announcer
         self._rendering = rendering
         self._event_log = event_log
         self._name = name
         self._feed = feed
         self._hold = ""
-        self._unsaved: ev.SaveOrders | None = None
         self._signed: tuple[MachineOrder, ...] = ()
         self._ended = trio.Event()
         self._sample_due = trio.Event()
@@ -89,8 +88,10 @@ class OrderAgent:
 
     def notice(self, news: object) -> None:
         match news:
-            case ev.SaveOrders():
-                self._save(news)
+            case ev.SaveOrders(saved=saved):
+                self._writes.submit(
+                    f"The machine orders in {self._file.path}", partial(self._file.write, saved)
+                )
             case ev.OrdersSigned(orders=orders):
                 self._signed = orders
             case ev.OrdersLearned(orders=orders):
@@ -122,16 +123,6 @@ class OrderAgent:
             self._event_log.say("machine-hold", f"this machine is {state}")
             logger.info("This machine is %s.", state)
 
-    def _save(self, news: ev.SaveOrders) -> None:
-        """If the disk is full, keep the content and try again later."""
-        failed_before, self._unsaved = self._unsaved is not None, None
-        try:
-            order_file(self._home, self._mesh).write(news.saved)
-        except OSError as error:
-            self._unsaved = news
-            if not failed_before:
-                logger.warning("Machine orders cannot be saved in %s: %s.", self._home, error.strerror)
-
     def _adapters(self) -> tuple[Adapter, ...]:
         me = self._membership.view(self._membership.me)
         try:
@@ -156,8 +147,6 @@ class OrderAgent:
             if second % ADAPTER_SECONDS == 0 or engines != published:
                 published = engines
                 self._feed(ev.Whereabouts(me.meta.site if me else "", self._adapters(), engines))
-                if self._unsaved is not None:
-                    self._save(self._unsaved)
             if second % RESTING_SAMPLE_SECONDS == 0 or self._rendering.is_working():
                 self._sample_due.set()
             await trio.sleep(1)

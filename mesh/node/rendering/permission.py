@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
+
+import trio
 
 from mesh.config.consent import consent, save_consent
 from mesh.config.paths import Paths
@@ -15,6 +18,7 @@ class OwnersPermission:
         self._paths = paths
         self._config = config
         self._changed = changed
+        self._saving = trio.Lock()
         self.answer = consent(paths, config)
         """None if the owner has not answered."""
 
@@ -23,8 +27,9 @@ class OwnersPermission:
         """The engines that stay off."""
         return withheld(unconfined=bool(self.answer), settings=self._config.engines)
 
-    def decide(self, *, allow: bool) -> None:
+    async def decide(self, *, allow: bool) -> None:
         """Raises AnswerNotSaved."""
-        save_consent(self._paths, allow=allow)
+        async with self._saving:
+            await trio.to_thread.run_sync(partial(save_consent, self._paths, allow=allow))
         self.answer = consent(self._paths, self._config)
         self._changed()

@@ -81,6 +81,8 @@ class NodeDisk:
         self.exchange = BlockExchange(store, self._limiter, answer, refused, self.upkeep.sync_soon)
         self._to_write: dict[tuple[JobId, tuple[str, ...]], object | None] = {}
         """Pending records by key, in arrival order. Only the latest record for a key is written."""
+        self.writing_records = trio.Lock()
+        """Held while `records` is changed, so that changes keep their order."""
         self._news = trio.Event()
         self._batch_over = trio.Event()
         """Set when the write of the records now in `_to_write` has succeeded or failed."""
@@ -99,7 +101,8 @@ class NodeDisk:
             try:
                 await self._write_records()
             finally:
-                self._write_now()
+                with trio.CancelScope(shield=True):
+                    await self._write_rest()
 
     # --- records --------------------------------------------------------------------------------------
 
@@ -124,7 +127,7 @@ class NodeDisk:
             batch, self._to_write = self._to_write, {}
             self._under_way, self._batch_over = self._batch_over, trio.Event()
             try:
-                await trio.to_thread.run_sync(self._write_batch, batch, limiter=self._limiter)
+                await self._write_batch(batch)
             except DiskFault as error:
                 self.refused(error)
                 # Newer records replace the failed ones, and a job's deletion must stay after its records.
@@ -134,15 +137,18 @@ class NodeDisk:
                 self._news.set()
             self._under_way.set()
 
-    def _write_now(self) -> None:
-        batch, self._to_write = self._to_write, {}
+    async def _write_rest(self) -> None:
         try:
-            self._write_batch(batch)
+            while self._to_write:
+                batch, self._to_write = self._to_write, {}
+                await self._write_batch(batch)
         except DiskFault as error:
             logger.warning("The latest job records could not be saved: %s", error)
 
-    def _write_batch(self, batch: Mapping[tuple[JobId, tuple[str, ...]], object | None]) -> None:
-        self.records.write(_encoded(batch))
+    async def _write_batch(self, batch: Mapping[tuple[JobId, tuple[str, ...]], object | None]) -> None:
+        with trio.CancelScope(shield=True):  # the batch is no longer in `_to_write`
+            async with self.writing_records:
+                await trio.to_thread.run_sync(self.records.write, _encoded(batch), limiter=self._limiter)
 
     # --- blocks ---------------------------------------------------------------------------------------
 

@@ -6,6 +6,7 @@ refuses writes, the node waits for it.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 
@@ -50,6 +51,7 @@ class Stores:
         self._told: set[str] = set()
         self._early: list[str] | None = []
         """Messages from before the node was running. It is None from then on."""
+        self._report_invalid, self._invalid = trio.open_memory_channel[JobUnreadable](math.inf)
         self._soon = trio.lowlevel.current_trio_token().run_sync_soon
         blocks = BlockStore(paths.blocks(cache), cache.limit, damaged=self._damaged)
         resources.enter_context(blocks)
@@ -67,6 +69,7 @@ class Stores:
             self._on_damage(sentence)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self.room.run)
+            nursery.start_soon(self._keep_setting_aside)
             if self._origin is not Origin.THIS_MESH:
                 await self._write_origin()
 
@@ -84,7 +87,9 @@ class Stores:
         await self.disk.records_written()
         if self.room.fault is None:
             with suppress(OSError):
-                write_private(self._origin_file, f"{self._fingerprint.hex()}\n".encode())
+                await trio.to_thread.run_sync(
+                    write_private, self._origin_file, f"{self._fingerprint.hex()}\n".encode()
+                )
 
     def restored(self) -> Iterator[RestoredRecord]:
         """The records that the scheduler wrote in earlier runs. Those that this release cannot read stay on disk."""
@@ -115,8 +120,18 @@ class Stores:
                 "frames are kept, and it is checked again at every start",
             )
             return
+        self._report_invalid.send_nowait(news)
+
+    async def _keep_setting_aside(self) -> None:
+        async for news in self._invalid:
+            async with self.disk.writing_records:  # before another node's records of these jobs are written
+                await self._set_aside(news)
+                while self._invalid.statistics().current_buffer_used:
+                    await self._set_aside(self._invalid.receive_nowait())
+
+    async def _set_aside(self, news: JobUnreadable) -> None:
         try:
-            aside = self._records.set_aside(news.job)
+            aside = await trio.to_thread.run_sync(self._records.set_aside, news.job)
         except DiskFault as error:
             self.room.refused(error)
             return

@@ -14,7 +14,7 @@ async def get_consent(call: Call) -> ConsentStatus:
 
 
 async def set_consent(call: Call) -> ConsentStatus:
-    call.service.permission.decide(allow=call.body.allow)
+    await call.service.permission.decide(allow=call.body.allow)
     return await get_consent(call)
 
 

@@ -30,7 +30,7 @@ async def web_links(call: Call) -> WebLinkList:
 
 
 async def revoke_web_links(call: Call) -> WebLinkList:
-    return WebLinkList(call.service.web.revoke(call.body.link, call.visitor))
+    return WebLinkList(await call.service.web.revoke(call.body.link, call.visitor))
 
 
 async def web_authority(call: Call) -> WebAuthority:
@@ -42,11 +42,11 @@ async def web_session(call: Call) -> WebSession:
 
 
 async def web_login(call: Call) -> WebLogin:
-    return call.service.web.log_in(_visitor(call))
+    return await call.service.web.log_in(_visitor(call))
 
 
 async def web_logout(call: Call) -> Nothing:
-    call.service.web.log_out(_visitor(call))
+    await call.service.web.log_out(_visitor(call))
     return Nothing()
 
 

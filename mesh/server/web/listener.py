@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections import Counter
 from contextlib import ExitStack, suppress
+from functools import partial
 
 import trio
 
@@ -35,8 +36,8 @@ async def serve_site(api: MeshService, shared: bool, task_status: trio.TaskStatu
             opened.enter_context(listener.socket)
         address = address or (LOOPBACK, listeners[0].socket.getsockname()[1])
         if not shared:
-            service.logins.remember_port(address[1])
-        site = WebSite(service.host, address, shared=shared)
+            await service.change_logins(service.logins.remember_port, address[1])
+        site = await trio.to_thread.run_sync(partial(WebSite, service.host, address, shared=shared))
         if site.url.startswith("http:") and shared:
             service.host.warn(f"{site.url} does not use TLS, so others on the network can read its logins.")
         connections = _Connections(site, WebGate(api, site))
@@ -79,6 +80,7 @@ class _Connections:
         self._open[peer] += 1
         try:
             sockets.keep_alive(stream, idle=60, interval=15, probes=4)
+            await self._site.own_certificate()
             with trio.CancelScope() as connection:
                 await serve_connection(
                     self._gate, stream, tls.context() if tls else None, {CONNECTION: connection}

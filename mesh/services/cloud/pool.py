@@ -42,9 +42,7 @@ class CloudPool:
         self._administration = administration
         self._runs = RunLog(journal)
         self._period = self._config.billing_minutes * 60
-        self._scaler = Autoscaler(
-            self._config.names, period=self._period, patience=self._config.boot_minutes * 60
-        )
+        self._scaler: Autoscaler
         self._limiter = trio.CapacityLimiter(COMMANDS_AT_ONCE)
         self._nursery: trio.Nursery
 
@@ -56,10 +54,13 @@ class CloudPool:
         if not self._node.identity.can_issue:
             self._warn("only an admin can start the machines of [site.cloud]; use `mesh grant NODE admin`")
         await self._journal.loaded.wait()
+        # A failed run has interrupted its commands, so the machines' states are found out again.
+        self._scaler = Autoscaler(
+            self._config.names, period=self._period, patience=self._config.boot_minutes * 60
+        )
         async with trio.open_nursery() as self._nursery:
             while True:
-                with self._node.survived(self):
-                    self._feed(survey(self._node, self._runs.running()))
+                self._feed(survey(self._node, self._runs.running()))
                 await trio.sleep(min(MAX_SURVEY_SECONDS, billing.margin(self._period) / 4))
 
     def _feed(self, event: PoolSurvey | PoolCommandEnded) -> None:

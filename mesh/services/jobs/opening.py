@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import astuple, replace
 
 from mesh.api.bodies.core import CheckRequest, SubmitRequest
@@ -40,7 +40,7 @@ class Opening:
         node: Node,
         steering: Steering,
         deliveries: Deliveries,
-        remember: Callable[[Digest, Source], None] = lambda _root, _source: None,
+        remember: Callable[[Digest, Source], Awaitable[None]] | None = None,
     ) -> None:
         """`remember` is called with the tree of each job whose files were read on this machine."""
         self._node = node
@@ -130,8 +130,8 @@ class Opening:
         if not node.jobs.takes(manifest):
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         async with self._deliveries.opening(job, manifest, request.terms.destination):
-            if request.source is not None:
-                self._remember(manifest.scene_root, request.source)
+            if request.source is not None and self._remember is not None:
+                await self._remember(manifest.scene_root, request.source)
             signature = node.rights.sign_job(job, policy)
             node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
             if request.terms.unlisted:

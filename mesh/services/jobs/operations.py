@@ -118,8 +118,9 @@ class NodeJobOperations:
             deleted.append(DeletedJob(job.hex(), short(job), name, labels, warnings))
         keep_marks(self._node, doomed)
         for job in doomed:
-            self._pending.delete(job)
             self._node.feed(sched.DeleteJob(job))
+        for job in doomed:
+            await self._pending.delete(job)
         while any(self._views.manifest(job) is not None for job in doomed):
             await self._node.revision.wait_change(self._node.revision.number)
         await self._node.disk.records_written()

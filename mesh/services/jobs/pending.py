@@ -104,6 +104,8 @@ class PendingJobs:
         self._waiting: dict[JobId, str] = {}
         """Why each that waits does so."""
         self._tasks = ServiceTasks("waiting jobs")
+        self._changing = trio.Lock()
+        """Held while an existing record is read, changed and written."""
         self._keep_ms = round(keep_days * 86_400_000)
         self._records = {record.job: record for record in self._shelf.stored()}
         self._deleted_shelf = PendingShelf(folder / "deleted", logger.warning)
@@ -195,7 +197,7 @@ class PendingJobs:
         self._tasks.check()
         job = JobId(os.urandom(DIGEST_SIZE))
         self._forget_old()
-        self._keep(PendingRecord(job, _now_ms(), request))
+        await self._keep(PendingRecord(job, _now_ms(), request))
         await self._tasks.start(self._wait, job)
         return job
 
@@ -208,27 +210,33 @@ class PendingJobs:
             raise JobHasEnded(name=record.request.name, state=JobState.CANCELLED, action="do")
         raise NotBegun(name=record.request.name)
 
-    def cancel(self, job: JobId) -> None:
-        """Raises JobHasEnded where it is cancelled already."""
-        record = self._records[job]
-        if record.ended_ms:
-            raise JobHasEnded(name=record.request.name, state=JobState.CANCELLED, action="cancel")
-        self._keep(replace(record, ended_ms=_now_ms()))
+    async def cancel(self, job: JobId) -> JobId | None:
+        """If the job has just started, returns the job to cancel instead. Raises JobHasEnded if it is cancelled already."""
+        name = self._records[job].request.name
+        async with self._changing:
+            if (started := self.become(job)) != job:
+                return started
+            if not self._waits(job):
+                raise JobHasEnded(name=name, state=JobState.CANCELLED, action="cancel")
+            await self._keep(replace(self._records[job], ended_ms=_now_ms()))
         self._waiting.pop(job, None)
-        self._host.say("job-cancelled", f"{record.request.name} was cancelled before it started", job)
+        self._host.say("job-cancelled", f"{name} was cancelled before it started", job)
         self._host.touch()
+        return None
 
-    def delete(self, job: JobId) -> None:
+    async def delete(self, job: JobId) -> None:
         """Forget a job that waits for its files, or the provisional ID of one that has started."""
-        for record in [one for one in self._records.values() if job in (one.job, one.started)]:
-            if record.started is None:
-                self._deleted[record.job] = replace(record, ended_ms=_now_ms())
-                with suppress(HomeUnwritable):  # a full disk must not prevent deleting
-                    self._deleted_shelf.keep(self._deleted[record.job])
-            self._shelf.forget(record.job)
-            del self._records[record.job]
-            self._waiting.pop(record.job, None)
-            self._host.touch()
+        async with self._changing:
+            for record in [one for one in self._records.values() if job in (one.job, one.started)]:
+                if record.started is None:
+                    deleted = replace(record, ended_ms=_now_ms())
+                    with suppress(HomeUnwritable):  # a full disk must not prevent deleting
+                        await trio.to_thread.run_sync(self._deleted_shelf.keep, deleted)
+                    self._deleted[record.job] = deleted
+                self._shelf.forget(record.job)
+                self._records.pop(record.job, None)
+                self._waiting.pop(record.job, None)
+                self._host.touch()
 
     def _waits(self, job: JobId) -> bool:
         """Whether the job has neither started nor been cancelled or deleted."""
@@ -305,7 +313,9 @@ class PendingJobs:
             if lacking or now != marks:
                 return lacking or "its files have stopped changing"
             await trio.to_thread.run_sync(prepared.check_unchanged)
-            if self._waits(job):  # it may have been cancelled meanwhile
+            async with self._changing:
+                still_waits = self._waits(job)  # it may have been cancelled meanwhile
+            if still_waits:
                 notes = (*(note.text for note in planned.notes), *prepared.warnings_of(build))
                 await self._start(
                     job, prepared.request(stored, build, request.submitter), planned.movie, notes
@@ -319,7 +329,7 @@ class PendingJobs:
         record = self._records[job]
         started = record.submitted or await self._host.submit(request, record.submitted_ms)
         if movie is not None:
-            self._keep(replace(record, submitted=started))
+            await self._keep_in_turn(replace(record, submitted=started))
             try:
                 await trio.to_thread.run_sync(
                     _attach,
@@ -333,7 +343,7 @@ class PendingJobs:
                 raise
             except MeshError as error:
                 notes = (*notes, f"its movie is not made. {error}")
-        self._keep(replace(record, started=started, ended_ms=_now_ms()))
+        await self._keep_in_turn(replace(record, started=started, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
         self._host.say(
             "job-begun", f"{request.name} has all its files and starts as {short(started)}", started
@@ -354,8 +364,14 @@ class PendingJobs:
                     shelf.forget(job)
                     del records[job]
 
-    def _keep(self, record: PendingRecord) -> None:
-        self._shelf.keep(record)
+    async def _keep_in_turn(self, record: PendingRecord) -> None:
+        """For a job that was submitted, which must be recorded even if this service is stopping."""
+        with trio.CancelScope(shield=True):
+            async with self._changing:
+                await self._keep(record)
+
+    async def _keep(self, record: PendingRecord) -> None:
+        await trio.to_thread.run_sync(self._shelf.keep, record)
         self._records[record.job] = record
 
 

@@ -7,6 +7,7 @@ this machine asks for it too, or if the user names it.
 from __future__ import annotations
 
 import logging
+from collections import deque
 from collections.abc import Callable, Collection, Mapping
 
 import trio
@@ -38,6 +39,7 @@ logger = logging.getLogger(__name__)
 
 _GATHER_SECONDS = 1.0
 """The least time between two checks, so that reports that arrive together are answered together."""
+_SUBMISSIONS_AT_ONCE = 64
 _AGAIN_SECONDS = 30.0
 """The time until a check that failed is repeated."""
 
@@ -71,13 +73,18 @@ class Supplier:
         self._sources = Sources(node.paths.sources)
         self._left_to_user: dict[JobId, dict[str, MissingState]] = {}
         self._checking: dict[JobId, trio.CancelScope] = {}
+        self._saving = trio.Lock()
+        self._newest_roots: deque[Digest] = deque(maxlen=_SUBMISSIONS_AT_ONCE)
+        """Their jobs may not exist yet, so their sources are kept."""
         self._rehearsing = trio.Lock()
         self._editing = trio.Lock()
 
-    def remember(self, root: Digest, source: Source) -> None:
+    async def remember(self, root: Digest, source: Source) -> None:
         """Record that a job with this tree is about to be submitted from this machine's files. Raises HomeUnwritable."""
-        self._sources.keep_only(self._views.scene_roots())
-        self._sources.put(root, source)
+        async with self._saving:
+            self._newest_roots.append(root)
+            self._sources.keep_only({*self._views.scene_roots(), *self._newest_roots})
+            await trio.to_thread.run_sync(self._sources.put, root, source)
 
     # --- what users ask -------------------------------------------------------------------------------
 
@@ -226,7 +233,7 @@ class Supplier:
             tree = await read_tree(node.disk, view.manifest.scene_root)
             root = await extend_tree(node.disk, tree, files, absent)
             if source := self._source(view):
-                self._sources.put(root, source)
+                await self.remember(root, source)
             node.feed(sched.ReplaceScene(job, root, adds_files=bool(files)))
         if files:
             self._say(job, f"uploaded {first_few(list(files.values()))}")

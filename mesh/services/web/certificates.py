@@ -75,11 +75,16 @@ class GeneratedCertificate:
         return self._leaf.fingerprint(hashes.SHA256()).hex(":").upper()
 
     def context(self) -> ssl.SSLContext:
-        return self.current()._context
+        return self._context
+
+    @property
+    def is_outdated(self) -> bool:
+        covered = self._leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        return _general_name(self._host()) not in covered or self._leaf.not_valid_after_utc < utc_now()
 
     def current(self) -> Self:
-        covered = self._leaf.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-        if _general_name(self._host()) not in covered or self._leaf.not_valid_after_utc < utc_now():
+        """Replace the certificate if it is outdated. This blocks."""
+        if self.is_outdated:
             with suppress(OSError):  # on a full disk, the old certificate is better than none
                 self._replace()
         return self

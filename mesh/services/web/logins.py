@@ -62,7 +62,10 @@ class StoredLogins:
 
 
 class LoginStore:
-    """Every change is on the disk before it takes effect, or raises HomeUnwritable."""
+    """Every change is on the disk before it takes effect, or raises HomeUnwritable.
+
+    Changes block, and must be made one at a time. Another thread may read meanwhile.
+    """
 
     def __init__(
         self, file: Path, mesh: str, warn: Callable[[str], None], clock: Callable[[], float] = time.time
@@ -119,7 +122,8 @@ class LoginStore:
     def create(
         self, request: WebLinkRequest, role: WebRole, parent: StoredLink | None
     ) -> tuple[StoredLink, str]:
-        """Return a new link and its token. It ends no later than `parent`. Raises TooManyWebLinks."""
+        """Return a new link and its token. It ends no later than `parent`. Raises TooManyWebLinks, BadLoginLink."""
+        parent = parent and self.get(parent.id)  # it may have been revoked while this request waited
         links, token, now = self.links(), secrets.token_urlsafe(24), self._now_ms()
         if len(links) >= MAX_LINKS:
             raise TooManyWebLinks(limit=MAX_LINKS)
@@ -148,6 +152,8 @@ class LoginStore:
     def log_in(self, link_id: str) -> tuple[str, str]:
         """Start a session, and return its cookie and CSRF token. Raises BadLoginLink."""
         link, cookie, csrf_token = self.get(link_id), secrets.token_urlsafe(32), secrets.token_urlsafe(32)
+        if not link.token:  # another request has just used this single-use link
+            raise BadLoginLink
         sessions = (*link.sessions, StoredSession(hashed(cookie), hashed(csrf_token)))
         self._update(replace(link, sessions=sessions[-MAX_SESSIONS:], token="" if link.once else link.token))
         return cookie, csrf_token

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
 import trio
 
@@ -36,6 +36,8 @@ from mesh.services.web.visitor import Visitor
 if TYPE_CHECKING:
     from mesh.services.web.site import WebSite
 
+T = TypeVar("T")
+
 
 class ServeSite(Protocol):
     async def __call__(self, shared: bool, task_status: trio.TaskStatus[WebSite]) -> None:
@@ -52,6 +54,7 @@ class WebService:
         self._sites: dict[bool, WebSite] = {}
         """The open ports, by whether they are shared."""
         self._tasks = ServiceTasks("the web page")
+        self._changing = trio.Lock()
         self._opening = trio.Lock()
         self._streams: dict[trio.CancelScope, Visitor] = {}
 
@@ -85,9 +88,14 @@ class WebService:
                     raise CannotServeWeb(reason=error, file=file) from error
         return self._sites[shared]
 
+    async def change_logins(self, change: Callable[..., T], *arguments: object) -> T:
+        """Call a method of `logins` that writes its file."""
+        async with self._changing:
+            return await trio.to_thread.run_sync(change, *arguments)
+
     async def authority(self) -> str:
         """Raises NoWebAuthority, NotShared, CannotServeWeb."""
-        certificate = (await self._site(shared=True)).own_certificate()
+        certificate = await (await self._site(shared=True)).own_certificate()
         if certificate is None:
             raise NoWebAuthority(file=self.host.paths.config_file)
         return certificate.authority
@@ -107,8 +115,10 @@ class WebService:
         if role.rank > own.rank:
             raise RoleTooLow(needed=role, action="create this link", role=own)
         site = await self._site(request.shared)
-        certificate = site.own_certificate()
-        link, token = self.logins.create(request, role, self._shared_link_of(visitor))
+        certificate = await site.own_certificate()
+        link, token = await self.change_logins(
+            self.logins.create, request, role, self._shared_link_of(visitor)
+        )
         url = f"{site.url}#login={token}"
         qr = qr_rows(url) if request.shared else ()
         return NewWebLink(link.describe(), url, token, qr, certificate.fingerprint if certificate else "")
@@ -120,12 +130,12 @@ class WebService:
             return tuple(link.describe() for link in self.logins.links())
         return tuple(link.describe() for link in self.logins.links() if own.id in link.ancestors)
 
-    def revoke(self, text: str, visitor: Visitor | None) -> tuple[WebLink, ...]:
+    async def revoke(self, text: str, visitor: Visitor | None) -> tuple[WebLink, ...]:
         """Raises UnknownWebLink."""
         ids = {link.id for link in self.links(visitor) if text in (link.id, "all")}
         if not ids and text != "all":
             raise UnknownWebLink(text=text[:40])
-        ended = self.logins.revoke(ids)
+        ended = await self.change_logins(self.logins.revoke, ids)
         for scope, streaming in self._streams.items():
             if any(link.id == streaming.link for link in ended):
                 scope.cancel()
@@ -150,16 +160,16 @@ class WebService:
             shared_url=shared.url if shared else "",
         )
 
-    def log_in(self, visitor: Visitor) -> WebLogin:
+    async def log_in(self, visitor: Visitor) -> WebLogin:
         if visitor.session:
             raise BadRequest(reason="logging in needs the token of a link in the Authorization header")
-        visitor.new_cookie, csrf_token = self.logins.log_in(visitor.link)
+        visitor.new_cookie, csrf_token = await self.change_logins(self.logins.log_in, visitor.link)
         return WebLogin(csrf_token)
 
-    def log_out(self, visitor: Visitor) -> None:
+    async def log_out(self, visitor: Visitor) -> None:
         if not visitor.session:
             raise BadRequest(reason="a bearer token has no session to end; revoke its link instead")
-        self.logins.log_out(visitor.link, visitor.session)
+        await self.change_logins(self.logins.log_out, visitor.link, visitor.session)
         visitor.new_cookie = ""
         for scope, streaming in self._streams.items():
             if streaming.session == visitor.session:

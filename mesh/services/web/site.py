@@ -6,6 +6,7 @@ import socket
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
+import trio
 from starlette.datastructures import Headers
 
 from mesh.config.settings import ANY_ADDRESS
@@ -31,6 +32,7 @@ class WebSite:
         self._public = urlsplit(config.url if shared else "")
         self._names = {"localhost"}
         self.tls: GeneratedCertificate | OwnersCertificate | None = None
+        self._renewing = trio.Lock()
         if not shared:
             return
         machine = socket.gethostname().lower()
@@ -60,9 +62,14 @@ class WebSite:
         scheme = "https" if self.tls else "http"
         return self._public.geturl() or f"{scheme}://{write_endpoint((self._name(), self._address[1]))}/"
 
-    def own_certificate(self) -> GeneratedCertificate | None:
-        """The certificate, if the node made it."""
-        return self.tls.current() if isinstance(self.tls, GeneratedCertificate) else None
+    async def own_certificate(self) -> GeneratedCertificate | None:
+        """The certificate, if the node made it. It is replaced first if that is due."""
+        if not isinstance(self.tls, GeneratedCertificate):
+            return None
+        if self.tls.is_outdated or self._renewing.locked():
+            async with self._renewing:
+                await trio.to_thread.run_sync(self.tls.current)
+        return self.tls
 
     def local_path(self, path: str) -> str:
         """Remove the sub-path, if the reverse proxy has not."""

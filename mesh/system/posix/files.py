@@ -14,6 +14,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import IO, BinaryIO
 
+from mesh.system.sync_guard import check_may_sync
+
 PRIVATE_FILE = 0o600
 PRIVATE_FOLDER = 0o700
 
@@ -49,6 +51,7 @@ def sync_file(file: IO[bytes]) -> None:
 
 def _flush(handle: int) -> None:
     """On macOS, `fsync` leaves the data in the drive's cache, and a separate request empties that."""
+    check_may_sync()
     if full_sync := getattr(fcntl, "F_FULLFSYNC", None):
         with suppress(OSError):  # network volumes do not support it
             fcntl.fcntl(handle, full_sync)
@@ -117,6 +120,7 @@ def remove(path: Path) -> None:
 def sync_volume(folder: Path) -> bool:
     import ctypes
 
+    check_may_sync()
     syncfs = getattr(ctypes.CDLL(None), "syncfs", None)
     if syncfs is None:
         return False

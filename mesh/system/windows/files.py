@@ -21,6 +21,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, BinaryIO, TypeVar
 
+from mesh.system.sync_guard import check_may_sync
 from mesh.system.windows import access_lists, tokens
 from mesh.system.windows.api import SecurityAttributes, function
 
@@ -104,6 +105,7 @@ def open_shared(
 
 
 def sync(path: Path) -> None:
+    check_may_sync()
     if path.is_dir():
         with suppress(OSError):  # only NTFS can flush a folder
             _flush(open_shared(path, WRITE, OPEN_EXISTING, flags=_FOLDERS_TOO))
@@ -119,6 +121,7 @@ def _flush(descriptor: int) -> None:
 
 
 def sync_file(file: IO[bytes]) -> None:
+    check_may_sync()
     file.flush()
     os.fsync(file.fileno())
 
