@@ -125,13 +125,21 @@ async def _run(
             if life.leaves:
                 node.feed(ServesOneCommand())
             await nursery.start(node.run)
-            api = NodeService(node, paths.pending)
-            for service in services_of(node, api, stays=not (life.solo or life.leaves)):
-                await nursery.start(supervise, service, node.health)
-            await trio.to_thread.run_sync(ready, node.network_monitor.address)
-            await node.stopping.wait()
+            async with trio.open_nursery() as services:  # they end first, because they use the node
+                services.start_soon(_start_services, node, life, services, ready)
+                await node.stopping.wait()
+                services.cancel_scope.cancel()
             nursery.cancel_scope.cancel()
     return node.orders.restarts
+
+
+async def _start_services(
+    node: Node, life: Life, nursery: trio.Nursery, ready: Callable[[Address], None]
+) -> None:
+    api = NodeService(node, node.paths.pending)
+    for service in services_of(node, api, stays=not (life.solo or life.leaves)):
+        await nursery.start(supervise, service, node.health)
+    await trio.to_thread.run_sync(ready, node.network_monitor.address)
 
 
 async def listening(config: NodeConfig) -> Endpoint:

@@ -57,7 +57,7 @@ class Node(NodeParts):
     # --- lifecycle ------------------------------------------------------------------------------------
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Run until `stopping` is set or the task is cancelled."""
+        """Run until cancelled. The caller should do that once `stopping` is set."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self.writes.run)
             await nursery.start(self.disk.run)
@@ -68,8 +68,6 @@ class Node(NodeParts):
             self._begin()
             nursery.start_soon(self.prober.run)
             task_status.started()
-            await self.stopping.wait()
-            nursery.cancel_scope.cancel()
 
     def background_tasks(self) -> dict[str, Callable[[], Awaitable[None]]]:
         """The tasks to run beside `run`, by name. Each can be run again after it has failed."""
