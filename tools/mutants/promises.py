@@ -22,7 +22,7 @@ MUTANTS = (
     Mutant(
         "name-and-tags-forgotten",
         "cli/local/earlier",
-        "{} if reset else _read(_file(Paths.locate()))",
+        "{} if reset else _read(Paths.locate())",
         "{}",
         "tests/cli/test_earlier.py",
     ),
