@@ -357,23 +357,11 @@ def test_the_tools_have_no_import_cycles() -> None:
     assert order.index("tools.sim.simulation") < order.index("tools.simulate")
 
 
-STILL_USE_THE_CORE = (
-    "mesh.services.cloud",
-    "mesh.services.delivery",
-    "mesh.services.jobs",
-    "mesh.services.movies",
-    "mesh.services.previews",
-    "mesh.daemon.node_service",
-    "mesh.server.feed.source",
-)
-
-
 def test_only_the_node_itself_uses_its_core() -> None:
     found = {
         module_name(path)
         for path in MODULES
         if any(is_inside(module_name(path), f"mesh.{above}") for above in ("services", "server", "daemon"))
-        and not module_name(path).startswith(STILL_USE_THE_CORE)
         for node in ast.walk(ast.parse(path.read_text()))
         if isinstance(node, ast.Attribute) and node.attr == "core"
     }

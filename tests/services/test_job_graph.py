@@ -55,7 +55,7 @@ class Studio:
         self.node.directory.node_name = lambda _node: "desk"
         self.deliveries = AsyncMock()
         self.operations = NodeJobOperations(
-            self.node, self, Mock(**{"name.return_value": None}), self.views.job
+            self.node, self, Mock(delete=AsyncMock(), **{"name.return_value": None}), self.views.job
         )
         self.status = Mock()
 
