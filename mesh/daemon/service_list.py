@@ -12,7 +12,7 @@ from mesh.server.control_socket import serve_control
 from mesh.services.cloud.pool import CloudPool
 from mesh.services.cloud.temporary import stop_when_idle
 from mesh.services.delivery.direct import DirectWriter
-from mesh.services.watching.service import watch_folder
+from mesh.services.watching.service import FolderWatch
 
 
 def services_of(node: Node, api: NodeService, *, stays: bool) -> Iterator[Service]:
@@ -40,4 +40,4 @@ def services_of(node: Node, api: NodeService, *, stays: bool) -> Iterator[Servic
     yield Service("delivery", api.deliveries.run)
     yield Service("writing to volumes", DirectWriter(node).run)
     for folder in config.watch if stays else ():  # a temporary node would not stay to write the frames
-        yield Service(f"watching {folder.folder}", partial(watch_folder, folder, node.event_log))
+        yield Service(f"watching {folder.folder}", FolderWatch(folder, node.event_log).run)

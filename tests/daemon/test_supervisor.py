@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from itertools import pairwise
+from unittest.mock import MagicMock, Mock
 
 import pytest
 import trio
 import trio.testing
 
+from mesh.config.watch import WatchConfig
 from mesh.daemon.supervisor import Service, supervise
 from mesh.model.doctor import Severity
 from mesh.node.errors import HomeUnwritable, ServiceDown
@@ -15,6 +17,7 @@ from mesh.node.monitoring.event_log import EventLog
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.node.monitoring.service_health import SHOWN_SECONDS, ServiceHealth
 from mesh.node.monitoring.service_tasks import ServiceTasks
+from mesh.services.watching.service import FolderWatch
 
 
 @pytest.fixture(autouse=True)
@@ -113,3 +116,16 @@ def test_a_task_cannot_be_started_before_a_run_or_after_it():
                 tasks.start_soon(trio.sleep, 0)
 
     trio.run(main)
+
+
+def test_a_folder_whose_watcher_cannot_be_killed_is_shown_as_down_and_gets_no_second_one(monkeypatch):
+    child = MagicMock(exited=trio.sleep_forever)
+    child.__enter__.return_value = child
+    child.__exit__.return_value = None
+    child.lines.side_effect = trio.TooSlowError
+    start = Mock(return_value=child)
+    monkeypatch.setattr("mesh.services.watching.service.Child", start)
+
+    results, _ = supervised(Service("tests", FolderWatch(WatchConfig("/share"), Mock()).run), 3600)
+    assert (results[0].severity, start.call_count) == (Severity.PROBLEM, 1)
+    assert "/share is not being watched, because it has not answered" in results[0].message

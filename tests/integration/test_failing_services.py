@@ -1,4 +1,4 @@
-"""Every service of a real node fails, and works again afterwards."""
+"""Every service of a real node fails, and works again afterwards. A slow disk delays only what depends on it."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import socket
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 import pytest
@@ -16,8 +17,11 @@ from mesh.api.errors import NoNode
 from mesh.engines.options import pack
 from mesh.engines.sleep import Sleep
 from mesh.errors import MeshError
+from mesh.identity.folder import load
 from mesh.model.doctor import Severity
+from mesh.node.membership.local_member import kept_statements
 from mesh.node.monitoring.internal_errors import STRICT
+from mesh.wire.roster import Deed
 from tests.support.real_nodes import PATIENCE, is_done, wait_for
 from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, start_node
@@ -134,6 +138,26 @@ def test_every_service_fails_is_reported_and_works_again(tmp_path):
     assert node.process.wait() == 0
     assert node.log().count("has failed, and restarts") == len(names) + 1, "nothing else has failed"
     assert "internal error dropped" not in node.log()
+
+
+def test_on_a_slow_disk_the_node_answers_but_confirms_a_change_only_once_it_is_saved(tmp_path):
+    (tmp_path / "broken").touch()
+    with ExitStack() as stack:
+        node = start_node("ada", tmp_path, "--found", *LOOPBACK, program="tests.support.failing_node")
+        stack.callback(node.end)
+        asking, watching = stack.enter_context(node.connect()), stack.enter_context(node.connect())
+        threads = stack.enter_context(ThreadPoolExecutor(1))
+        (tmp_path / "slow").touch()
+        stack.callback((tmp_path / "slow").unlink, missing_ok=True)
+
+        invite = threads.submit(asking.invite, 1, 1.0)
+        until(watching.invites)
+        assert watching.status().nodes
+        assert not invite.done()
+        (tmp_path / "slow").unlink()
+        assert invite.result()
+        node.kill()
+        assert Deed.INVITED in {one.deed for one in kept_statements(load(node.paths.identity))}
 
 
 def test_a_control_port_that_is_in_use_stops_the_node_with_a_message(tmp_path):

@@ -1,12 +1,14 @@
 """`python -m tests.support.failing_node ...`: the `mesh` command, with a node whose services fail on request.
 
 The file `broken` in its data folder lists services, one a line. Each of them fails in the middle of its work, and stays
-down for as long as it is listed. The file `services` lists all of them.
+down for as long as it is listed. The file `services` lists all of them. While the file `slow` exists, `fsync` blocks.
 """
 
 from __future__ import annotations
 
 import inspect
+import os
+import time
 from dataclasses import replace
 from functools import partial
 from unittest.mock import patch
@@ -20,6 +22,12 @@ from mesh.daemon import supervisor
 from mesh.daemon.service_list import services_of
 
 HOME = Paths.locate().home
+
+
+def slow_sync(descriptor, sync=os.fsync):
+    while (HOME / "slow").exists():
+        time.sleep(0.02)
+    sync(descriptor)
 
 
 def is_broken(service):
@@ -48,6 +56,7 @@ def failing_services(*arguments, **options):
 
 if __name__ == "__main__":
     with (
+        patch.object(os, "fsync", slow_sync),
         patch.object(daemon, "services_of", failing_services),
         patch.object(supervisor, "FIRST_PAUSE_SECONDS", 0.01),
     ):

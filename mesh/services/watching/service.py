@@ -28,16 +28,24 @@ class NotWatched(MeshError):
     """{folder} is not being watched, because {reason}."""
 
 
-async def watch_folder(config: WatchConfig, log: EventLog) -> None:
-    """Run a watcher until it fails. Raises NotWatched, after which the supervisor starts it again."""
-    command = (sys.executable, "-P", "-m", "mesh.services.watching.watcher", json.dumps(to_json(config)))
-    with Child(command, keep_input_open=True, stderr=None) as child:
-        error = NotWatched(folder=config.folder, reason=await log_reports(child, log))
-    log.warn(_KIND, str(error))
-    await (
-        child.exited()
-    )  # one that waits for a dead server may not even die, and a second would only hang beside it
-    raise error
+class FolderWatch:
+    def __init__(self, config: WatchConfig, log: EventLog) -> None:
+        self._config = config
+        self._log = log
+        self._child: Child | None = None
+
+    async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Run a watcher until it fails. Raises NotWatched, after which the supervisor starts it again."""
+        if self._child is not None:
+            # One that waits for a dead server may not even die, and a second would only hang beside it.
+            await self._child.exited()
+        config = json.dumps(to_json(self._config))
+        command = (sys.executable, "-P", "-m", "mesh.services.watching.watcher", config)
+        with Child(command, keep_input_open=True, stderr=None) as self._child:
+            task_status.started()
+            error = NotWatched(folder=self._config.folder, reason=await log_reports(self._child, self._log))
+        self._log.warn(_KIND, str(error))
+        raise error
 
 
 async def log_reports(child: Child, log: EventLog) -> str:
