@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobStatus
+from mesh.ui.job_rows import is_stale
 
 _MARKS = {DeliveryState.DELIVERED: " ✓", DeliveryState.HELD: " held", DeliveryState.REPLACED: " replaced"}
 STYLES = {DeliveryState.DELIVERED: "green", DeliveryState.HELD: "red"}
@@ -14,7 +15,7 @@ def delivered_cell(job: JobStatus) -> str:
     if job.delivery is DeliveryState.NONE:
         return "-"
     mark = _MARKS.get(job.delivery, "")
-    if job.outdated and job.delivery is DeliveryState.DELIVERED:
+    if is_stale(job) and job.delivery is DeliveryState.DELIVERED:
         mark = ""
     if job.movie:
         return f"{'written' if job.frames_delivered else 'not yet'}{mark}"

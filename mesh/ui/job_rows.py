@@ -37,7 +37,14 @@ def name_cells(rows: Iterable[JobStatus]) -> list[str]:
 
 
 def state_word(job: JobStatus) -> str:
-    return "outdated" if job.outdated and job.state is JobState.DONE else job.state.value
+    if job.state is JobState.DONE and is_stale(job):
+        return "outdated" if job.outdated else "resubmitted"
+    return job.state.value
+
+
+def is_stale(job: JobStatus) -> bool:
+    """Whether the job's results are no longer the current ones, so that it gets no check mark."""
+    return bool(job.outdated or job.successor)
 
 
 def frames_cell(job: JobStatus) -> str:

@@ -25,7 +25,7 @@ from mesh.model.status import (
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
 from mesh.ui.delivered import STYLES, delivered_cell
-from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, name_cells, state_word
+from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, is_stale, name_cells, state_word
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
     ACCENT,
@@ -324,7 +324,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
                 bar(job.fraction, 20 if wide else 6 if delivers else 12, style), " ", percent(job.fraction)
             )
             delivered = (
-                [Text(delivered_cell(job), "" if job.outdated else STYLES.get(job.delivery, ""))]
+                [Text(delivered_cell(job), "" if is_stale(job) else STYLES.get(job.delivery, ""))]
                 if delivers
                 else []
             )

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -9,10 +10,10 @@ from mesh.config.cloud import CloudConfig
 from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
 from mesh.model.progressive import Progressive
-from mesh.model.status import JobState
+from mesh.model.status import JobState, NodeState, Stage
 from mesh.model.traits import Picture, Traits
-from mesh.sched.view_types import ShareView, WaitView
-from mesh.services.cloud.survey import _demand, _may_use_cloud
+from mesh.sched.view_types import Obstacle, ShareView, WaitView
+from mesh.services.cloud.survey import _demand, _may_use_cloud, survey
 from tests.support.sched_bench import A, Bench
 from tools.sim.farm import manifest
 
@@ -77,3 +78,17 @@ def test_a_job_uses_machines_only_for_frames_whose_inputs_exist(job, group, rend
     )
 
     assert _demand(reader, lambda _job: replace(job, frames_done=rendered)).machines == machines
+
+
+@pytest.mark.parametrize(("stage", "is_stranded"), [(Stage.READY, True), (Stage.EXPLORING, False)])
+def test_a_job_is_not_stranded_while_a_local_node_still_looks_for_renderers(job, stage, is_stranded):
+    node = Mock()
+    node.config.site.cloud, node.identity.can_issue = CloudConfig(), False
+    node.directory.admins.return_value = ()
+    node.members.members.return_value = [
+        Mock(state=NodeState.ALIVE, out_of_reach=False, meta=Mock(stage=stage))
+    ]
+    node.jobs.jobs.return_value = [job.job]
+    node.jobs.job.return_value = replace(job, waits=WaitView(obstacles=((Obstacle.ENGINE, 1),)))
+
+    assert [one.is_stranded for one in survey(node, {}).demands] == [is_stranded]

@@ -464,6 +464,7 @@ def test_a_movie_is_one_row_below_its_shot_and_has_no_check_mark_once_it_is_outd
     assert table()[1] == ("└ a.mp4", "done", "movie", "written ✓")
     studio.resubmit(shot)
     assert table()[1] == ("└ a.mp4", "outdated", "movie", "written")
+    assert table()[0] == ("shot", "resubmitted", "48/48", "48/48")
     assert studio.job(movie).status.state is JobState.DONE
 
 

@@ -24,7 +24,7 @@ from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
 from mesh.model.words import duration, listed, percent, picture, plural
 from mesh.ui.delivered import delivered_cell
-from mesh.ui.job_rows import as_shown, state_word
+from mesh.ui.job_rows import as_shown, is_stale, state_word
 
 
 @click.command(cls=MeshCommand)
@@ -182,7 +182,7 @@ def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
         return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
     if job.delivery is DeliveryState.REPLACED:
         return f"{text}; another job writes the other frames to the same files"
-    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED and not job.outdated else text
+    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED and not is_stale(job) else text
 
 
 def _movie_delivered(job: JobStatus, delivery: DeliveryDetail) -> str:

@@ -17,6 +17,7 @@ from mesh.model.frames import frames_in_words, parse_ranges
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
+from mesh.ui.job_rows import as_shown
 
 
 @click.command(cls=MeshCommand)
@@ -138,5 +139,5 @@ def delete(jobs: tuple[str, ...], as_json: bool) -> None:
 
 
 def _note_waiting(job: JobStatus) -> None:
-    if job.waiting:
-        click.echo(f"Note: {job.waiting}.", err=True)
+    if waiting := as_shown(job).waiting:
+        click.echo(f"Note: {waiting}.", err=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 from mesh.cloud.autoscaler import PoolSurvey, Sighting
 from mesh.cloud.demand import JobDemand
@@ -26,11 +27,16 @@ def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
     # A name is reused by each new machine, so only its latest node counts.
     latest = {one.name: one for one in sorted(members, key=lambda one: one.boot) if one.name in names}
     seen = {name: found for name, one in latest.items() if (found := _sighting(one, started_ms.get(name, 0)))}
-    jobs = filter(None, map(views.job, views.jobs()))
+    jobs = [job for job in map(views.job, views.jobs()) if job and _may_use_cloud(job, config)]
+    local = [one for one in members if one.name not in names and _is_present(one)]
+    rendering = {one.node for job in jobs for one in job.activities}  # gossip reports this later
+    demands = tuple(_demand(job, views.job) for job in jobs)
+    if any(one.meta.stage == Stage.EXPLORING for one in local):  # it may yet find the renderer
+        demands = tuple(replace(one, is_stranded=False) for one in demands)
     return PoolSurvey(
         is_leader=_is_leader(node),
-        demands=tuple(_demand(job, views.job) for job in jobs if _may_use_cloud(job, config)),
-        local=sum(_is_present(one) and is_working(one) for one in members if one.name not in names),
+        demands=demands,
+        local=sum(is_working(one) or one.node in rendering for one in local),
         seen=seen,
         productive=frozenset(
             name for name, one in latest.items() if _is_present(one) and one.meta.buckets_done

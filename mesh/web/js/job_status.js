@@ -51,7 +51,9 @@ export function shotOf(job) {
 /** @param {Api.JobStatus} job */
 export function stateBadge(job) {
   const { state } = shown(job);
-  return job.outdated && state === "done" ? badge("warn", "Outdated") : badge(TONES[state], capitalised(state));
+  if (state === "done" && job.outdated) return badge("warn", "Outdated");
+  if (state === "done" && job.successor) return badge("idle", "Resubmitted");
+  return badge(TONES[state], capitalised(state));
 }
 
 /** @param {Api.JobStatus} job */

@@ -12,6 +12,7 @@ from PIL import Image, ImageStat
 from playwright.sync_api import expect
 
 from mesh.api.bodies.core import JobAction
+from mesh.api.bodies.movies import MovieRequest
 from mesh.model.status import JobState
 from tests.support.gltf_builder import little_room
 from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, expect_notice, go
@@ -213,6 +214,27 @@ def test_the_review_movie_is_requested_and_plays(farm, pages, shot):
     movie.evaluate("movie => { movie.loop = false; movie.muted = true; return movie.play() }")
     expect(movie).to_have_js_property("ended", True)
     assert movie.evaluate("movie => movie.duration") == pytest.approx(8 / 24, abs=0.01)
+
+
+def test_a_movie_is_shown_with_its_shot_and_is_outdated_once_that_is_resubmitted(farm, pages, pictures):
+    take = finished(
+        farm, submit_script(farm, pictures, "take", 'cp "$3/$1.png" "$2"', "1-2", "--with", "*.png")
+    )
+    movie = finished(farm, farm.client.make_movie(take, MovieRequest(fps="24")).movie.hex())
+    page = pages.open(farm.link("artist"), "/jobs")
+    row = page.get_by_role("row").filter(has_text="take.mp4")
+    expect(row).to_contain_text("Movie of take, frames 1-2")
+
+    farm.client.resubmit(take)
+
+    expect(row).to_contain_text("Outdated")
+    go(page, f"/jobs/{movie}")
+    expect(page.get_by_text("Movie of 2 frames")).to_be_visible()
+    expect(page.locator("video")).to_have_js_property("videoWidth", 64)
+    check_accessibility(page)
+    with page.expect_download() as download:
+        page.get_by_role("link", name="Download", exact=True).click()
+    assert download.value.suggested_filename == "take.mp4"
 
 
 def test_finished_frames_are_not_called_waiting_while_they_load(farm, pages, shot):
