@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import wave
 
 import pytest
 
@@ -50,7 +52,7 @@ def test_a_resubmitted_job_takes_over_the_dependents_of_every_submitter(studio):
     assert lays == [("done", 3), ("cancelled", 3)]
 
     # The name follows the chain of resubmissions on every machine, also from a finished job.
-    third = json.loads(admin.does("mesh resubmit lay --json"))["job"]
+    third = json.loads(admin.does("mesh resubmit lay --json 2>/dev/null"))["job"]
     with desk.client() as client:
         wait_for(
             client,
@@ -60,6 +62,37 @@ def test_a_resubmitted_job_takes_over_the_dependents_of_every_submitter(studio):
 
     for command in ("delete grade", "rerender grade --frames 1"):
         assert "Only that node and admin nodes" in desk.types(f"mesh {command}").text
+
+
+def test_an_admins_resubmit_makes_the_artists_movie_again_and_marks_a_separate_one(studio):
+    admin, desk = studio
+    with wave.open(str(desk.folder / "mix.wav"), "wb") as sound:
+        sound.setparams((1, 2, 48_000, 0, "NONE", ""))
+        sound.writeframes(bytes(8000))
+    submit = SUBMIT.replace("--detach", "--deliver --name cut --frames 1-2 -o cut")
+    desk.does(f"{submit} --movie cut.mp4 --fps 24 --sound mix.wav")
+    desk.does("mesh encode cut -o other.mp4 --fps 24")
+
+    def wait_for_movie(name, other_than=""):
+        with desk.client() as client:
+            wait_for(
+                client,
+                lambda _status: (now := client.job(name).status).job != other_than and now.frames_delivered,
+            )
+            return client.job(name).status.job
+
+    first, separate = wait_for_movie("cut.mp4"), wait_for_movie("other.mp4")
+    until(admin, "other.mp4", "done")
+    (desk.folder / "cut.mp4").unlink()
+    resubmitted = admin.types("mesh resubmit cut")
+
+    wait_for_movie("cut.mp4", first)
+    assert b"soun" in (desk.folder / "cut.mp4").read_bytes()
+    assert re.search(r"└ other.mp4 +outdated", desk.does("mesh jobs"))
+    desk.does(resubmitted.proposed("resubmit"))
+    wait_for_movie("other.mp4", separate)
+    assert "together with cut.mp4" in admin.does("mesh delete cut")
+    assert (desk.folder / "cut.mp4").exists()
 
 
 def test_a_delivered_frame_is_replaced_by_a_rerender_and_outlasts_its_job(studio):

@@ -84,7 +84,8 @@ export function open(signal) {
 /** @param {Api.JobStatus} job */
 function drawName(job) {
   const src = latestThumbnailUrl(shotOf(job) ?? job);
-  const message = shown(job).waiting || job.preparing || job.delivery_waiting || job.outdated;
+  const message =
+    shown(job).waiting || job.preparing || job.delivery_waiting || (job.outdated && `outdated: ${job.outdated}`);
   const shot = shotOf(job);
   const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
   const detail = message && job.state !== "paused" ? capitalised(message) : frames;

@@ -105,7 +105,7 @@ function drawRelatives(job) {
     h(
       "div.row",
       {},
-      h("span", {}, `${label} `, h("a", { href: href(`/jobs/${other.job}`) }, other.name)),
+      h("p", {}, `${label} `, h("a", { href: href(`/jobs/${other.job}`) }, other.name)),
       stateBadge(other),
     );
   return [link("Resubmitted as", successor), link("Movie of", shotOf(job)), movies.map((one) => link("Movie:", one))];
