@@ -69,7 +69,7 @@ def test_all_six_routes_make_the_same_graph_of_jobs(blender, tmp_path):
         client.submit_scene(scene)
         graphs["Python"] = take_graph(client)
 
-        answer = WebUser.of(client, "artist").submit("shot.blend", scene.read_bytes())
+        answer = WebUser.of(client, "artist", shared=False).submit("shot.blend", scene.read_bytes())
         assert answer.kind == "ok", answer.body
         graphs["page"] = take_graph(client)
 
