@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -108,3 +109,14 @@ def test_a_scene_that_is_saved_after_its_scan_is_refused(mesh, node, monkeypatch
     outcome = mesh("submit", "triangle.gltf", "other.gltf", "--detach")
     assert "triangle.gltf changed" in outcome.err
     assert (outcome.code, node.requests) == (ExitCode.REFUSED, [])
+
+
+def test_a_clash_of_names_that_the_scenes_choose_is_not_blamed_on_the_output_folder(mesh, node, monkeypatch):
+    def with_file_output(job):
+        prepared = submission.prepare(job)
+        return replace(prepared, plan=replace(prepared.plan, beside=("masks/####.png",)))
+
+    monkeypatch.setattr(planner, "prepare", with_file_output)
+    Path("other.gltf").write_bytes(Path("triangle.gltf").read_bytes())
+    refusal = mesh("submit", "triangle.gltf", "other.gltf", "-o", "out/").err
+    assert "would both write out/masks/####.png. The scenes themselves choose that name" in refusal

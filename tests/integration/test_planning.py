@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 import wave
+from concurrent.futures import ThreadPoolExecutor
 from itertools import count
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from PIL import Image
 
 from mesh.blocks.errors import DiskFull
 from mesh.config.watch import WatchConfig
+from mesh.errors import ExitCode
 from mesh.jobs.planning import submitting
 from mesh.model.delivery import DeliveryState
 from mesh.services.watching.request import WatchRequest
@@ -166,6 +168,19 @@ def test_a_command_that_waits_for_files_also_waits_for_the_movie(node, client):
     words = ("bg.txt", *WORDS, "--with", "colour.png", "--wait-for-files", "--movie", "bg.mp4", "--fps", "24")
     done = mesh_command(node.home, "submit", *words)
     assert (done.returncode, Path("bg.mp4").exists()) == (0, True), done.stderr
+
+
+def test_a_command_ends_if_the_job_that_its_scene_waits_for_is_cancelled(node, client):
+    job = client.submit_scene(
+        "bg.txt", engine="command", options={"template": "copy"}, terms={"paused": True}
+    )
+    words = ("submit", "comp.txt", *WORDS, "--after", "bg", "--wait-for-files")
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(mesh_command, node.home, *words)
+        wait_for(client, lambda mesh: len(mesh.jobs) == 2)
+        client.act(job, "cancel")
+    ended = waiting.result()
+    assert (ended.returncode, "cancelled" in ended.stdout + ended.stderr) == (ExitCode.FRAMES_FAILED, True)
 
 
 def test_a_request_that_fails_halfway_leaves_no_job(client, monkeypatch):

@@ -11,10 +11,13 @@ import pytest
 import trio
 
 from mesh.api.bodies.core import FramePage, PendingRequest, SceneFile, SubmitRequest
+from mesh.api.convert import to_json
 from mesh.api.terms import JobTerms
 from mesh.blocks.errors import DiskFull
 from mesh.engines.builtin.settings import Options
 from mesh.engines.options import pack
+from mesh.engines.playback_files import PLAYBACK_FILE
+from mesh.jobs.spec.job_spec import JobSpec
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
 from mesh.node.errors import JobHasEnded
@@ -350,3 +353,15 @@ def test_the_name_of_a_deleted_job_outlives_a_restart_and_expires(tmp_path: Path
     living(tmp_path, Node(), remembered)
     living(tmp_path, Node(), expired, keep_days=-1.0)
     assert not list((tmp_path / "pending").rglob("*.json"))
+
+
+def test_the_look_of_its_previews_is_kept(tmp_path: Path) -> None:
+    node = Node()
+    write_all(tmp_path)
+
+    async def life(pending: PendingJobs) -> None:
+        await pending.add(a_request(tmp_path, spec=to_json(JobSpec(detach=True, exposure="2.0"))))
+        await node.until(lambda: bool(node.submitted))
+
+    living(tmp_path, node, life)
+    assert PLAYBACK_FILE in [file.path for file in node.submitted[0][0].files]

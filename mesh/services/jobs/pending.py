@@ -171,6 +171,7 @@ class PendingJobs:
             tags=request.terms.tags,
             on=request.terms.on,
             order=request.terms.order.value,
+            after=tuple(short(JobId(bytes.fromhex(other))) for other in request.terms.after),
             waiting=self._waiting.get(job, ""),
             delivery=DeliveryState.PENDING
             if place and place.deliver and not record.ended_ms
