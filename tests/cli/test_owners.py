@@ -158,3 +158,15 @@ def test_other_jobs_notifications_and_errors_are_not_shown_and_farm_events_only_
         ["node-down"],
         [],
     ]
+
+
+def test_an_outdated_job_is_no_success_for_the_command_that_submitted_it(mesh, node, monkeypatch) -> None:
+    class Writer(JoiningWriter):
+        def write(self, request):
+            change(node, "triangle", outdated="layout was resubmitted")
+            return super().write(request)
+
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", Writer)
+    outcomes = mesh("submit", "triangle.gltf"), mesh("collect", "triangle", "-o", "copy")
+    assert [one.code for one in outcomes] == [ExitCode.FRAMES_FAILED, ExitCode.DONE]
+    assert all("triangle is outdated: layout was resubmitted" in one.out for one in outcomes)

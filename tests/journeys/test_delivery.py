@@ -84,6 +84,15 @@ def test_frames_arrive_in_the_morning_after_the_desk_was_switched_off(tmp_path: 
         farm.does("mesh resume second")
         wait_until(lambda: len(desk.files("later")) == 6, lambda: desk.does("mesh jobs"))
 
+        # and if an admin resubmits a job, the frames of the new one arrive, and the waiting command follows it
+        submit = desk.starts(f"{SUBMIT} -o again --name third --paused")
+        submit.until("it is paused")
+        until(farm, "third")
+        farm.does("mesh resubmit third")
+        said = submit.ended()
+        assert "was resubmitted as" in said.text
+        assert (said.code, len(desk.files("again"))) == (0, 6)
+
 
 def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -> None:
     with computers(tmp_path, "server", "anna", "ben", "cleo") as (server, anna, ben, cleo):

@@ -141,6 +141,35 @@ def test_the_successor_of_a_cancelled_job_replaces_what_that_job_could(desk: Des
     assert desk.files() == {"1.png": content}
 
 
+def test_a_successor_replaces_the_files_of_its_whole_chain(desk: Desk) -> None:
+    old = desk.submit(2, desk.destination(), "v1")
+    desk.render(b"a", b"b")
+    desk.wait()
+    for name, pixels in (("v2", [b"c"]), ("v3", [b"x", b"y", b"z"])):
+        new = desk.submit(len(pixels), None, name)
+        desk.call(desk.deliveries.inherit, new, old)
+        desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
+        desk.render(*pixels)
+        desk.wait()
+        old = new
+    assert (desk.files(), desk.state(new)) == (
+        {"1.png": b"x", "2.png": b"y", "3.png": b"z"},
+        ("delivered", 3),
+    )
+
+
+def test_frames_that_a_successor_adds_are_taken_over_with_its_flags(desk: Desk) -> None:
+    old = desk.submit(1, desk.destination(overwrite=True), "v1")
+    desk.render(b"a")
+    desk.wait()
+    collect_another_job(desk, 1, 2)
+    new = desk.submit(2, None, "v2")
+    desk.call(desk.deliveries.inherit, new, old)
+    desk.render(b"x", b"y")
+    desk.wait()
+    assert desk.files() == {"1.png": b"new", "2.png": b"y"}
+
+
 def test_frames_that_a_command_left_are_written_when_they_come_but_replace_nothing(desk: Desk) -> None:
     job = desk.submit(2, None)
     desk.call(

@@ -32,7 +32,7 @@ def deleted_frames(detail: DeliveryDetail) -> list[int]:
 def where_frames_go(job: JobStatus, collect: str) -> str:
     """A sentence for a job that was just submitted or changed. `collect` fetches the frames if the node does not."""
     if job.destination and job.delivery in UNDER_WAY:
-        return f"This machine's node writes its frames to {job.destination}."
+        return f"This machine's node writes {'it' if job.movie else 'its frames'} to {job.destination}."
     if job.delivery in UNDER_WAY:
         return "The machine that submitted it writes its frames to their destination."
     return f"Fetch its frames with: {collect}"

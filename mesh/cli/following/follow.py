@@ -190,6 +190,9 @@ class _Run:
             and (others := _others(following))
         ):
             report.note(f"not finished yet: {others}; to continue rendering, start a node with `mesh join`")
+        if status.outdated:
+            report.note(f"{status.name} is outdated: {status.outdated}")
+            is_whole &= following.receipt is None  # `mesh collect` fetches the job that the user has named
         report.close(Closing(status, written, str(following.pattern), time.monotonic() - self._started))
         if not (is_whole and (following.selection or status.state is JobState.DONE)):
             self.code = ExitCode.FRAMES_FAILED

@@ -33,7 +33,7 @@ def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_js
             jobs = replace(
                 jobs, segments=JobId(bytes.fromhex(segments.job)), movie=JobId(bytes.fromhex(movie.job))
             )
-            if movie.delivery is DeliveryState.DELIVERED:
+            if movie.delivery is DeliveryState.DELIVERED and not movie.outdated:
                 _report(
                     "written",
                     f"The movie is written to {movie.destination}.",
@@ -58,12 +58,14 @@ def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_js
 
 
 def _why_not(client: Client, source: str | None, segments: JobStatus, movie: JobStatus) -> str:
-    """Explain why the movie cannot arrive any more. Returns an empty string if it still can."""
+    """Explain why a current movie cannot arrive any more. Returns an empty string if it still can."""
     if movie.delivery is DeliveryState.REPLACED:
         return (
             f"The movie was not written, because another job took over {movie.destination}. "
             f"Fetch it with: mesh collect {movie.short} -o FOLDER"
         )
+    if movie.delivery is DeliveryState.DELIVERED:
+        return f"The movie {movie.destination} is outdated: {movie.outdated}"
     jobs = [segments, movie]
     if source and segments.state is not JobState.DONE:
         frames = newest(client, source)

@@ -1,6 +1,8 @@
 """Writes the frames of jobs to their destinations on this machine, with no command waiting.
 
-    service.py    the deliveries of this node: what the control API asks of them, and when each one runs
+    service.py    the deliveries of this node: what the control API asks of them
+    dispatcher.py when each one runs, and the clean-up after a deleted job
+    succession.py passes a destination on to a resubmitted job
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     record.py     what is stored of a delivery, and the rules for which frames are due
     place.py      the destination on the disk: its file names, its mount and its work folder
@@ -13,5 +15,5 @@
     host.py       what they need of the node
     interface.py  what the routes need of them
 
-A destination comes only from the local control API. docs/design/delivery.md has the reasons for the design.
+`mesh/jobs/results/ownership.py` decides which job may write a file. A destination comes only from the local control API. docs/design/delivery.md has the reasons for the design.
 """

@@ -9,7 +9,8 @@ from __future__ import annotations
 import logging
 import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -180,6 +181,16 @@ class Deliverer:
             if new.ceded != self.record.ceded or (self._collector and self._collector.ceded):
                 self._collector = None
             self._set(new)
+
+    async def try_to_check_owners(self) -> None:
+        """If the claims cannot be read now, the next turn reports that, and nothing is written until they can."""
+        with suppress(OSError, MeshError):
+            await self.check_owners()
+
+    def rivals(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
+        """Those of the other `deliverers` whose frames have the same file names."""
+        job, place = self.record.job, self.record.place
+        return [one for one in deliverers if one.record.job != job and one.record.place.shares_names(place)]
 
     async def clean_up(self) -> None:
         """Removes the hidden folders of a job that no longer exists. Raises NotMounted, LeadsOutside, OSError."""

@@ -1,9 +1,7 @@
-"""The deliveries of one node: accepts destinations, settles conflicts between them, and runs each when its job changes."""
+"""The deliveries of one node: accepts destinations and the reports of clients, and describes their progress."""
 
 from __future__ import annotations
 
-import logging
-import math
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Collection
@@ -19,7 +17,6 @@ from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, WrittenFram
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import FrameWritten, select_frames
-from mesh.jobs.results.destination import LeadsOutside
 from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
@@ -28,24 +25,14 @@ from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
 from mesh.model.status import JobStatus
 from mesh.services.delivery.deliverer import Deliverer, Depot
-from mesh.services.delivery.hook import run_hook
+from mesh.services.delivery.dispatcher import Dispatcher
 from mesh.services.delivery.host import DeliveryHost
-from mesh.services.delivery.place import NotMounted, existing_of, locate
+from mesh.services.delivery.place import existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, frames_in
-from mesh.services.delivery.threads import in_own_thread
+from mesh.services.delivery.succession import Successions
+from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.services.shelf import Shelf
 
-logger = logging.getLogger(__name__)
-
-
-_PAUSE_SECONDS = 0.2
-"""The minimum time between two checks of the jobs."""
-_WRITER_SECONDS = 60.0
-"""How long an unused writer process is kept."""
-_DISK_SECONDS = 5.0
-"""How long a resubmission waits for the destination's disk. The delivery makes up for what is left undone."""
-_CLEAN_UP_SECONDS = 60.0
-"""The pause between attempts to clean up after a deleted job whose drive is not mounted."""
 _RECENT = 2000
 """How many written frames are remembered for clients that follow a delivery."""
 _LOSS = "the destination of a job is lost; set it again with `mesh collect JOB --deliver -o FOLDER`"
@@ -76,16 +63,10 @@ class Deliveries:
             host.volumes,
         )
         self._deliverers: dict[JobId, Deliverer] = {}
-        self._marks: dict[JobId, object] = {}
-        self._busy: set[str] = set()
-        """The folders that are being written. Jobs that share one take turns."""
-        self._hooks: set[JobId] = set()
-        """The jobs whose hook is running."""
-        self._unfit: set[JobId] = set()
-        """Other machines' successors that cannot take over a destination."""
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts
-        self._close_writers_at = math.inf
+        self._successions = Successions(host, self._depot, self._deliverers, self._install)
+        self._dispatcher = Dispatcher(host, self._depot, self._deliverers, self._successions)
         for record in shelf.stored():
             manifest = host.views.manifest(record.job)
             frames = () if manifest is None else manifest.frames
@@ -162,7 +143,7 @@ class Deliveries:
         if (old := self._deliverers.get(job)) is not None:
             old.follow_results()
             if record.writes_like(old.record):
-                await _check_owners(old)
+                await old.try_to_check_owners()
                 place = await in_own_thread(partial(record.place.instead_of, old.record.place))
                 chosen = set(frames_in(old.record.written)).intersection(record.chosen(old.frames))
                 missing = await in_own_thread(partial(place.missing, chosen))
@@ -172,32 +153,8 @@ class Deliveries:
         await self._install(await self._prepare(record, view.manifest))
 
     async def inherit(self, job: JobId, source: JobId) -> None:
-        """Gives `job` the destination of `source`, which it succeeds, if this machine has one. It may replace the files that
-        `source` wrote."""
-        old = self._deliverers.get(source)
-        if old is None:
-            return
-        frames = self._host.view(job).manifest.frames
-        if "#" not in old.record.place.stem and tuple(frames) != tuple(old.record.chosen(old.frames)):
-            return  # that file is for one frame only
-        with trio.move_on_after(_DISK_SECONDS):
-            await _check_owners(old)
-        before, succeeds = old.record, [source, *(() if old.record.claimed else old.record.succeeds)]
-        deliver = before.destination.deliver or before.by_client or bool(before.written)
-        record = DeliveryRecord(job, replace(before.destination, deliver=deliver, frames=""), before.place)
-        replaceable, ceded = before.own(), set(frames_in(before.ceded))
-        for other in self._rivals(old):
-            view = self._host.views.job(other.record.job)
-            if view is not None and view.delivery.state not in UNDER_WAY:  # it will not write what it took
-                replaceable |= ceded & other.due & other.record.own()
-                ceded -= other.due
-                if not other.due.isdisjoint(frames_in(before.ceded)):
-                    succeeds.append(view.job)
-        record = record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))
-        new = Deliverer(self._depot, replace(record, succeeds=tuple(succeeds)), frames)
-        with trio.move_on_after(_DISK_SECONDS):
-            await _check_owners(new)
-        await self._install(new)
+        """Gives `job` the destination of `source`, which it succeeds, if this machine has one."""
+        await self._successions.inherit(job, source)
 
     async def note_written(self, job: JobId, report: WrittenFrames) -> None:
         """Counts frames that a client has written. A copy in another place counts only if it is more complete, and never
@@ -231,8 +188,7 @@ class Deliveries:
         deliverer.report()
         self._host.revision.bump()
         await deliverer.try_to_save()
-        if successor := self._new_successor(job):
-            await self.inherit(successor, job)
+        await self._successions.carry_over(job)  # the client asks next who writes the successor's frames
 
     async def _locate(self, job: JobId, manifest: Manifest, destination: Destination) -> DeliveryRecord:
         """A record in which nothing is written yet."""
@@ -304,11 +260,11 @@ class Deliveries:
         deliverer = self._deliverers.setdefault(new.record.job, new)
         if deliverer is not new:
             deliverer.change(new.record)
-        rivals = [one for one in self._rivals(deliverer) if one.due]
-        with trio.move_on_after(_DISK_SECONDS):
+        rivals = [one for one in deliverer.rivals(self._deliverers.values()) if one.due]
+        with trio.move_on_after(DISK_SECONDS):
             for other in rivals:
                 due, was_under_way = other.due, other.state() in UNDER_WAY
-                await _check_owners(other)
+                await other.try_to_check_owners()
                 if was_under_way and not deliverer.due.isdisjoint(due - other.due):
                     displaced = tuple(dict.fromkeys((*deliverer.record.displaced, other.record.job)))
                     deliverer.change(replace(deliverer.record, displaced=displaced))
@@ -318,149 +274,23 @@ class Deliveries:
         for one in (deliverer, *rivals):
             await one.try_to_save()
 
-    def _rivals(self, deliverer: Deliverer) -> list[Deliverer]:
-        """The other jobs whose frames have the same file names."""
-        job, place = deliverer.record.job, deliverer.record.place
-        return [
-            one
-            for other, one in self._deliverers.items()
-            if other != job and one.record.place.shares_names(place)
-        ]
-
     def _wake_rivals(self, deliverer: Deliverer) -> None:
         """The owner of some files may have changed."""
-        for other in self._rivals(deliverer):
+        for other in deliverer.rivals(self._deliverers.values()):
             if other.record.wanted(other.frames):
                 other.wake_at = 0.0
                 self._host.revision.bump()
 
-    def _new_successor(self, job: JobId) -> JobId | None:
-        """The job that another machine has submitted in place of this one, until it has a destination here."""
-        for successor in self._host.views.successors(job)[:1]:
-            view = None if successor in self._deliverers else self._host.views.job(successor, shares=False)
-            if view is not None and view.submitter != self._host.me and successor not in self._unfit:
-                return successor
-        return None
-
     # --- running --------------------------------------------------------------------------------------
 
     async def run(self) -> None:
-        """Serves until cancelled. It sleeps until the node's status changes or a retry is due, so an idle node pays nothing."""
-        revision = self._host.revision
-        async with trio.open_nursery() as nursery:
-            known = {job.hex() for job in self._host.views.jobs()}
-            nursery.start_soon(in_own_thread, partial(self._owners.forget_unused, known))
-            while True:
-                seen = revision.number
-                wake_at = self.dispatch(nursery)
-                if self._close_writers_at <= trio.current_time():
-                    self._close_writers_at = math.inf
-                    nursery.start_soon(in_own_thread, self._host.writers.close_idle)
-                await trio.sleep(_PAUSE_SECONDS)
-                with trio.move_on_at(min(wake_at, self._close_writers_at)):
-                    await revision.wait_change(seen)
+        """Serves until cancelled."""
+        await self._dispatcher.run()
 
     def dispatch(self, nursery: trio.Nursery) -> float:
-        """Starts the deliverers that have something to do, and returns when the next one will."""
-        now, wake_at = trio.current_time(), math.inf
-        for job, deliverer in list(self._deliverers.items()):
-            folder, mark = deliverer.record.place.real_folder, self._host.views.change_mark(job)
-            if folder in self._busy or deliverer.is_serving:
-                continue
-            if mark is None and (job in self._marks or deliverer.wake_at <= now):
-                self._marks.pop(job, None)
-                deliverer.is_serving = True
-                nursery.start_soon(self._forget, deliverer)
-            elif mark is not None and (successor := self._new_successor(job)):
-                deliverer.is_serving = True
-                nursery.start_soon(self._carry_over, deliverer, successor)
-            elif mark != self._marks.get(job) or deliverer.wake_at <= now:
-                self._marks[job] = mark
-                self._deliverers[job] = self._deliverers.pop(job)  # it goes to the end of the queue
-                deliverer.is_serving = True
-                if deliverer.due:
-                    self._busy.add(folder)
-                nursery.start_soon(self._serve, nursery, deliverer, folder if deliverer.due else None)
-            else:
-                wake_at = min(wake_at, deliverer.wake_at)
-        return wake_at
-
-    async def _serve(self, nursery: trio.Nursery, deliverer: Deliverer, folder: str | None) -> None:
-        """`folder` is the one that was reserved for the deliverer, if it has anything to write."""
-        problem = deliverer.problem
-        try:
-            await deliverer.serve()
-        except Exception:  # a bug must stop neither the node nor other deliveries
-            logger.exception("the delivery of job %s failed", short(deliverer.record.job))
-        except trio.Cancelled:  # if the service is restarted, it takes this turn again
-            deliverer.wake_at = 0.0
-            raise
-        finally:
-            deliverer.is_serving = False
-            if folder is not None:
-                self._busy.discard(folder)
-                self._close_writers_at = trio.current_time() + _WRITER_SECONDS
-        record = deliverer.record
-        if record.hook_due and record.job not in self._hooks and deliverer.state() is DeliveryState.DELIVERED:
-            self._hooks.add(record.job)
-            nursery.start_soon(self._run_hook, deliverer)
-        if (
-            deliverer.problem
-            and not problem
-            and (manifest := self._host.views.manifest(deliverer.record.job))
-        ):
-            self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem}")
-        self._host.revision.bump()
-
-    async def _run_hook(self, deliverer: Deliverer) -> None:
-        """The hook counts as run only afterwards, so a node that stops meanwhile runs it again."""
-        record, written = deliverer.record, deliverer.turns_written
-        manifest = self._host.views.manifest(record.job)
-        try:
-            if manifest and (error := await run_hook(self._host.hook, record, manifest.name)):
-                self._host.warn(
-                    "delivery-hook", f"the [delivery] command failed for {manifest.name}: {error}"
-                )
-        finally:
-            self._hooks.discard(record.job)
-        if deliverer.turns_written == written:
-            deliverer.record = replace(deliverer.record, hook_due=False)
-        deliverer.wake_at = 0.0
-        self._host.revision.bump()
-
-    async def _carry_over(self, deliverer: Deliverer, successor: JobId) -> None:
-        try:
-            with suppress(MeshError):  # the successor needs a newer release
-                await self.inherit(successor, deliverer.record.job)
-            if successor not in self._deliverers:
-                self._unfit.add(successor)
-        finally:
-            deliverer.is_serving = False
-        self._host.revision.bump()
-
-    async def _forget(self, deliverer: Deliverer) -> None:
-        """The job was deleted or has expired. Its frames stay where they are."""
-        record, job = deliverer.record, deliverer.record.job
-        try:
-            with suppress(OSError, LeadsOutside):
-                await deliverer.clean_up()
-        except NotMounted:
-            if record.destination.deliver and not record.verified:  # it may have left a hidden folder there
-                deliverer.wake_at = trio.current_time() + _CLEAN_UP_SECONDS
-                self._host.revision.bump()
-                return
-        finally:
-            deliverer.is_serving = False
-        del self._deliverers[job]
-        with suppress(OSError):  # it is found again at the next start
-            self._depot.shelf.forget(job)
+        """One round of `run`."""
+        return self._dispatcher.dispatch(nursery)
 
     def _arrived(self, job: JobId, written: FrameWritten) -> None:
         files = tuple(file for file, _ in written.files)
         self._recent.append((next(self._numbers), job, DeliveredFrame(written.frame, files, written.kept)))
-
-
-async def _check_owners(deliverer: Deliverer) -> None:
-    """If the claims cannot be read now, the delivery reports that, and writes nothing until they can."""
-    with suppress(OSError, MeshError):
-        await deliverer.check_owners()

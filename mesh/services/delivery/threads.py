@@ -11,6 +11,8 @@ import trio
 
 T = TypeVar("T")
 
+DISK_SECONDS = 5.0
+"""How long a request waits for reads of a destination that the delivery can also make up for later."""
 _PER_MOUNT = 4
 
 

@@ -1,0 +1,154 @@
+"""Runs each delivery when its job changes, then its hook, and cleans up after jobs that are gone."""
+
+from __future__ import annotations
+
+import logging
+import math
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
+import trio
+
+from mesh.jobs.results.destination import LeadsOutside
+from mesh.model.delivery import DeliveryState
+from mesh.model.ids import JobId, short
+from mesh.services.delivery.deliverer import Deliverer, Depot
+from mesh.services.delivery.hook import run_hook
+from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.place import NotMounted
+from mesh.services.delivery.succession import Successions
+from mesh.services.delivery.threads import in_own_thread
+
+logger = logging.getLogger(__name__)
+
+_PAUSE_SECONDS = 0.2
+"""The minimum time between two checks of the jobs."""
+_WRITER_SECONDS = 60.0
+"""How long an unused writer process is kept."""
+_CLEAN_UP_SECONDS = 60.0
+"""The pause between attempts to clean up after a deleted job whose drive is not mounted."""
+
+
+class Dispatcher:
+    def __init__(
+        self, host: DeliveryHost, depot: Depot, deliverers: dict[JobId, Deliverer], successions: Successions
+    ) -> None:
+        self._host = host
+        self._depot = depot
+        self._deliverers = deliverers
+        self._successions = successions
+        self._marks: dict[JobId, object] = {}
+        self._busy: set[str] = set()
+        """The folders that are being written. Jobs that share one take turns."""
+        self._hooks: set[JobId] = set()
+        """The jobs whose hook is running."""
+        self._close_writers_at = math.inf
+
+    async def run(self) -> None:
+        """Serves until cancelled. It sleeps until the node's status changes or a retry is due, so an idle node pays nothing."""
+        revision = self._host.revision
+        async with trio.open_nursery() as nursery:
+            known = {job.hex() for job in self._host.views.jobs()}
+            nursery.start_soon(in_own_thread, partial(self._depot.owners.forget_unused, known))
+            while True:
+                seen = revision.number
+                wake_at = self.dispatch(nursery)
+                if self._close_writers_at <= trio.current_time():
+                    self._close_writers_at = math.inf
+                    nursery.start_soon(in_own_thread, self._host.writers.close_idle)
+                await trio.sleep(_PAUSE_SECONDS)
+                with trio.move_on_at(min(wake_at, self._close_writers_at)):
+                    await revision.wait_change(seen)
+
+    def dispatch(self, nursery: trio.Nursery) -> float:
+        """Starts the deliverers that have something to do, and returns when the next one will."""
+        now, wake_at = trio.current_time(), math.inf
+        for job, deliverer in list(self._deliverers.items()):
+            folder, mark = deliverer.record.place.real_folder, self._host.views.change_mark(job)
+            if folder in self._busy or deliverer.is_serving:
+                continue
+            if mark is None and (job in self._marks or deliverer.wake_at <= now):
+                self._marks.pop(job, None)
+                deliverer.is_serving = True
+                nursery.start_soon(self._forget, deliverer)
+            elif mark is not None and self._successions.is_due(job):
+                deliverer.is_serving = True
+                nursery.start_soon(self._carry_over, deliverer)
+            elif mark != self._marks.get(job) or deliverer.wake_at <= now:
+                self._marks[job] = mark
+                self._deliverers[job] = self._deliverers.pop(job)  # it goes to the end of the queue
+                deliverer.is_serving = True
+                if deliverer.due:
+                    self._busy.add(folder)
+                nursery.start_soon(self._serve, nursery, deliverer, folder if deliverer.due else None)
+            else:
+                wake_at = min(wake_at, deliverer.wake_at)
+        return wake_at
+
+    async def _serve(self, nursery: trio.Nursery, deliverer: Deliverer, folder: str | None) -> None:
+        """`folder` is the one that was reserved for the deliverer, if it has anything to write."""
+        problem = deliverer.problem
+        try:
+            await deliverer.serve()
+        except Exception:  # a bug must stop neither the node nor other deliveries
+            logger.exception("the delivery of job %s failed", short(deliverer.record.job))
+        except trio.Cancelled:  # if the service is restarted, it takes this turn again
+            deliverer.wake_at = 0.0
+            raise
+        finally:
+            deliverer.is_serving = False
+            if folder is not None:
+                self._busy.discard(folder)
+                self._close_writers_at = trio.current_time() + _WRITER_SECONDS
+        record = deliverer.record
+        if record.hook_due and record.job not in self._hooks and deliverer.state() is DeliveryState.DELIVERED:
+            self._hooks.add(record.job)
+            nursery.start_soon(self._run_hook, deliverer)
+        if (
+            deliverer.problem
+            and not problem
+            and (manifest := self._host.views.manifest(deliverer.record.job))
+        ):
+            self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem}")
+        self._host.revision.bump()
+
+    async def _run_hook(self, deliverer: Deliverer) -> None:
+        """The hook counts as run only afterwards, so a node that stops meanwhile runs it again."""
+        record, written = deliverer.record, deliverer.turns_written
+        manifest = self._host.views.manifest(record.job)
+        try:
+            if manifest and (error := await run_hook(self._host.hook, record, manifest.name)):
+                self._host.warn(
+                    "delivery-hook", f"the [delivery] command failed for {manifest.name}: {error}"
+                )
+        finally:
+            self._hooks.discard(record.job)
+        if deliverer.turns_written == written:
+            deliverer.record = replace(deliverer.record, hook_due=False)
+        deliverer.wake_at = 0.0
+        self._host.revision.bump()
+
+    async def _carry_over(self, deliverer: Deliverer) -> None:
+        try:
+            await self._successions.carry_over(deliverer.record.job)
+        finally:
+            deliverer.is_serving = False
+        self._host.revision.bump()
+
+    async def _forget(self, deliverer: Deliverer) -> None:
+        """The job was deleted or has expired. Its frames stay where they are."""
+        record, job = deliverer.record, deliverer.record.job
+        try:
+            with suppress(OSError, LeadsOutside):
+                await deliverer.clean_up()
+        except NotMounted:
+            if record.destination.deliver and not record.verified:  # it may have left a hidden folder there
+                deliverer.wake_at = trio.current_time() + _CLEAN_UP_SECONDS
+                self._host.revision.bump()
+                return
+        finally:
+            deliverer.is_serving = False
+        del self._deliverers[job]
+        with suppress(OSError):  # it is found again at the next start
+            self._depot.shelf.forget(job)
