@@ -14,7 +14,8 @@ from mesh.cli.shared.common import print_table
 from mesh.config.paths import Paths
 from mesh.control.client import NodeConnection
 from mesh.errors import ExitCode
-from mesh.model.status import JobState, JobStatus
+from mesh.model.kinds import Kind
+from mesh.model.status import JobState, JobStatus, MovieStatus
 from mesh.server.openapi import document
 from tests.support.command_line import Mesh, one_sentence
 from tests.support.fake_service import FakeService, ask
@@ -175,3 +176,16 @@ def test_a_narrow_terminal_leaves_out_the_columns_that_can_be_spared(
     monkeypatch.setattr(sys.stdout.__class__, "isatty", lambda _self: True, raising=False)
     print_table(*table, spare=("by", "state"))
     assert click.unstyle(capsys.readouterr().out).splitlines() == ["job        state", "7f3a-91c2  running"]
+
+
+def test_a_movie_whose_segments_failed_is_listed_as_failed(mesh: Mesh, farm: FakeService) -> None:
+    failed = MovieStatus("", JobState.FAILED, "1-48", 48, 24, 0.5, "")
+    movie = job_status("a.mp4", state=JobState.WAITING, kind=Kind.MOVIE, movie=failed)
+    segments = job_status("a.mp4 segments", state=JobState.FAILED, kind=Kind.SEGMENTS, part_of=movie.job)
+    farm.shown = mesh_status(jobs=(movie, segments))
+
+    listing = mesh("jobs", "--state", "failed")
+
+    assert [row.split()[1:3] for row in listing.out.splitlines()[1:]] == [["a.mp4", "failed"]]
+    assert not listing.err
+    assert len(json.loads(mesh("jobs", "--json").out)) == 2

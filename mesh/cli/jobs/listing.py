@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from mesh.api.choosing import JobChoice, this_user
+from mesh.api.choosing import JobChoice, choose, this_user
 from mesh.cli.shared.common import connect, json_option, print_json, print_table
 from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.numbers import Whole
@@ -109,7 +109,9 @@ def jobs(
     mistakes.tell()
     choice = JobChoice(states, this_user() if mine else user or "", last or 0)
     with connect() as client:
-        found = client.jobs(choice if as_json else replace(choice, last=0))
+        found = client.jobs(choice if as_json else replace(choice, states=(), last=0))
+    if not as_json:
+        found = choose(map(as_shown, found), JobChoice(states))
     hidden = 0
     if not (as_json or everything):
         hidden = sum(job.hidden and not RULES[job.kind].is_intermediate for job in found)
@@ -119,7 +121,7 @@ def jobs(
         print_json(found)
     elif found:
         shown = found if last or not sys.stdout.isatty() else _most_wanted(found)
-        _print_jobs(below_their_shots(map(as_shown, shown)))
+        _print_jobs(below_their_shots(shown))
         if len(shown) < len(found):
             click.echo(
                 f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
