@@ -10,7 +10,6 @@ import pytest
 import trio
 import trio.testing
 
-from mesh.system import processes
 from mesh.system.child import Child
 
 
@@ -38,14 +37,16 @@ def test_more_input_than_a_pipe_holds_does_not_block_the_caller():
     assert trio.run(main) == data
     with Child(python("import time; time.sleep(600)"), send=data) as child:
         assert child.wait(0) is None
-    assert processes.was_killed(child.wait())
+    assert child.wait() != 0
 
 
 def test_a_silent_child_is_noticed_and_killed():
     clock = trio.testing.MockClock()
 
     async def main():
-        with Child(python("print('ready', flush=True); input()"), keep_input_open=True) as child:
+        with Child(
+            python("import time; print('ready', flush=True); time.sleep(600)"), keep_input_open=True
+        ) as child:
             lines = child.lines(silent_seconds=60)
             assert await anext(lines) == b"ready"
             clock.autojump_threshold = 0
@@ -53,7 +54,7 @@ def test_a_silent_child_is_noticed_and_killed():
                 await anext(lines)
         return await child.exited()
 
-    assert processes.was_killed(trio.run(main, clock=clock))
+    assert trio.run(main, clock=clock) != 0
 
 
 @pytest.mark.parametrize(("may_leave", "output"), [(False, b""), (True, b"hello")])

@@ -12,6 +12,7 @@ FILES = (
     "tests/blocks/test_store.py",
     "tests/identity/test_folder.py",
     "tests/system_layer/test_windows_rules.py",
+    "tests/system_layer/test_child.py",
     "tests/config/test_volumes.py",
     "tests/server/test_api.py",
     "tests/system/windows/system_layer.py",
