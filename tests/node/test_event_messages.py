@@ -10,7 +10,7 @@ from mesh.model.progressive import Progressive
 from mesh.model.units import Unit
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.monitoring.event_messages import EventFormatter, describe
-from mesh.sched.notifications import WorkReassigned
+from mesh.sched.notifications import JobKnown, WorkReassigned
 from tools.sim.farm import manifest
 
 ADA = NodeId(b"a" * 32)
@@ -60,3 +60,12 @@ def test_the_samples_of_a_still_are_reported_as_reassigned_only_if_a_node_lost_t
     assert [event.text for event in event_log.newest(10)] == [
         "ada's unfinished work on poster was reassigned (1 frame, 200 samples)"
     ]
+
+
+def test_the_parts_of_a_movie_are_not_counted_as_frames() -> None:
+    event_log = EventLog()
+    event_formatter = EventFormatter(event_log, str, str, str, lambda _job: None)
+    for one in (FILM, replace(FILM, engine="movie")):
+        event_formatter.tell(JobKnown(JobId(b"j" * 32), manifest=one, submitter=ADA))
+    submitted = f"{FILM.submitter} submitted {FILM.name}"
+    assert [event.text for event in event_log.after(0)] == [f"{submitted}: 1 frame", submitted]

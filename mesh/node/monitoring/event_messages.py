@@ -11,6 +11,7 @@ from mesh.gossip.keyring import KeyInUse
 from mesh.identity.certificates import node_id_of
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.kinds import Kind, kind_of
 from mesh.model.manifest import Manifest
 from mesh.model.progressive import StopReason
 from mesh.model.site_status import site_words
@@ -97,9 +98,9 @@ class EventFormatter:
                 text = f"another process at {where} uses this node's key, so the data folder was copied. Stop one of the two nodes, remove identity and identity.key from its data folder, and join it with a new invite"
                 self._event_log.warn("identity-clash", text)
             case sched.JobKnown(job=job, manifest=manifest):
-                text = (
-                    f"{manifest.submitter} submitted {manifest.name}: {count(len(manifest.frames), 'frame')}"
-                )
+                text = f"{manifest.submitter} submitted {manifest.name}"
+                if kind_of(manifest) not in (Kind.MOVIE, Kind.SEGMENTS):
+                    text += f": {count(len(manifest.frames), 'frame')}"
                 self._event_log.say("job-submitted", text, job=job, at_ms=manifest.submitted_ms)
             case sched.JobDurable(job=job, nodes=nodes):
                 names = listed(self._node(node) for node in nodes)
@@ -129,7 +130,11 @@ class EventFormatter:
                 self._event_log.say("speculative-start", text, node=node, job=job)
             case sched.JobEdited(job=job, edit=edit) if edit.name in BOOKKEEPING:
                 if edit.name is EditName.DELIVERED and edit.words[:1] == (DeliveryState.DELIVERED,):
-                    text = f"{self._job(job)} is delivered: {count(edit.number, 'frame')} on {self._node(edit.author)}"
+                    known = self._manifest(job)
+                    what = (
+                        "" if known and kind_of(known) is Kind.MOVIE else f": {count(edit.number, 'frame')}"
+                    )
+                    text = f"{self._job(job)} is delivered{what} on {self._node(edit.author)}"
                     self._event_log.say("job-delivered", text, job=job, at_ms=edit.counter)
             case sched.JobEdited(job=job, edit=edit):
                 text = self.edited(job, edit)
