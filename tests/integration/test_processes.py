@@ -13,9 +13,9 @@ from mesh.api.bodies.core import JobAction, SceneFile, SubmitRequest
 from mesh.api.errors import RefusedByNode
 from mesh.api.terms import JobTerms
 from mesh.control.client import Client
+from mesh.control.submission import JobWish, submit_when_complete
 from mesh.engines.contract import Wish
 from mesh.engines.sleep import Options, Sleep
-from mesh.jobs.submission import JobWish, submit_when_complete
 from mesh.model.status import JobState, MeshStatus, NodeState
 from mesh.model.traits import Picture
 from tests.support.gltf_builder import triangle
