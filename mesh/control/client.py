@@ -65,6 +65,8 @@ class Client(ApiClient):
         from mesh.jobs.spec.parts import with_terms
 
         check_resolution(resolution)
+        if frames is not None:
+            parse_frames(str(frames))  # released programs expect this error by itself
         spec = JobSpec(
             (os.fspath(scene),),
             options=dict(options or {}),

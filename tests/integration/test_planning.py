@@ -8,6 +8,7 @@ import shutil
 import sys
 import wave
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
@@ -125,6 +126,34 @@ def test_saving_a_watched_file_renders_a_changed_scene_again_and_keeps_a_forgott
     assert (kept.job, kept.state, added.name) == (second.job, WatchState.DONE, "more")
 
 
+def test_a_watched_file_that_returns_to_earlier_keys_renders_today_s_scene(node, client):
+    file, final = WatchedFile(node), f"overwrite = true\n{BG}"
+    delivered(client, file.save(final).jobs[0].job)
+    paint("colour.png", GREEN)
+    file.save(final.replace("plate/", "test/"))
+    delivered(client, file.save(final).jobs[0].job)
+    assert colour_of("plate/bg.0001.png") == GREEN
+
+
+def test_a_status_file_cannot_make_the_node_change_another_job(node, client):
+    other = client.submit_scene(
+        "bg.txt", engine="command", options={"template": "copy"}, terms={"tags": ["nowhere"]}
+    )
+    file = WatchedFile(node)
+    (own,) = file.save(f"{BG}paused = true").jobs
+    file.jobs = (replace(own, job=other),)
+    file.save(f"overwrite = true\n{BG}paused = true\npriority = 3")
+    assert (client.job(other).status.priority, client.job(other).status.tags) == (1, ("nowhere",))
+
+
+def test_a_watched_comp_that_was_rendered_before_is_not_left_stale(node, client):
+    file, comp = WatchedFile(node), COMP.replace("wait-for-files = true\n", "")
+    delivered(client, file.save(BG).jobs[0].job)
+    delivered(client, file.save(f"{BG}{comp}").jobs[1].job)
+    paint("colour.png", GREEN)
+    assert "which bg has yet to write" in file.save(f"overwrite = true\n{BG}{comp}").errors[0]
+
+
 def test_a_watched_comp_is_read_once_its_background_is_written(node, client):
     paint("plate/bg.0001.png", GREEN)
     file, text = WatchedFile(node), f"overwrite = true\n{BG}paused = true\n{COMP}"
@@ -159,7 +188,7 @@ def test_a_comp_that_waits_for_files_gets_today_s_background_and_its_movie(node,
     )
     assert late.returncode == 0, late.stderr
     wait_for(client, lambda mesh: any("when bg is done" in job.waiting for job in mesh.jobs))
-    client.act("bg", "resume")
+    assert mesh_command(node.home, "resubmit", "bg").returncode == 0
     wait_for(client, lambda mesh: sum(job.delivery is DeliveryState.DELIVERED for job in mesh.jobs) == 3)
     assert (colour_of("renders/comp.0001.png"), Path("comp.mp4").exists()) == (RED, True)
 

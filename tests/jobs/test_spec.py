@@ -109,6 +109,15 @@ def test_every_option_declares_its_permission_and_every_path_needs_one():
     assert [name for name, one in FIELDS.items() if one.path and one.permission is Permission.NONE] == []
 
 
+@pytest.mark.parametrize(
+    ("pattern", "is_refused"),
+    [("maps/*.png", False), ("a/../b/*", False), ("**/**/../../*.png", True), ("~/x", True), ("../x", True)],
+)
+def test_a_pattern_cannot_lead_out_of_the_folder(pattern, is_refused):
+    spec = JobSpec(("a.glb",), "/share", extra=(pattern,))
+    assert any(permission_needs(spec, engine("builtin"), Path("/share"), "the upload")) is is_refused
+
+
 def test_a_field_without_a_permission_is_refused_whatever_the_owner_allows(monkeypatch):
     entry, spec = spec_of("paused = true")
     config = WatchConfig("/share", allow_scripts=True, allow_outside=True)

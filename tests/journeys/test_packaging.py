@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from mesh.control.packages import ImfSettings, PackageRequest, make_package
 from mesh.engines import registry
 from mesh.engines.registry import TEST_ENGINES
-from mesh.control.packages import ImfSettings, PackageRequest, make_package
 from tests.journeys.computers import CTRL_C, computers
 from tests.support.packages import clairmeta_complaints, ffmpeg, hiss, imf_input, noise, pcm
 from tests.support.real_nodes import wait_for

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 import trio
+import trio.testing
 
 from mesh.api.bodies.core import FramePage, PendingRequest, SceneFile, SubmitRequest
 from mesh.api.convert import to_json
@@ -365,3 +366,28 @@ def test_the_look_of_its_previews_is_kept(tmp_path: Path) -> None:
 
     living(tmp_path, node, life)
     assert PLAYBACK_FILE in [file.path for file in node.submitted[0][0].files]
+
+
+def test_a_request_to_cancel_it_while_it_is_submitted_reaches_the_new_job(tmp_path: Path) -> None:
+    node, submitting, proceed = Node(), trio.Event(), trio.Event()
+    write_all(tmp_path)
+
+    async def submit(_request, _submitted_ms):
+        submitting.set()
+        await proceed.wait()
+        return BEGUN
+
+    async def life(pending: PendingJobs) -> None:
+        async def cancel():
+            assert await pending.cancel(*pending.ids()) == BEGUN
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(pending.add, a_request(tmp_path))
+            await submitting.wait()
+            nursery.start_soon(cancel)
+            await trio.testing.wait_all_tasks_blocked()
+            proceed.set()
+
+    node.submit = submit
+    living(tmp_path, node, life)
+    assert "job-cancelled" not in [kind for kind, _, _ in node.said]

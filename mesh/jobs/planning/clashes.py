@@ -64,7 +64,7 @@ def _check_inputs_are_not_outputs(jobs: Sequence[PlannedJob]) -> None:
         return
     folders = {_real(pattern.folder) for job in writers if job.is_written for pattern in _patterns(job)}
     movies = {_real(job.movie.output): job for job in writers if job.movie and job.movie.deliver}
-    for reader in writers:
+    for reader in jobs:
         for file, real in _inputs(reader.scene, folders | {os.path.dirname(movie) for movie in movies}):
             found = (
                 job

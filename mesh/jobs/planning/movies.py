@@ -85,7 +85,7 @@ def _scene_movie(
         return job
     if not codec_version():
         raise NoEncoder(file=f"of {job.name}", remedy=HOW_TO_INSTALL)
-    if job.frames != prepared.frames:
+    if job.frames != (job.scene.chosen_frames or prepared.frames):
         raise BadMovie(file=f"of {job.name}", reason="the frames that already exist are skipped")
     movie = plan.movie.movie(scratch_folder())
     if movie is None:

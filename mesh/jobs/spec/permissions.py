@@ -6,6 +6,7 @@ The files that a scene refers to, and the place of its frames, are confined late
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,6 +16,9 @@ from mesh.engines.contract import Engine
 from mesh.jobs.spec.job_spec import GUESS, JobSpec, is_built_in_config
 from mesh.jobs.spec.keys import Key, PathBase, Permission, engine_keys
 from mesh.jobs.spec.options import ARCHIVE, FIELDS, chosen_scenes, engine_options, is_container
+
+_UNBOUNDED_PATTERN = re.compile(r"^~|[*?\[].*[/\\]\.\.(?:[/\\]|$)", re.DOTALL)
+"""A home folder, or `..` after a wildcard, which may match no folder at all."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +72,8 @@ def _needs_of_field(spec: JobSpec, one: Key, value: Any, root: Path, place: str)
 
 
 def _leaves(spec: JobSpec, one: Key, path: str, root: Path) -> bool:
+    if one.name == "extra" and _UNBOUNDED_PATTERN.search(path):
+        return True
     if one.path is PathBase.FOLDER and spec.checks_out:
         return bool(Path(path).anchor) or ".." in Path(path).parts
     full = os.path.join(spec.folder, path) if one.path is PathBase.FOLDER else path

@@ -12,6 +12,7 @@ from mesh.node.runtime import Node
 from mesh.node.status.relations import why_outdated
 from mesh.node.status.report import reasons
 from mesh.sched import events as sched
+from mesh.sched.graph import Cause
 from mesh.sched.view_types import JobView
 from mesh.wire.jobs import EditName
 
@@ -38,6 +39,16 @@ class Dependents:
         if self.unaffected and self._node.rights.steers(self._job.submitter):
             words = tuple(one.job.hex() for one in self.unaffected[:MOST_JOBS])
             self._node.feed(sched.ActOnJob(self._job.job, EditName.UNAFFECTED, words=words))
+        for view in filter(None, map(self._views.job, self._current)):
+            found = self._views.graph.outdated(view.job)
+            # Nothing can undo this mark, and it must outlast the other job, which may expire first.
+            if (
+                found
+                and found.cause is Cause.CHANGED
+                and view.after
+                and self._node.rights.steers(view.submitter)
+            ):
+                self._node.feed(sched.ActOnJob(view.job, EditName.OUTDATED, words=(found.name,)))
         told = reasons(self._node)
         return [
             f"{label(view)} is outdated: {reason}"

@@ -219,7 +219,10 @@ class PendingJobs:
                 return started
             if not self._waits(job):
                 raise JobHasEnded(name=name, state=JobState.CANCELLED, action="cancel")
-            await self._keep(replace(self._records[job], ended_ms=_now_ms()))
+            record = self._records[job]
+            await self._keep(replace(record, started=record.submitted, ended_ms=_now_ms()))
+            if record.submitted is not None:  # only its movie was still to be submitted
+                return record.submitted
         self._waiting.pop(job, None)
         self._host.say("job-cancelled", f"{name} was cancelled before it started", job)
         self._host.touch()
@@ -228,7 +231,9 @@ class PendingJobs:
     async def delete(self, job: JobId) -> None:
         """Forget a job that waits for its files, or the provisional ID of one that has started."""
         async with self._changing:
-            for record in [one for one in self._records.values() if job in (one.job, one.started)]:
+            for record in [
+                one for one in self._records.values() if job in (one.job, one.started, one.submitted)
+            ]:
                 if record.started is None:
                     deleted = replace(record, ended_ms=_now_ms())
                     with suppress(HomeUnwritable):  # a full disk must not prevent deleting
@@ -295,7 +300,7 @@ class PendingJobs:
 
         request = self._records[job].request
         # The scene may read what those jobs write, and older files of the same names may be there until then.
-        earlier = [status for name in request.terms.after if (status := self._host.status(name))]
+        earlier = self._earlier(request)
         lacking, marks = await look()
         if not lacking and (other := not_yet_written(earlier)):
             lacking = f"{other.name} is done{' and its frames are written' * (other.delivery in UNDER_WAY)}"
@@ -314,37 +319,36 @@ class PendingJobs:
             if lacking or now != marks:
                 return lacking or "its files have stopped changing"
             await trio.to_thread.run_sync(prepared.check_unchanged)
-            async with self._changing:
-                still_waits = self._waits(job)  # it may have been cancelled meanwhile
-            if still_waits:
-                notes = (*(note.text for note in planned.notes), *prepared.warnings_of(build))
-                await self._start(
-                    job, prepared.request(stored, build, request.submitter), planned.movie, notes
-                )
+            if other := not_yet_written(self._earlier(request)):  # it is being rendered again
+                return f"{other.name} is done"
+            notes = (*(note.text for note in planned.notes), *prepared.warnings_of(build))
+            await self._start(job, prepared.request(stored, build, request.submitter), planned.movie, notes)
         return ""
+
+    def _earlier(self, request: PendingRequest) -> list[JobStatus]:
+        """The jobs that a request comes after, or those that have replaced them."""
+        named = filter(None, map(self._host.status, request.terms.after))
+        return [(one.successor and self._host.status(one.successor)) or one for one in named]
 
     async def _start(
         self, job: JobId, request: SubmitRequest, movie: MovieWish | None, notes: Sequence[str]
     ) -> None:
         """The provisional ID leads to the new job only once that has its movie, also if the node is restarted between the two."""
-        record = self._records[job]
-        started = record.submitted or await self._host.submit(request, record.submitted_ms)
-        if movie is not None:
-            await self._keep_in_turn(replace(record, submitted=started))
-            try:
-                await trio.to_thread.run_sync(
-                    _attach,
-                    self._host.paths,
-                    started,
-                    movie,
-                    request.terms.ticket or job.hex(),
-                    limiter=trio.CapacityLimiter(1),
-                )
-            except (NodeGone, NoNode):  # it is starting or stopping, so this is tried again
-                raise
-            except MeshError as error:
-                notes = (*notes, f"its movie is not made. {error}")
-        await self._keep_in_turn(replace(record, started=started, ended_ms=_now_ms()))
+        async with self._changing:  # a request to cancel or delete it waits, and then reaches the new job
+            if not self._waits(job):
+                return
+            record = self._records[job]
+            started = record.submitted or await self._host.submit(request, record.submitted_ms)
+            if movie is not None:
+                await self._keep_now(replace(record, submitted=started))
+                attach = partial(_attach, self._host.paths, started, movie, request.terms.ticket or job.hex())
+                try:
+                    await trio.to_thread.run_sync(attach, limiter=trio.CapacityLimiter(1))
+                except (NodeGone, NoNode):  # it is starting or stopping, so this is tried again
+                    raise
+                except MeshError as error:
+                    notes = (*notes, f"its movie is not made. {error}")
+            await self._keep_now(replace(record, started=started, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
         self._host.say(
             "job-begun", f"{request.name} has all its files and starts as {short(started)}", started
@@ -365,11 +369,10 @@ class PendingJobs:
                     shelf.forget(job)
                     del records[job]
 
-    async def _keep_in_turn(self, record: PendingRecord) -> None:
+    async def _keep_now(self, record: PendingRecord) -> None:
         """For a job that was submitted, which must be recorded even if this service is stopping."""
         with trio.CancelScope(shield=True):
-            async with self._changing:
-                await self._keep(record)
+            await self._keep(record)
 
     async def _keep(self, record: PendingRecord) -> None:
         await trio.to_thread.run_sync(self._shelf.keep, record)

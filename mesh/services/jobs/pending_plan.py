@@ -26,6 +26,7 @@ from mesh.jobs.results.outputs import parse_output
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import look_of, with_terms
 from mesh.jobs.submission import JobWish, prepare
+from mesh.model.frames import parse_frames
 from mesh.model.status import JobStatus
 from mesh.services.sound_check import check_sound_in_child
 
@@ -67,12 +68,15 @@ def plan_arrived(
     )
     wish = replace(wish_of(request, config), look=look_of(spec))
     prepared = prepare(wish)
+    asked = (
+        parse_frames(spec.frames) if spec.frames else request.frames
+    )  # --skip-existing may have left some out
     target = SceneTarget(wish.wish.scene)
     scene = InspectedScene(
         spec,
         target,
         wish.engine,
-        request.frames,
+        asked,
         request.terms,
         wish.look,
         Existing.REFUSE,

@@ -14,6 +14,7 @@ from mesh.jobs.inputs.job_files.reading import JobEntry
 from mesh.jobs.planning.submitting import movie_ticket
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import Prepared
+from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState, JobStatus
 from mesh.services.watching.status import WatchedJob, WatchState
 
@@ -21,6 +22,7 @@ _CHANGEABLE = ("priority", "category", "tags", "on", "paused")
 """The keys that are applied to a job that is already on the farm."""
 _PERMISSIVE = ("overwrite", "skip-existing", "wait-for-files", "deliver", "detach", "json")
 """The keys that only affect how a job is submitted. Changing them is no reason to render it again."""
+_TAKEN_OVER = (DeliveryState.REPLACED, DeliveryState.PARTIAL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,27 +44,32 @@ class FileHistory:
         """`ticket` and `jobs` are those of the file's status."""
         self._ticket, self._client = ticket, client
         self._known = {job.job: job for job in client.status().jobs}
-        self._listed = [job.with_progress(self._known) for job in jobs]
+        # Anybody may have written the status, so it cannot name a job that belongs to no watched file.
+        own = (job for job in jobs if self._known.get(job.job, job).ticket.startswith(f"{ticket}/"))
+        self._listed = [job.with_progress(self._known) for job in own]
 
     def is_known(self, job: WatchedJob) -> bool:
         return job.job in self._known
 
     def identify(self, entry: JobEntry, prepared: Prepared) -> JobIdentity:
         request, keys, scene = _request_digest(entry), _keys_digest(entry, ()), _scene_digest(prepared)
-        ticket = f"{self._ticket}/{keys}/{prepared.name}/frames"
         for job in self._listed:
-            is_same_request = (
-                job.request == request and job.name == prepared.name and job.ticket.endswith("/frames")
-            )
-            if is_same_request or job.ticket == ticket:  # a status of release 0.2.0 has only the ticket
-                if job.scene in ("", scene) and (self.is_known(job) or job.state is WatchState.DONE):
-                    return JobIdentity(job.ticket, request, keys, scene, job)
-                ticket = f"{self._ticket}/{keys}.{scene}/{prepared.name}/frames"
-                break
-        found = _by_ticket(self._known.values())
-        unlisted = WatchedJob.of(found[ticket]) if ticket in found else None
+            is_same = job.request == request and job.name == prepared.name and job.ticket.endswith("/frames")
+            is_same |= (
+                job.ticket == f"{self._ticket}/{keys}/{prepared.name}/frames"
+            )  # as release 0.2.0 wrote it
+            known = self._known.get(job.job)
+            is_current = not known.outdated if known else job.state is WatchState.DONE
+            if is_same and is_current and job.scene in ("", scene):
+                return JobIdentity(job.ticket, request, keys, scene, job)
+        ticket, found = (
+            f"{self._ticket}/{keys}.{scene}/{prepared.name}/frames",
+            _by_ticket(self._known.values()),
+        )
+        if (unlisted := found.get(ticket)) is None or unlisted.outdated or unlisted.delivery in _TAKEN_OVER:
+            return JobIdentity(ticket, request, keys, scene, None)
         return JobIdentity(
-            ticket, request, keys, scene, unlisted, movie_ticket(ticket) not in found and unlisted is not None
+            ticket, request, keys, scene, WatchedJob.of(unlisted), movie_ticket(ticket) not in found
         )
 
     def apply_changes(self, identity: JobIdentity, spec: JobSpec) -> None:
@@ -78,14 +85,15 @@ class FileHistory:
         if status.state is not JobState.FAILED and spec.paused != (status.state is JobState.PAUSED):
             self._client.act(job.job, JobAction.PAUSE if spec.paused else JobAction.RESUME)
 
-    def jobs_of(self, identities: Iterable[JobIdentity]) -> list[WatchedJob]:
+    def jobs_of(self, identities: Sequence[JobIdentity]) -> list[WatchedJob]:
         """Return these render jobs and their movies as they are now."""
         now = {job.job: job for job in self._client.status().jobs}
         found = {ticket: WatchedJob.of(job) for ticket, job in _by_ticket(now.values()).items()}
+        kept = {one.ticket for one in identities if one.submitted}
         found |= {
             job.ticket: job.with_progress(now)
             for job in self._listed
-            if job.job in now or job.ticket not in found
+            if job.ticket.removesuffix("/movie") in kept
         }
         return [
             replace(found[ticket], request=one.request, keys=one.keys, scene=one.scene)
@@ -100,11 +108,14 @@ class FileHistory:
 
 
 def _by_ticket(jobs: Iterable[JobStatus]) -> dict[str, JobStatus]:
-    """Of several jobs with one ticket, one that is not cancelled counts. A movie's segments have its ticket too."""
+    """Of several jobs with one ticket, the newest that is not cancelled counts. A movie's segments have its ticket too."""
     current = (
         job for job in jobs if not job.successor and not (job.unlisted and job.ticket.endswith("/movie"))
     )
-    return {job.ticket: job for job in sorted(current, key=lambda job: job.state is not JobState.CANCELLED)}
+    return {
+        job.ticket: job
+        for job in sorted(current, key=lambda job: (job.state is not JobState.CANCELLED, job.submitted_ms))
+    }
 
 
 def _request_digest(entry: JobEntry) -> str:

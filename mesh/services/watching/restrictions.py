@@ -9,9 +9,10 @@ from pathlib import Path
 from mesh.config.watch import WatchConfig
 from mesh.engines.registry import renderers
 from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry
+from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Permission
-from mesh.jobs.spec.options import guess_engine, keys_for
+from mesh.jobs.spec.options import keys_for
 from mesh.jobs.spec.permissions import PermissionNeed, permission_needs
 
 _COMMAND_OR_FLAG = re.compile(
@@ -21,7 +22,7 @@ _COMMAND_OR_FLAG = re.compile(
 
 def refusals(entry: JobEntry, spec: JobSpec, config: WatchConfig) -> Iterator[BadJobFile]:
     """Yield an error for each restriction that the entry breaks. No file is opened. Raises BadOption."""
-    renderer, root = guess_engine(spec.engine, spec.files), Path(config.folder).expanduser()
+    renderer, root = renderer_of(spec), Path(config.folder).expanduser()
     for need in permission_needs(spec, renderer, root, "the watched folder"):
         is_allowed, setting = _granted(need, config)
         if not is_allowed:

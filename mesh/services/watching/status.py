@@ -62,7 +62,9 @@ class WatchedJob:
         state = {JobState.FAILED: WatchState.FAILED, JobState.CANCELLED: WatchState.CANCELLED}.get(job.state)
         failure = "" if job.state is JobState.DONE else "".join(job.failures[-1:])
         message = job.waiting or job.delivery_waiting or failure
-        if job.state is JobState.DONE and job.delivery is DeliveryState.DELIVERED:
+        if job.state is JobState.DONE and job.outdated:
+            state, message = WatchState.FAILED, f"it is outdated: {job.outdated}"
+        elif job.state is JobState.DONE and job.delivery is DeliveryState.DELIVERED:
             state = WatchState.DONE
         elif job.state is JobState.DONE and job.delivery is DeliveryState.REPLACED:
             state, message = WatchState.CANCELLED, message or "another job has taken over its files"

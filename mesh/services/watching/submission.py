@@ -24,6 +24,7 @@ from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.submitting import PlanSubmission, attach_movie
 from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.results.versions import in_version
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.model.ids import JobId
 from mesh.services.watching.history import FileHistory, JobIdentity
@@ -165,8 +166,12 @@ class WatchedSubmission:
             else None
         )
         if job_id is not None and identity.may_lack_movie:
-            spec = replace(scene.spec, overwrite=True, skip_existing=False, deliver=False, new_version=False)
-            spec = replace(spec, detach=True, destination=self._client.delivery(job_id.hex()).destination)
+            delivery, spec = self._client.delivery(job_id.hex()), scene.spec
+            if spec.new_version and spec.movie:
+                spec = replace(spec, movie=in_version(spec.movie, Path(delivery.folder).name))
+            spec = replace(
+                spec, deliver=False, detach=True, new_version=False, destination=delivery.destination
+            )
             job = self._planner.place(replace(scene, spec=spec), mistakes)
             return job and replace(job, frames=(), submitted_as=job_id, notes=())
         pattern = parse_output(
@@ -190,7 +195,7 @@ class WatchedSubmission:
                     attach_movie(self._client, job.submitted_as, job.movie, identity.ticket)
             elif not job.frames and identity.submitted is None:
                 self._notes.append(f"every frame is already in {job.pattern}")
-        return self._history.jobs_of(self._identities[job.spec.ticket] for job in plan)
+        return self._history.jobs_of([self._identities[job.spec.ticket] for job in plan])
 
 
 def _mark(file: Path) -> str:
