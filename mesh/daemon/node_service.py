@@ -50,6 +50,7 @@ from mesh.services.administration import Administration
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import check_destination
 from mesh.services.delivery.service import Deliveries
+from mesh.services.exports.service import Exports
 from mesh.services.extension import ExtensionBuilds
 from mesh.services.jobs import actions
 from mesh.services.jobs.finding import find_job, find_member, find_node
@@ -121,6 +122,7 @@ class NodeService:
             lambda: NodeSource(node, self.pending, self.machines, self._describe, self.live.sessions)
         )
         self.projects: ProjectUploads = ProjectUploads(node)
+        self.exports: Exports = Exports(node, self.projects)
         self.web: WebService = WebService(WebHost.of(node), self._serve_site)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.pending, self._view)
 

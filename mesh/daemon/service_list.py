@@ -35,6 +35,7 @@ def services_of(node: Node, api: NodeService, *, stays: bool) -> Iterator[Servic
     yield Service("missing files", api.supplier.run)
     yield Service("extension builds", api.extensions.run)
     yield Service("uploads", api.projects.run)
+    yield Service("exports", api.exports.run)
     yield Service("the web page", api.web.run)
     yield Service("the control API", partial(serve_control, api, node.paths, config), required=True)
     yield Service("delivery", api.deliveries.run)

@@ -2,6 +2,7 @@
 
 **Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
 
+    exports                           archives, packages and baked scenes for download
     cloud | live | projects | previews   cloud machines | live views | uploaded projects | thumbnails and downloads
     machines | movies | web           orders to machines | finished movies | login links and sessions
     administration                    invites, removals and admin rights
@@ -9,5 +10,5 @@
     farm                              what a service needs of the node in order to submit jobs
     delivery | missing | stills       writes frames | supplies missing files | finishes and continues stills
     monitoring | watching | extension   history and metrics | watched folders | builds of the Blender extension
-    uploads, payloads, frame_files, plain_pixels, shelf, sound_check   reading and storing files, results and records
+    uploads, payloads, file_chunks, frame_files, plain_pixels, shelf, sound_check   reading and storing files, results and records
 """

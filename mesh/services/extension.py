@@ -13,9 +13,9 @@ import trio
 from mesh.api.bodies.extension import ExtensionBuild, ExtensionState
 from mesh.bundling.platforms import AddonPlatform
 from mesh.errors import MeshError
+from mesh.services.file_chunks import file_chunks
 from mesh.system.child import Child
 
-_CHUNK = 1 << 18
 _BUILDER = (sys.executable, "-P", "-m", "mesh.bundling")
 
 
@@ -49,7 +49,7 @@ class ExtensionBuilds:
         """Raises ExtensionNotBuilt."""
         if self.status(platform).state is not ExtensionState.READY:
             raise ExtensionNotBuilt(platform=platform.label)
-        return _chunks(self._files[platform])
+        return file_chunks(self._files[platform])
 
     async def run(self) -> None:
         async for platform in self._requests:
@@ -83,9 +83,3 @@ class ExtensionBuilds:
         size = (await trio.Path(file).stat()).st_size
         self._builds[platform] = ExtensionBuild(platform, ExtensionState.READY, size=size)
         return ""
-
-
-async def _chunks(file: Path) -> AsyncGenerator[bytes, None]:
-    async with await trio.open_file(file, "rb") as source:
-        while chunk := await source.read(_CHUNK):
-            yield chunk

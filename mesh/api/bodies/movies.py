@@ -10,7 +10,7 @@ from mesh.model.look import Look
 
 @dataclass(frozen=True, slots=True)
 class MovieRequest:
-    """A silent movie of a job's frames, which need not be rendered yet."""
+    """A movie of a job's frames, which need not be rendered yet."""
 
     output: str = ""
     """An absolute path on the node's machine. Without it, the movie stays on the farm, from where you can download it."""
@@ -24,6 +24,8 @@ class MovieRequest:
     overwrite: bool = False
     look: Look = Look()  # noqa: RUF009 - frozen
     """For frames of the built-in renderer."""
+    sound: str = ""
+    """The ID of an upload that is a sound file as long as the frames. It is deleted once the movie is submitted."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,6 +17,10 @@ class UploadedProject:
     files: int
     size: int
     """In bytes, after unpacking."""
+    sounds: tuple[str, ...] = ()
+    """The paths of its sound files."""
+    archive: str = ""
+    """The name of the zip, if `mesh archive` wrote it. Put that into `files` to submit the archived job."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -52,6 +52,7 @@ from mesh.api.client.base import (
 )
 from mesh.api.client.consent import ConsentClient
 from mesh.api.client.delivery import DeliveryClient
+from mesh.api.client.exports import ExportClient
 from mesh.api.client.extension import ExtensionClient
 from mesh.api.client.jobs import JobsClient
 from mesh.api.client.live import LiveClient
@@ -60,6 +61,7 @@ from mesh.api.client.missing import MissingFilesClient
 from mesh.api.client.monitoring import MonitoringClient
 from mesh.api.client.movies import MovieClient
 from mesh.api.client.previews import PreviewClient
+from mesh.api.client.projects import ProjectClient
 from mesh.api.client.stills import StillsClient
 from mesh.api.client.uploads import UploadClient
 from mesh.api.client.web import WebClient
@@ -80,6 +82,8 @@ class ApiClient(
     MonitoringClient,
     StillsClient,
     ExtensionClient,
+    ExportClient,
+    ProjectClient,
     PreviewClient,
     LiveClient,
     MovieClient,

@@ -63,6 +63,8 @@ class PreviewClient(BaseClient):
         try:
             while chunk := response.read(CHUNK):
                 yield chunk
+            if response.length:
+                raise http.client.IncompleteRead(b"", response.length)
         except (OSError, http.client.HTTPException) as error:
             raise self._gone(error) from error
         finally:

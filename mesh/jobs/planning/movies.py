@@ -108,7 +108,8 @@ def _scene_movie(
     )
     where = str(wish.output)
     if not wish.deliver:
-        where = f"{wish.output.name} on the farm. Fetch it with: {commands.join(('mesh', 'collect', wish.output.name))}"
+        how = caller.how_to_fetch or f"Fetch it with: {commands.join(('mesh', 'collect', wish.output.name))}"
+        where = f"{wish.output.name} on the farm. {how}"
     return _noted(
         replace(job, movie=wish), f"the frames are kept as images, and encoded as {where}", *movie.notes
     )

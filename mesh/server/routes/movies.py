@@ -45,7 +45,8 @@ async def movie(call: Call) -> Content:
 
 async def make_movie(call: Call) -> MovieJobs:
     source = call.service.find_job(call.path["id"], reading=True)
-    return await call.service.movies.submit(source, call.body)
+    async with call.service.projects.sound(call.body.sound) as sound:
+        return await call.service.movies.submit(source, call.body, sound)
 
 
 def _check_output(call: Call, visitor: Visitor) -> None:

@@ -41,7 +41,7 @@ PROJECT_ROUTES: tuple[Route, ...] = (
         "upload_project",
         "POST",
         "/v1/projects",
-        "Upload a scene file that needs no other files, or a zip of a project. The node keeps it for an hour.",
+        "Upload a scene file that needs no other files, a zip of a project, an archive or a sound. The node keeps it for an hour.",
         upload_project,
         UploadedProject,
         query=(Query("name", str, "", "The file's name, such as `shot.blend` or `film.zip`."),),
@@ -62,7 +62,7 @@ PROJECT_ROUTES: tuple[Route, ...] = (
         "submit_project_spec",
         "POST",
         "/v1/projects/{project}/submissions",
-        "Plan and submit scenes of an uploaded project, with any options of `mesh submit`.",
+        "Plan and submit scenes of an uploaded project, or an uploaded archive, with any options of `mesh submit`.",
         submit_project_spec,
         PlanSummary,
         query=(

@@ -44,6 +44,7 @@ from mesh.server.checks import check_blob, check_pending_submission, check_submi
 from mesh.server.route import BYTES, Query, Route, Web
 from mesh.server.routes.consent import CONSENT_ROUTES
 from mesh.server.routes.delivery import DELIVERY_ROUTES
+from mesh.server.routes.exports import EXPORT_ROUTES
 from mesh.server.routes.extension import EXTENSION_ROUTES
 from mesh.server.routes.jobs import JOB_ROUTES
 from mesh.server.routes.live import LIVE_ROUTES
@@ -297,6 +298,7 @@ ROUTES: tuple[Route, ...] = (
     ),
     *UPLOAD_ROUTES,
     *PROJECT_ROUTES,
+    *EXPORT_ROUTES,
     Route(
         "get_blob",
         "GET",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Callable
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Protocol
 
 from mesh.api.bodies.movies import MovieJobs, MovieRequest
@@ -21,6 +22,6 @@ class StoredMovie:
 
 
 class Movies(Protocol):
-    async def submit(self, job: JobId, request: MovieRequest) -> MovieJobs: ...
+    async def submit(self, job: JobId, request: MovieRequest, sound: Path | None = None) -> MovieJobs: ...
 
     async def open(self, job: JobId) -> StoredMovie: ...

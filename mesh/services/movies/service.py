@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -14,10 +15,11 @@ from mesh.blocks.walk import read_plain_blob
 from mesh.engines.movie_options import ENGINE, MovieOptions
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
+from mesh.engines.sandbox.launch import node_environment
 from mesh.errors import MeshError
-from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, MoviePlan
+from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, SOUND, MoviePlan
 from mesh.jobs.kinds.movie.sources import planned_frames
-from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish
+from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, check_movie
 from mesh.jobs.submission import choose_build
 from mesh.media.codecs import MEDIA_TYPES
 from mesh.media.settings import MovieSettings, parse_rate, usual_extension
@@ -29,9 +31,11 @@ from mesh.sched.events import Watch
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
 from mesh.services.farm import Farm
+from mesh.services.file_chunks import file_chunks
 from mesh.services.frame_files import first_file
 from mesh.services.movies.interface import StoredMovie
 from mesh.services.payloads import Payloads
+from mesh.services.sound_check import check_sound_in_child
 
 _LEDGER_SECONDS = 10.0
 """How long to wait for the ledger of a job that this node has not followed so far."""
@@ -80,18 +84,23 @@ class NodeMovies:
         self._node, self._service, self._view = node, service, view
         self._payloads = Payloads(node)
 
-    async def submit(self, job: JobId, request: MovieRequest) -> MovieJobs:
+    async def submit(self, job: JobId, request: MovieRequest, sound: Path | None = None) -> MovieJobs:
         """Raises the errors of `check_movie`, NoBuild, and those of `Farm.plan` and `submit`."""
         service = self._service
         source = await service.plan(job)
-        plan = await trio.to_thread.run_sync(self._plan, service.job(job), source, request)
+        plan = await trio.to_thread.run_sync(self._plan, service.job(job), source, request, sound)
         build = choose_build(engine(ENGINE), plan.options, (), service.status())
         entry = SceneFile(ENTRY, *await service.put_blob(_chunks(ENTRY_TEXT), ENTRY))
         tables = (file for file in source.all_files if file.path in plan.options.view.files)
+        sounds = [SceneFile(SOUND, *await service.put_blob(file_chunks(sound), sound.name))] if sound else []
         segments = (await service.submit(plan.encoding(build, (entry, *tables)))).job
-        return MovieJobs(segments, (await service.submit(plan.joining(build, (entry,), segments))).job)
+        return MovieJobs(
+            segments, (await service.submit(plan.joining(build, (entry, *sounds), segments))).job
+        )
 
-    def _plan(self, detail: JobDetail, source: JobPlan, request: MovieRequest) -> MoviePlan:
+    def _plan(
+        self, detail: JobDetail, source: JobPlan, request: MovieRequest, sound: Path | None
+    ) -> MoviePlan:
         """This runs in a thread, because it checks the output folder and may list a million frames."""
 
         async def read(blob: Digest) -> bytes:
@@ -104,12 +113,15 @@ class NodeMovies:
             Path(request.output or frames.name + usual_extension(request.preset)),
             request.preset or None,
             parse_rate(request.fps) if request.fps else None,
+            sound,
             burn_in=request.burn_in,
             overwrite=request.overwrite,
             deliver=bool(request.output),
             look=request.look,
         )
-        return MoviePlan.of(frames, wish)
+        environment = node_environment(self._node.paths, self._node.config.engines)
+        check_movie(frames, wish, partial(check_sound_in_child, environment))
+        return MoviePlan.of(frames, replace(wish, is_sound_checked=True))
 
     async def open(self, job: JobId) -> StoredMovie:
         """Fetch the movie to this node if necessary. Raises UnknownMovie, MovieNotReady, and what `Payloads.read` raises."""

@@ -6,18 +6,20 @@ import os
 import secrets
 import shutil
 from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import trio
 
+from mesh.api.bodies.exports import BakeExportRequest
 from mesh.api.bodies.plans import PlanSummary
 from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
 from mesh.api.errors import BadRequest
 from mesh.api.plain_options import check_resolution
 from mesh.engines.registry import renderers
 from mesh.identity.roles import Right
+from mesh.jobs.inputs.archives.layout import CHECKSUMS, DESCRIPTION
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import with_terms
 from mesh.node.errors import MayNotSubmit
@@ -25,9 +27,9 @@ from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.runtime import Node
 from mesh.scenes.pack import listed
 from mesh.services.projects.errors import BadProject, NoRoomForUpload, UnknownProject
-from mesh.services.projects.submitting import UploadSubmission
-from mesh.services.projects.tasks import run_task
-from mesh.services.projects.worker import UnpackTask, WorkerTask
+from mesh.services.projects.messages import UnpackTask, WorkerTask
+from mesh.services.projects.submitting import SubmittedBake, UploadSubmission
+from mesh.services.projects.tasks import paths_in_upload, run_task
 from mesh.services.web.errors import UploadTooLarge
 from mesh.services.web.visitor import Visitor
 from mesh.system import files
@@ -39,6 +41,7 @@ UNPACKED_FACTOR = 4
 """A zip may unpack to this many times `max_upload`."""
 _KEPT_FREE = 1 << 30
 """Uploads leave this much of the disk to rendering, or half of what is free."""
+_SOUND_EXTENSIONS = (".wav", ".flac", ".aif", ".aiff", ".mp3", ".m4a", ".aac", ".ogg", ".opus", ".ac3")
 
 
 @dataclass(slots=True)
@@ -47,12 +50,21 @@ class _Project:
     folder: Path
     """It holds `files`, and the working folder of the current task."""
     scenes: tuple[str, ...] = ()
+    archive: str = ""
     busy: trio.Lock = field(default_factory=trio.Lock)
     life: trio.CancelScope = field(default_factory=trio.CancelScope)
 
     @property
     def files(self) -> Path:
         return self.folder / "files"
+
+    @property
+    def work(self) -> Path:
+        return self.folder / "plan"
+
+    @property
+    def zip(self) -> Path:
+        return self.folder / "upload.zip"
 
 
 class ProjectUploads:
@@ -67,7 +79,7 @@ class ProjectUploads:
         """Serve until cancelled. First deletes what a killed node or a failed run has left."""
         self._projects.clear()
         if self._folder.exists():
-            await _remove(self._folder)
+            await remove_folder(self._folder)
         async with self._tasks.running():
             task_status.started()
             await trio.sleep_forever()
@@ -100,18 +112,19 @@ class ProjectUploads:
             async with project.busy:
                 with _disk_errors():
                     await self._store(project, chunks)
-                    project.scenes, count, size = await trio.to_thread.run_sync(_survey, project.files)
+                    uploaded = await trio.to_thread.run_sync(_survey, key, project)
+                    project.scenes, project.archive = uploaded.scenes, uploaded.archive
         except BaseException:
             project.life.cancel()
             raise
         self._find(key).life.deadline = trio.current_time() + KEEP_SECONDS
-        return UploadedProject(key, project.scenes, count, size)
+        return uploaded
 
     async def _store(self, project: _Project, chunks: AsyncIterator[bytes]) -> None:
         is_zip, limit = project.name.lower().endswith(".zip"), self._node.config.web.max_upload
-        target = project.folder / "upload.zip" if is_zip else project.files / project.name
+        target = project.zip if is_zip else project.files / project.name
         project.files.mkdir(parents=True)
-        room, size = _room(project.folder), 0
+        room, size = room_in(project.folder), 0
         async with await trio.open_file(target, "wb") as file:
             async for chunk in chunks:
                 size += len(chunk)
@@ -123,12 +136,11 @@ class ProjectUploads:
         if size == 0:
             raise BadProject(name=project.name, reason="it is empty")
         if is_zip:
-            unpacking = UnpackTask(str(target), min(UNPACKED_FACTOR * limit, _room(project.folder)))
+            unpacking = UnpackTask(str(target), min(UNPACKED_FACTOR * limit, room_in(project.folder)))
             async with self._workers:
                 await run_task(
                     WorkerTask(str(project.files), unpacking), project.name, project.folder / "unpack", {}
                 )
-            await trio.Path(target).unlink()
 
     async def _keep(self, key: str) -> None:
         project = self._projects[key]
@@ -136,7 +148,7 @@ class ProjectUploads:
             await trio.sleep_forever()
         del self._projects[key]
         async with project.busy:
-            await _remove(project.folder)
+            await remove_folder(project.folder)
 
     def discard(self, key: str) -> None:
         """Raises UnknownProject."""
@@ -155,7 +167,7 @@ class ProjectUploads:
         """The released form of `submit_spec`, for one scene."""
         check_resolution(request.resolution)
         spec = JobSpec(
-            (request.scene,) if request.scene else (),
+            (request.scene,),
             options=request.options,
             frames=request.frames or None,
             resolution=request.resolution,
@@ -179,20 +191,52 @@ class ProjectUploads:
         dry_run: bool = False,
     ) -> PlanSummary:
         """Raises UnknownProject, BadProject, NotAllowedOnWeb, and what `mesh submit` would report."""
+        async with self._using(key, keep=keep or dry_run) as project:
+            chosen = spec.files or ("" if spec.engine else project.archive,)
+            spec = replace(spec, files=tuple(_chosen_scene(project, file) for file in chosen))
+            return await self._submission(project, visitor).run(spec, submitted_by, dry_run=dry_run)
+
+    @asynccontextmanager
+    async def baking(
+        self, request: BakeExportRequest, visitor: Visitor | None
+    ) -> AsyncIterator[SubmittedBake]:
+        """Submit the bake of an upload. The block may move the upload's files, which are deleted afterwards."""
+        async with self._using(request.project) as project:
+            scene = _chosen_scene(project, request.scene)
+            spec = JobSpec(
+                (scene,), options=request.options, name=request.name, allow_missing=request.allow_missing
+            )
+            spec = with_terms(spec, replace(request.terms, progressive=None, destination=None))
+            yield await self._submission(project, visitor).bake(spec, request.submitter)
+
+    @asynccontextmanager
+    async def sound(self, key: str) -> AsyncIterator[Path | None]:
+        """Yield the file of an upload that is one sound, or None if `key` is empty. Raises UnknownProject and BadProject."""
+        if not key:
+            yield None
+            return
+        async with self._using(key) as project:
+            if not (project.files / project.name).is_file():
+                raise BadProject(name=project.name, reason="it is a zip. Upload the sound file by itself")
+            with paths_in_upload(project.files):
+                yield project.files / project.name
+
+    @asynccontextmanager
+    async def _using(self, key: str, *, keep: bool = False) -> AsyncIterator[_Project]:
+        """Reserve an upload. It is deleted if the block succeeds, unless `keep` is set."""
         async with self._find(key).busy:
             project = self._find(key)  # it may have been submitted in the meantime
             project.life.deadline = trio.current_time() + KEEP_SECONDS
-            work = project.folder / "plan"
-            spec = replace(spec, files=tuple(_chosen_scene(project, file) for file in spec.files or ("",)))
             try:
                 with _disk_errors():
-                    submission = UploadSubmission(self._node, project.files, work, visitor, self._workers)
-                    plan = await submission.run(spec, submitted_by, dry_run=dry_run)
+                    yield project
             finally:
-                await _remove(work)
-            if not (keep or dry_run):
+                await remove_folder(project.work)
+            if not keep:
                 project.life.cancel()
-        return plan
+
+    def _submission(self, project: _Project, visitor: Visitor | None) -> UploadSubmission:
+        return UploadSubmission(self._node, project.files, project.work, visitor, self._workers)
 
 
 def _chosen_scene(project: _Project, scene: str) -> str:
@@ -223,20 +267,24 @@ def _endings() -> tuple[str, ...]:
     return tuple(ending for one in renderers() for ending in one.endings)
 
 
-def _survey(folder: Path) -> tuple[tuple[str, ...], int, int]:
-    """Return the scene files, the number of files, and their size."""
+def _survey(key: str, project: _Project) -> UploadedProject:
+    """Describe the unpacked files. The zip is deleted, unless it is an archive: that becomes one of the files."""
+    folder, archive = project.files, ""
     sizes = {file.relative_to(folder): file.stat().st_size for file in folder.rglob("*") if file.is_file()}
-    endings = _endings()
-    scenes = [
-        one
-        for one in sizes
-        if one.suffix.lower() in endings and not any(part[0] == "." for part in one.parts)
-    ]
-    scenes.sort(key=lambda one: (len(one.parts), one))
-    return tuple(one.as_posix() for one in scenes), len(sizes), sum(sizes.values())
+    if sizes.keys() >= {Path(DESCRIPTION), Path(CHECKSUMS)} and not (folder / project.name).exists():
+        archive = project.zip.rename(folder / project.name).name
+    project.zip.unlink(missing_ok=True)
+    visible = [one for one in sizes if not any(part[0] == "." for part in one.parts)]
+    visible.sort(key=lambda one: (len(one.parts), one))
+    scenes, sounds = (
+        tuple(one.as_posix() for one in visible if one.suffix.lower() in extensions)
+        for extensions in (_endings(), _SOUND_EXTENSIONS)
+    )
+    return UploadedProject(key, scenes, len(sizes), sum(sizes.values()), sounds, archive)
 
 
-def _room(folder: Path) -> int:
+def room_in(folder: Path) -> int:
+    """Return how many bytes may be added to a folder of the spool."""
     free = shutil.disk_usage(folder).free
     return max(free - _KEPT_FREE, free // 2)
 
@@ -249,5 +297,5 @@ def _disk_errors() -> Iterator[None]:
         raise NoRoomForUpload(reason=error.strerror or error) from error
 
 
-async def _remove(folder: Path) -> None:
+async def remove_folder(folder: Path) -> None:
     await trio.to_thread.run_sync(files.remove_tree, folder)

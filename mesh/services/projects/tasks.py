@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-from collections.abc import Iterable, Mapping
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import trio
@@ -15,11 +15,11 @@ from mesh.api.convert import from_json, to_json
 from mesh.api.errors import RefusedByNode, from_node
 from mesh.engines.sandbox.launch import launch
 from mesh.engines.support.exit_status import describe_exit
-from mesh.errors import ExitCode, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.scenes.pack import SceneFile
 from mesh.services.projects import worker
 from mesh.services.projects.errors import BadProject
-from mesh.services.projects.worker import ANSWER_FILE, TASK_FILE, WorkerAnswer, WorkerTask
+from mesh.services.projects.messages import ANSWER_FILE, TASK_FILE, WorkerAnswer, WorkerTask
 from mesh.system.child import Child
 
 TASK_SECONDS = 1800.0
@@ -31,7 +31,14 @@ async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping
     how = launch(worker.__name__, work, environment)
     await trio.Path(work / TASK_FILE).write_text(json.dumps(to_json(task)), "ascii")
     with (
-        Child(how.command, stdout=subprocess.DEVNULL, stderr=None, env=how.environment, cwd=work) as child,
+        Child(
+            how.command,
+            keep_input_open=True,
+            stdout=subprocess.DEVNULL,
+            stderr=None,
+            env=how.environment,
+            cwd=work,
+        ) as child,
         trio.move_on_after(TASK_SECONDS) as limit,
     ):
         status = await child.exited()
@@ -51,6 +58,25 @@ async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping
 def without_folder(message: str, folder: str) -> str:
     """Users know their files by their paths in the upload."""
     return message.replace(f"{folder}{os.sep}", "").replace(os.path.dirname(folder), os.pardir)
+
+
+@contextmanager
+def paths_in_upload(folder: Path) -> Iterator[None]:
+    """Apply `without_folder` to the errors that leave the block."""
+    try:
+        yield
+    except MeshError as errors:
+        mistakes = Mistakes()
+        for error in errors.each:
+            message = without_folder(without_folder(str(error), os.path.realpath(folder)), str(folder))
+            if isinstance(error, RefusedByNode):
+                mistakes.add(rebuilt(message, str(error.details["kind"]), error.exit_code))
+            else:
+                mistakes.add(
+                    error if message == str(error) else rebuilt(message, error.kind, error.exit_code)
+                )
+        mistakes.tell()
+        raise
 
 
 def checked_files(

@@ -1,101 +1,54 @@
 """The child process that opens uploads: `python -m mesh.services.projects.worker`.
 
-It reads a `WorkerTask` from its working folder, and writes a `WorkerAnswer` there. A scene is opened only inside the
-sandbox of a renderer, in which it can read nothing but its upload.
+It reads a `WorkerTask` from its working folder, and writes a `WorkerAnswer` there. Scenes, archived jobs and sounds are opened
+only inside the sandbox of a renderer, in which nothing but the upload can be read.
 """
 
 from __future__ import annotations
 
 import json
 import os
-from dataclasses import dataclass, replace
+import shutil
+from collections.abc import Iterable
+from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
+from typing import TYPE_CHECKING
+from zipfile import ZIP_DEFLATED, ZipFile
 
 from mesh.api.bodies.core import Refusal
 from mesh.api.convert import Json, from_json, to_json
 from mesh.api.terms import JobTerms
-from mesh.engines.contract import Build, Wish
+from mesh.engines.contract import Wish
+from mesh.engines.movie_options import ENGINE as MOVIE_ENGINE
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
 from mesh.engines.sandbox.launch import enter_sandbox
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
-from mesh.media.settings import MovieSettings
 from mesh.model.look import Look
-from mesh.model.progressive import Progressive
-from mesh.model.traits import Picture
 from mesh.services.projects.archives import extract
 from mesh.services.projects.errors import BadArchive, NoRoomForUpload, NotInUpload
+from mesh.services.projects.messages import (
+    ANSWER_FILE,
+    RESULT_FILE,
+    TASK_FILE,
+    PlannedUpload,
+    PlanTask,
+    SoundTask,
+    UnpackTask,
+    UploadBake,
+    UploadMovie,
+    WorkerAnswer,
+    WorkerTask,
+)
 from mesh.system import resources
+from mesh.system.child import end_with_parent
 
-TASK_FILE, ANSWER_FILE = "task.json", "answer.json"
+if TYPE_CHECKING:
+    from mesh.jobs.submission import Prepared
+
 _UNPACKING_MEMORY = 1 << 30
-
-
-@dataclass(frozen=True, slots=True)
-class UnpackTask:
-    archive: str
-    max_bytes: int
-
-
-@dataclass(frozen=True, slots=True)
-class PlanTask:
-    scene: str
-    folder: str
-    name: str
-    engine: str
-    options: bytes
-    frames: tuple[int, ...] | None
-    size: tuple[int, int] | None
-    allow_missing: bool
-    name_after_scene: bool
-    extra: tuple[str, ...]
-    look: Look
-    settings: dict[str, Json]
-    builds: tuple[Build, ...]
-    libraries: tuple[str, ...]
-    progressive: Progressive | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class WorkerTask:
-    folder: str
-    """The folder of the project's files."""
-    unpack: UnpackTask | None = None
-    plan: PlanTask | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class UploadMovie:
-    """See `SceneMovie`."""
-
-    name: str
-    settings: MovieSettings
-    sound: str
-    notes: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class PlannedUpload:
-    name: str
-    files: tuple[tuple[str, str, int], ...]
-    """The name in the scene, the path and the size of each file. The scene file is first."""
-    frames: tuple[int, ...]
-    picture: Picture
-    options: bytes
-    needs: tuple[str, ...]
-    memory: int
-    notes: tuple[str, ...]
-    beside: tuple[str, ...] = ()
-    manual_note: str = ""
-    movie: UploadMovie | None = None
-    movie_error: Refusal | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class WorkerAnswer:
-    planned: PlannedUpload | None = None
-    refusals: tuple[Refusal, ...] = ()
 
 
 def _unpack(task: UnpackTask, folder: Path) -> None:
@@ -108,9 +61,14 @@ def _unpack(task: UnpackTask, folder: Path) -> None:
         raise NoRoomForUpload(reason=error.strerror) from error
 
 
-def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
+def _confine(renderer: str, reads: Iterable[str]) -> None:
+    enter_sandbox(renderer, reads, gpu=False)
+    end_with_parent()
+
+
+def _prepare(task: PlanTask, folder: Path) -> Prepared:
     installed = (place for build in task.builds for place in build.reads)
-    enter_sandbox(task.engine, (str(folder), *task.libraries, *installed), gpu=False)
+    _confine(task.engine, (str(folder), *task.libraries, *installed))
     # Imported only now, because a process that has started a thread cannot be confined.
     from mesh.jobs.submission import JobWish, prepare
 
@@ -121,14 +79,15 @@ def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
         options,
         task.frames,
         task.size,
-        Path(task.folder),
+        folder / task.folder,
         task.allow_missing,
         task.settings,
         builds=task.builds,
         name_after_scene=task.name_after_scene,
+        to_bake=task.to_bake,
     )
     terms = JobTerms(progressive=task.progressive)
-    prepared = prepare(
+    return prepare(
         JobWish(
             renderer,
             wish,
@@ -140,8 +99,36 @@ def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
             look=task.look,
         )
     )
+
+
+def _prepare_archived(given: Json, folder: Path) -> Prepared:
+    _confine("command", (str(folder),))  # its sandbox can write nothing that other jobs read
+    from mesh.engines.protocol import Existing
+    from mesh.jobs.planning.archived import engine_of_archive, prepare_archived
+    from mesh.jobs.planning.plan import InspectedScene
+    from mesh.jobs.planning.targets import scene_targets
+    from mesh.jobs.spec.job_spec import BadSpec, JobSpec
+    from mesh.jobs.spec.options import chosen_scenes
+    from mesh.jobs.spec.parts import terms_of
+    from mesh.model.frames import parse_frames
+
+    spec = from_json(JobSpec, given)
+    renderer = engine_of_archive(spec.scenes[0])
+    target, *others = scene_targets(spec.scenes, chosen_scenes(renderer, spec), spec.name)
+    if others:
+        raise BadSpec(reason="An archive holds one job. Submit it alone, without choosing scenes.")
+    frames = None if spec.frames is None else parse_frames(spec.frames)
+    scene = InspectedScene(spec, target, renderer, frames, terms_of(spec), Look(), Existing.SKIP, folder)
+    extracted = Path("scene").absolute()
+    extracted.mkdir()
+    return prepare_archived(scene, extracted)
+
+
+def _planned(prepared: Prepared) -> PlannedUpload:
     plan = prepared.plan
+    bakes = plan.baking.jobs if plan.baking else ()
     planned = PlannedUpload(
+        engine=prepared.engine.name,
         name=prepared.name,
         files=tuple((file.tree_path, str(file.local), file.size) for file in prepared.files),
         frames=plan.frames,
@@ -151,8 +138,11 @@ def _plan(task: PlanTask, folder: Path) -> PlannedUpload:
         memory=prepared.terms.memory_bytes,
         notes=prepared.warnings,
         beside=plan.beside,
+        bakes=tuple(UploadBake(pack(job.options), job.frames, job.needs, job.subject) for job in bakes),
+        source=prepared.terms.source,
+        progressive=prepared.terms.progressive,
     )
-    return planned if plan.movie is None else _with_movie(planned, plan.movie)
+    return planned if plan.movie is None or bakes else _with_movie(planned, plan.movie)
 
 
 def _with_movie(planned: PlannedUpload, export: MovieExport) -> PlannedUpload:
@@ -168,6 +158,50 @@ def _with_movie(planned: PlannedUpload, export: MovieExport) -> PlannedUpload:
     return replace(planned, manual_note=export.manual_note, movie=movie)
 
 
+def _attach_bake(task: PlanTask, folder: Path, frames: Path) -> None:
+    """Save the baked scene beside the original, and zip the files that this adds to the project."""
+    baking, scene = _prepare(task, folder).plan.baking, folder / task.scene
+    assert baking is not None, "the task is a bake"
+    caches, output = Path("unpacked").absolute(), scene.with_stem(f"{scene.stem}.baked")
+    caches.mkdir()
+    for number, job in enumerate(baking.jobs):
+        baking.unpack(job, (frames / str(number) / str(frame) for frame in job.frames), caches)
+    shutil.rmtree(frames)
+    output.unlink(missing_ok=True)
+    uploaded = set(folder.rglob("*"))
+    baking.attach(caches, scene, output)
+    with ZipFile(RESULT_FILE, "x", ZIP_DEFLATED, compresslevel=1, strict_timestamps=False) as zipped:
+        for file in sorted(filter(Path.is_file, set(folder.rglob("*")) - uploaded)):
+            zipped.write(file, file.relative_to(folder).as_posix())
+            file.unlink()
+
+
+def _decode_sound(task: SoundTask) -> int:
+    """Return the number of channels."""
+    _confine(MOVIE_ENGINE, (task.file,))
+    from mesh.jobs.kinds.package.sounds import read_sound_here
+
+    sound = read_sound_here(Path(task.file), task.frames, Fraction(*task.rate), None, ())
+    with open(RESULT_FILE, "xb") as file:
+        file.writelines(sound.samples())
+    return sound.track.channels
+
+
+def _run(task: WorkerTask) -> WorkerAnswer:
+    folder = Path(task.folder)
+    if task.sound is not None:
+        return WorkerAnswer(channels=_decode_sound(task.sound))
+    if task.archived is not None:
+        return WorkerAnswer(_planned(_prepare_archived(task.archived, folder)))
+    if task.plan is not None and not task.caches:
+        return WorkerAnswer(_planned(_prepare(task.plan, folder)))
+    if task.plan is not None:
+        _attach_bake(task.plan, folder, Path(task.caches))
+    if task.unpack is not None:
+        _unpack(task.unpack, folder)
+    return WorkerAnswer()
+
+
 def _refusal(error: MeshError) -> Refusal:
     if error.kind == "OutsideFolder":
         error = NotInUpload(**error.details)
@@ -178,9 +212,7 @@ def main() -> None:
     resources.die_first()
     task = from_json(WorkerTask, json.loads(Path(TASK_FILE).read_bytes()))
     try:
-        if task.unpack is not None:
-            _unpack(task.unpack, Path(task.folder))
-        answer = WorkerAnswer(None if task.plan is None else _plan(task.plan, Path(task.folder)))
+        answer = _run(task)
     except MeshError as error:
         answer = WorkerAnswer(refusals=tuple(map(_refusal, error.each)))
     Path(ANSWER_FILE).write_text(json.dumps(to_json(answer)), "ascii")

@@ -34,6 +34,25 @@ export function uploadProject(file, progress, signal) {
   });
 }
 
+/**
+ * Uploads the file of a form's field, if it has one, for the duration of a request that uses it.
+ * @template T
+ * @param {FormDataEntryValue | null} file
+ * @param {(upload: string) => Promise<T>} request It gets the upload's ID, or an empty text.
+ */
+export async function withUpload(file, request) {
+  if (!(file instanceof File && file.name)) return request("");
+  const project = /** @type {Api.UploadedProject} */ (
+    await uploadProject(file, () => {}, new AbortController().signal)
+  );
+  try {
+    return await request(project.id);
+  } catch (error) {
+    discardProject(project);
+    throw error;
+  }
+}
+
 /** @param {number} status Of a response that did not come from the node. */
 function describeStatus(status) {
   if (status === 413) return "The reverse proxy in front of the node does not accept a file of this size.";

@@ -82,7 +82,7 @@ def test_a_submission_that_fails_after_the_view_was_left_is_reported(farm, pages
     page = pages.open(farm.link(), "/submit")
     drop(page, "late.glb", little_room().glb())
     page.get_by_label("Frames", exact=True).fill("one")
-    with delayed(page, r"/projects/\w+/jobs$"):
+    with delayed(page, r"/projects/\w+/submissions"):
         page.get_by_role("button", name="Submit job").click()
         go(page, "/jobs")
         expect(page.locator("main h1")).to_have_text("Jobs")

@@ -30,7 +30,7 @@ def fetch_caches(client: ApiClient, prepared: Prepared, jobs: Sequence[JobId], f
     for job, planned in zip(jobs, baking.jobs, strict=True):
         with tempfile.TemporaryDirectory(dir=folder) as work:
             try:
-                baking.unpack(planned, _frame_files(client, job, planned.frames, Path(work)), folder)
+                baking.unpack(planned, frame_files(client, job, planned.frames, Path(work)), folder)
             except MeshError as error:
                 if error.kind != "BadCache":
                     raise
@@ -59,8 +59,8 @@ def as_submitted(client: ApiClient, prepared: Prepared, job: JobId) -> Iterator[
         yield Path(copy.name)
 
 
-def _frame_files(client: ApiClient, job: JobId, frames: Sequence[int], work: Path) -> Iterator[Path]:
-    """Yield each frame's file, which is deleted when the next one is requested."""
+def frame_files(client: ApiClient, job: JobId, frames: Sequence[int], work: Path) -> Iterator[Path]:
+    """Yield each frame's file, which is deleted when the next one is requested, unless the caller has moved it."""
     results, payload = _current_results(client, job), work / "payload"
     (work / "work").mkdir()
     for frame in frames:
@@ -70,7 +70,7 @@ def _frame_files(client: ApiClient, job: JobId, frames: Sequence[int], work: Pat
             target.writelines(client.get_blob(results[frame], job.hex()))
         file = StoredFrame(job, BAKE_PICTURE, frame, [payload]).file(CACHE_FILE)
         yield file
-        file.unlink()
+        file.unlink(missing_ok=True)
 
 
 def _current_results(client: ApiClient, job: JobId) -> dict[int, Digest]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -40,14 +41,23 @@ def submit_bake(
     client: ApiClient, prepared: Prepared, progress: Progress = lambda _transfer: None
 ) -> tuple[JobId, ...]:
     """Return a job for each of `Baking.jobs`. The node returns an earlier job if that bakes the same."""
+    return submit_bake_jobs(client, prepared, baking_of(prepared).jobs, submitter(), progress)
+
+
+def submit_bake_jobs(
+    client: ApiClient,
+    prepared: Prepared,
+    jobs: Sequence[BakeJob],
+    submitted_by: str,
+    progress: Progress = lambda _transfer: None,
+) -> tuple[JobId, ...]:
+    """Like `submit_bake`, for a scene that another process has inspected."""
     client.check(CheckRequest(prepared.terms))
     build, _ = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
     request = prepared.request(
-        store_scene(client, prepared.files, lambda _size: None, progress), build, submitter()
+        store_scene(client, prepared.files, lambda _size: None, progress), build, submitted_by
     )
-    return tuple(
-        client.submit(bake_request(request, prepared.engine, job)).job for job in baking_of(prepared).jobs
-    )
+    return tuple(client.submit(bake_request(request, prepared.engine, job)).job for job in jobs)
 
 
 def bake_request(request: SubmitRequest, engine: Engine[Any], bake: BakeJob) -> SubmitRequest:

@@ -16,7 +16,13 @@ from mesh.engines.jpeg2000_options import MOVIE_FILE
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames
 from mesh.jobs.kinds.package.request import PackageRequest
-from mesh.jobs.kinds.package.sounds import SoundSource, plan_sounds, require_pyav
+from mesh.jobs.kinds.package.sounds import (
+    SoundReader,
+    SoundSource,
+    plan_sounds,
+    read_sound_here,
+    require_pyav,
+)
 from mesh.jobs.kinds.package.staging import check_output
 from mesh.jobs.results.collection import select_frames
 from mesh.media.settings import ViewTransform
@@ -53,7 +59,9 @@ class CheckedPackage:
     sounds: tuple[SoundSource, ...]
 
 
-def check_package(request: PackageRequest, client: ApiClient | None) -> CheckedPackage:
+def check_package(
+    request: PackageRequest, client: ApiClient | None, read_sound: SoundReader = read_sound_here
+) -> CheckedPackage:
     """`client` is needed only if the source is a job. Raises as many validation errors together as it can."""
     mistakes = Mistakes()
     with mistakes:
@@ -66,7 +74,7 @@ def check_package(request: PackageRequest, client: ApiClient | None) -> CheckedP
         original = _read_original(request)
         frames = _frame_format(request, source, original)
         reels = _reels(request, source.frames, frames, original)
-        sounds = plan_sounds(request, source, movie, frames, original)
+        sounds = plan_sounds(request, source, movie, frames, original, read_sound)
         if frames.is_imf and sounds:
             _check_whole_samples(reels, frames.rate)
     mistakes.tell()

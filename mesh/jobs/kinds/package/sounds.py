@@ -58,12 +58,37 @@ class SoundSource:
         return self.samples is _silence
 
 
+SoundReader = Callable[[Path, int, Fraction, int | None, Sequence[PlannedSound]], SoundSource]
+"""Checks a sound file for so many frames at a rate. The last two arguments are those of `_checked_track`."""
+
+
+def read_sound_here(
+    path: Path, frames: int, rate: Fraction, channels: int | None, earlier: Sequence[PlannedSound]
+) -> SoundSource:
+    """The `SoundReader` of a process that may open the file."""
+    return _from_file(path, _checked_track(path, frames, rate, channels, earlier), frames / rate)
+
+
+def _from_file(
+    path: Path,
+    track: PlannedSound,
+    seconds: Fraction,
+    start: Fraction | None = None,
+    speed: Fraction = Fraction(1),
+) -> SoundSource:
+    from mesh.media.pcm import pcm_samples
+
+    samples = round(seconds * SAMPLE_RATE)
+    return SoundSource(track, partial(pcm_samples, path, track.channels, SAMPLE_RATE, samples, start, speed))
+
+
 def plan_sounds(
     request: PackageRequest,
     source: FrameSource,
     movie: MovieTimeline | None,
     frames: FrameFormat,
     original: Original | None,
+    read_sound: SoundReader = read_sound_here,
 ) -> tuple[SoundSource, ...]:
     """Use the first of these that exists: the request's files, the movie's sound, and the original's sound."""
     if request.channels not in (None, _STEREO, _SURROUND):
@@ -76,23 +101,11 @@ def plan_sounds(
         )
         raise BadPackageRequest(reason=f"{limit}. Put all channels of a track into one --sound file")
     count, earlier = len(source.frames), original.sounds if original else ()
-
-    def from_file(
-        number: int, path: Path, length: int, start: Fraction | None = None, speed: Fraction = Fraction(1)
-    ) -> SoundSource:
-        """The file must last `length` frames."""
-        track = _checked_track(
-            path, length, frames.rate / speed, request.channels, earlier[number : number + 1]
-        )
-        from mesh.media.pcm import pcm_samples
-
-        samples = round(count / frames.rate * SAMPLE_RATE)
-        return SoundSource(
-            track, partial(pcm_samples, path, track.channels, SAMPLE_RATE, samples, start, speed)
-        )
-
     if request.sounds:
-        sounds = [from_file(number, path, count) for number, path in enumerate(request.sounds)]
+        sounds = [
+            read_sound(path, count, frames.rate, request.channels, earlier[number : number + 1])
+            for number, path in enumerate(request.sounds)
+        ]
     elif movie is not None and movie.has_sound:
         speed = frames.rate / movie.rate
         if abs(speed - 1) > _MAX_SPEED_CHANGE:
@@ -101,7 +114,9 @@ def plan_sounds(
                 "Add --sound with a file that was conformed to that rate"
             )
         start = movie.start + (source.frames[0] - 1) / movie.rate
-        sounds = [from_file(0, source.files[0].local, movie.frames, start, speed)]
+        path = source.files[0].local
+        track = _checked_track(path, movie.frames, movie.rate, request.channels, earlier[:1])
+        sounds = [_from_file(path, track, count / frames.rate, start, speed)]
     elif original is not None:
         if request.channels is not None and any(one.channels != request.channels for one in earlier):
             raise BadPackageRequest(reason="--channels cannot change the sound of the original. Add --sound")

@@ -28,7 +28,7 @@ export function textField(name, label, hint, initial = "", attributes = {}) {
 /**
  * @param {string} name
  * @param {string} label
- * @param {[value: string, text: string][]} options The first is selected at first.
+ * @param {[value: string, text: string, ...string[]][]} options The first is selected at first.
  */
 export function choiceField(name, label, options) {
   const id = `action-${name}`;
@@ -55,13 +55,19 @@ export function checkField(name, label, value = "yes") {
   return h("label.action-check", { key }, h("input", { type: "checkbox", name, value }), h("span.text", {}, label));
 }
 
+export function soundField() {
+  return textField("sound", "Sound", "Optional. It must be as long as the frames.", "", { type: "file" });
+}
+
 /**
  * Rewrites a message of the node that proposes flags, so that it proposes the form's fields instead.
  * @param {string} message
  * @param {Record<string, string>} labels The label of the field for each flag.
  */
 export function nameFields(message, labels) {
-  return message.replace(/with --([a-z-]+)/g, (all, flag) => (labels[flag] ? `in the field “${labels[flag]}”` : all));
+  return message
+    .replace("check --fps and --frames", "check the frame rate and the frames")
+    .replace(/with --([a-z-]+)/g, (all, flag) => (labels[flag] ? `in the field “${labels[flag]}”` : all));
 }
 
 /**

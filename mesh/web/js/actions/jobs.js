@@ -10,6 +10,7 @@ import { notify, report } from "../lib/notices.js";
 import { href, place } from "../lib/router.js";
 import { may, session } from "../session.js";
 import { actionBar, applyToEach, nameList, subject } from "./bar.js";
+import { canArchive, canPackage, makeArchive, makePackage } from "./exports.js";
 import { checkField, choiceField, settingFields, textField, textOf, words } from "./fields.js";
 import { canMakeMovie, makeMovie } from "./movie.js";
 import { continueStills } from "./stills.js";
@@ -76,6 +77,8 @@ const ACTIONS = [
   { label: "Render frames again…", applies: (job) => manages(job) && job.state !== "cancelled", run: chooseRerender },
   { label: "Resubmit…", applies: reaches, run: resubmit },
   { label: "Make a review movie…", applies: canMakeMovie, run: makeMovie },
+  { label: "Make a DCP or IMF package…", single: true, applies: canPackage, run: ([job]) => makePackage(job) },
+  { label: "Make an archive", single: true, applies: canArchive, run: ([job]) => makeArchive(job) },
   {
     label: "Restore deleted files",
     applies: (job) =>

@@ -1,12 +1,23 @@
-/** Asks the farm to encode a job's frames as a movie that the page can play. */
+/** Asks the farm to encode a job's frames as a movie. */
 
 import { hasEnded } from "../job_status.js";
 import { ApiError, post } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { may } from "../session.js";
+import { withUpload } from "../upload.js";
 import { applyToEach, nameList, subject } from "./bar.js";
-import { checkField, choiceField, nameFields, textField, textOf } from "./fields.js";
+import { checkField, choiceField, nameFields, soundField, textField, textOf } from "./fields.js";
+
+/** @type {[preset: string, text: string, extension: string][]} Browsers play the first two. */
+export const PRESETS = [
+  ["review", "H.264 (.mp4)", ".mp4"],
+  ["webm", "WebM", ".webm"],
+  ["h265", "H.265 (.mp4)", ".mp4"],
+  ["prores422", "ProRes 422 HQ (.mov)", ".mov"],
+  ["prores4444", "ProRes 4444 (.mov)", ".mov"],
+  ["dnxhr", "DNxHR HQX (.mov)", ".mov"],
+];
 
 /** @param {Api.JobStatus} job */
 export function canMakeMovie(job) {
@@ -18,14 +29,12 @@ export function makeMovie(jobs) {
   return ask({
     title: `Make a review movie of ${subject(jobs, "job")}`,
     draw: () => [
-      h("p", {}, "The farm encodes the frames as they finish. The movie has no sound."),
+      h("p", {}, "The farm encodes the frames as they finish."),
       nameList(jobs),
-      choiceField("preset", "Format", [
-        ["review", "H.264 (.mp4)"],
-        ["webm", "WebM"],
-      ]),
+      choiceField("preset", "Format", PRESETS),
       textField("frames", "Frames", "A range without gaps, such as 1-50. Leave it empty for all frames."),
       textField("fps", "Frame rate", "Such as 24 or 23.976. Leave it empty for the scene's rate."),
+      jobs.length === 1 && soundField(),
       checkField("burn_in", "Burn in the frame numbers"),
     ],
     confirm: "Make the movie",
@@ -33,7 +42,7 @@ export function makeMovie(jobs) {
       applyToEach(
         jobs,
         (job) => requestMovie(job, form),
-        (done) => `Encoding ${subject(done, "job")}. The Movie tab appears when the movie is ready.`,
+        (done) => `Encoding ${subject(done, "job")}. The movie is linked on the job's page.`,
       ),
   });
 }
@@ -45,10 +54,14 @@ export function makeMovie(jobs) {
 async function requestMovie(job, form) {
   const [preset, frames, fps] = ["preset", "frames", "fps"].map((name) => textOf(form, name));
   try {
-    await post(`jobs/${job.job}/movie`, { preset, frames, fps, burn_in: form.has("burn_in") });
+    const request = { preset, frames, fps, burn_in: form.has("burn_in") };
+    await withUpload(form.get("sound"), (sound) => post(`jobs/${job.job}/movie`, { ...request, sound }));
   } catch (error) {
     if (error instanceof ApiError) {
-      const message = error.message.replace(/encode a \.mov file with\s+--preset prores4444/, "choose WebM");
+      const message = error.message.replace(
+        /encode a \.mov file with\s+--preset prores4444/,
+        "choose WebM or ProRes 4444",
+      );
       error.message = nameFields(message, { frames: "Frames", fps: "Frame rate" });
     }
     throw error;

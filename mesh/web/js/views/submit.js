@@ -1,7 +1,6 @@
-/** Uploads a scene or a zipped project, and submits it. */
+/** Uploads a scene, a zipped project or an archive, and submits or bakes it. */
 
-import { checkField, choiceField, nameFields, textField, textOf, words } from "../actions/fields.js";
-import { ApiError, post } from "../lib/api.js";
+import { ApiError, post, queryText } from "../lib/api.js";
 import { h, redraw } from "../lib/dom.js";
 import { bytes, count, percent } from "../lib/format.js";
 import { FormRequest, formPage } from "../lib/forms.js";
@@ -11,11 +10,11 @@ import { href } from "../lib/router.js";
 import { callout, card, progress } from "../lib/widgets.js";
 import { may, session } from "../session.js";
 import { discardProject, uploadProject } from "../upload.js";
+import { exportList, startExport } from "./exports.js";
+import { bakeRequest, drawFields, inWordsOfTheForm, jobSpec, submitter } from "./submit_fields.js";
 
 const TITLE = "Submit a job";
 const EXTENSIONS = [".blend", ".glb", ".gltf", ".zip"];
-const MISSING = "Render without missing files";
-const SCRIPTS = "Run the scripts in the file";
 
 /** @param {AbortSignal} signal */
 export function open(signal) {
@@ -27,12 +26,16 @@ class SubmitView {
   #upload;
   #uploading = new FormRequest();
   #submitting = new FormRequest();
-  /** @type {Api.ProjectJob[]} */
-  #jobs = [];
+  /** @type {Api.PlanSummary[]} */
+  #plans = [];
+  /** Whether the form was sent with the button that bakes. */
+  #bakes = false;
+  #drawExports;
   #dragging = false;
 
   /** @param {AbortSignal} signal */
   constructor(signal) {
+    this.#drawExports = exportList(signal);
     signal.addEventListener("abort", () => this.#clear());
     addEventListener("pagehide", () => this.#clear(), { signal });
     if (!may("artist")) return;
@@ -78,7 +81,7 @@ class SubmitView {
       }
       try {
         const project = await uploadProject(upload.file, onprogress, upload.stop.signal);
-        if (project?.scenes.length === 0) {
+        if (project?.scenes.length === 0 && !project.archive) {
           discardProject(project);
           throw new ApiError(`${upload.file.name} contains no .blend, .glb or .gltf file.`, 400);
         }
@@ -95,14 +98,16 @@ class SubmitView {
    * @param {FormData} form
    */
   async #submit(project, form) {
-    const keep = project.scenes.length > 1;
+    const keep = !this.#bakes && !project.archive && project.scenes.length > 1;
     const name = this.#upload?.file.name;
     // Checking a scene takes a while, during which the user may open another view or drop another file.
     const isShown = () => this.#upload?.project === project;
-    /** @type {Api.ProjectJob} */
-    let job;
+    /** @type {Api.PlanSummary | undefined} */
+    let plan;
     try {
-      job = await post(`projects/${project.id}/jobs`, { ...jobRequest(form), keep });
+      const query = queryText({ submitter: submitter(), keep: Number(keep) });
+      if (this.#bakes) await startExport("bakes", bakeRequest(project, form));
+      else plan = await post(`projects/${project.id}/submissions${query}`, jobSpec(project, form));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       error.message = inWordsOfTheForm(error.message);
@@ -110,13 +115,13 @@ class SubmitView {
       notify("bad", `${name} was not submitted. ${error.message}`);
       return discardProject(project);
     }
-    this.#jobs.unshift(job);
+    if (plan) this.#plans.unshift(plan);
     if (isShown()) {
       if (!keep) this.#upload = undefined;
       return scrollTo(0, 0);
     }
-    notify("good", submittedText(job.status));
-    for (const note of job.notes) notify("bad", `${job.status.name}: ${note}`);
+    notify("good", plan ? submittedText(plan) : `Baking ${name}. You can download it under Submit.`);
+    for (const note of plan?.notes ?? []) notify("bad", `${note.job || name}: ${note.text}`);
     if (keep) discardProject(project);
   }
 
@@ -126,7 +131,8 @@ class SubmitView {
     }
     return formPage(
       TITLE,
-      h("div.announced.stack", { key: "jobs", role: "status" }, this.#jobs.map(drawSubmitted)),
+      h("div.announced.stack", { key: "jobs", role: "status" }, this.#plans.map(drawSubmitted)),
+      this.#drawExports((one) => one.kind === "bake"),
       this.#uploading.drawError(),
       this.#upload ? [this.#drawFile(), this.#drawOptions()] : this.#drawDropZone(),
     );
@@ -143,7 +149,7 @@ class SubmitView {
       "label.drop-zone",
       { class: this.#dragging ? "dragging" : "" },
       icon("upload"),
-      h("strong", {}, "Drop a packed .blend, a .glb or a zip of a project"),
+      h("strong", {}, "Drop a packed .blend, a .glb, a zip of a project or an archive"),
       h("span.button.primary", {}, "Choose a file"),
       h(
         "span.muted",
@@ -176,21 +182,22 @@ class SubmitView {
   #drawOptions() {
     const project = this.#upload?.project;
     const { busy } = this.#submitting;
-    const scenes = (project?.scenes ?? []).map((path) => /** @type {[string, string]} */ ([path, path]));
+    const canBake = !project?.archive && project?.scenes.some((scene) => scene.toLowerCase().endsWith(".blend"));
+    /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
+    const onsubmit = (event) => {
+      if (!busy) this.#bakes = event.submitter?.id === "bake";
+      return project && this.#submitting.handler((values) => this.#submit(project, values))(event);
+    };
     const form = h(
       "form.stack",
-      { onsubmit: project && this.#submitting.handler((values) => this.#submit(project, values)) },
-      scenes.length > 1 && h("div", { key: "scene" }, choiceField("scene", "Scene file", scenes)),
-      h("p.muted", {}, "Leave a field empty to use what the file specifies."),
-      h("div.fields", { key: "fields" }, drawFields()),
-      checkField("paused", "Start paused"),
-      checkField("missing", MISSING),
-      session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
+      { onsubmit },
+      drawFields(project),
       this.#submitting.drawError(),
       h(
         "div.row",
         { key: "submit" },
         h("button.primary", { disabled: !project }, "Submit job"),
+        canBake && h("button", { id: "bake" }, "Only bake the simulations"),
         h("span.muted", { role: "status" }, busy && "Checking the scene…"),
       ),
     );
@@ -206,72 +213,26 @@ function onlyScene(files) {
   throw new ApiError(`${file.name} is not a .blend, .glb, .gltf or .zip file. If it is a folder, zip it first.`, 400);
 }
 
-function drawFields() {
-  return [
-    textField("name", "Job name", "Frames are named after it.", "", { maxlength: 100 }),
-    textField("frames", "Frames", "Such as 1-240, 1-240x2 or 1,5,9."),
-    textField("resolution", "Resolution", "Such as 1920x1080.", "", { pattern: "\\s*\\d+\\s*[xX×]\\s*\\d+\\s*" }),
-    textField("samples", "Samples", "For each pixel.", "", { type: "number", min: 1 }),
-    textField("camera", "Camera", "Its name in the scene."),
-    textField("inner", "Scene", "If the file has several."),
-    textField("priority", "Priority", "Higher gets more machines.", "1", { type: "number", min: 1, required: true }),
-    textField("tags", "Machine tags", "Such as gpu, fast."),
-  ];
+/** @param {Api.PlanSummary} plan */
+function submittedText({ jobs: [shot, movie] }) {
+  return `Submitted ${shot.name} with ${count(shot.frames_total, "frame")}${movie ? ` and the movie ${movie.name}` : ""}.`;
 }
 
-/** @param {FormData} form */
-function jobRequest(form) {
-  /** @param {string} name */
-  const given = (name) => textOf(form, name) || undefined;
-  const { label, shared } = session.link;
-  return {
-    scene: form.get("scene") ?? undefined,
-    name: given("name"),
-    frames: given("frames"),
-    resolution: given("resolution")?.split(/[xX×]/).map(Number),
-    options: {
-      samples: given("samples") && Number(given("samples")),
-      camera: given("camera"),
-      scene: given("inner"),
-      allow_scripts: form.has("scripts") || undefined,
-    },
-    terms: { priority: Number(given("priority")), tags: words(textOf(form, "tags")), paused: form.has("paused") },
-    allow_missing: form.has("missing"),
-    submitter: shared ? `${[...label.replaceAll("@", " ")].slice(0, 16).join("") || "web"}@${session.node_name}` : "",
-  };
-}
-
-/**
- * The node's messages name the flags of `mesh submit`.
- * @param {string} message
- */
-function inWordsOfTheForm(message) {
-  const forbidden = 'The owner of this node has not allowed "scripts" under [web] in mesh.toml, so use the add-on.';
-  const scripts = session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden;
-  return nameFields(message, { name: "Job name", frames: "Frames", camera: "Camera", scene: "Scene" })
-    .replace("Allow it for this job with --allow-scripts.", scripts)
-    .replaceAll("use --allow-missing", `tick “${MISSING}”`);
-}
-
-/** @param {Api.JobStatus} status */
-function submittedText(status) {
-  return `Submitted ${status.name} with ${count(status.frames_total, "frame")}.`;
-}
-
-/** @param {Api.ProjectJob} job */
-function drawSubmitted({ status, notes }) {
+/** @param {Api.PlanSummary} plan */
+function drawSubmitted(plan) {
+  const { job } = plan.jobs[0];
   return h(
     "div.stack",
-    { key: status.job },
+    { key: job },
     callout(
       "good",
       h(
         "div.row",
         {},
-        h("span.grow", {}, submittedText(status)),
-        h("a.button", { href: href(`/jobs/${status.job}`) }, "Open the job"),
+        h("span.grow", {}, submittedText(plan)),
+        h("a.button", { href: href(`/jobs/${job}`) }, "Open the job"),
       ),
     ),
-    notes.map((note) => callout("warn", `Note: ${note}`)),
+    plan.notes.map((note) => callout("warn", `Note: ${note.text}`)),
   );
 }

@@ -9,6 +9,7 @@ import { moment } from "../../lib/format.js";
 import { icon } from "../../lib/icons.js";
 import { href, place } from "../../lib/router.js";
 import { callout, tabs } from "../../lib/widgets.js";
+import { exportList } from "../exports.js";
 import { drawDetails } from "./details.js";
 import { FrameView } from "./frame.js";
 import { Grid } from "./grid.js";
@@ -27,6 +28,7 @@ export function open(signal, id) {
   const grid = new Grid(sheet, signal);
   const frameView = new FrameView(sheet, signal);
   const stillView = new StillView();
+  const drawExports = exportList(signal);
 
   /** @param {Api.JobStatus} job */
   function drawTab(job) {
@@ -50,6 +52,7 @@ export function open(signal, id) {
         drawHeader(job),
         drawMessages(job),
         drawRelatives(job),
+        drawExports((one) => one.jobs.includes(job.job)),
         sheet.error && callout("bad", sheet.error),
         drawTabs(job, sheet, frameView.frame),
         drawTab(job),

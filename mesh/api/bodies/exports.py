@@ -1,0 +1,99 @@
+"""The requests and responses for exports: zip files that the node makes for download."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+from mesh.api.convert import Json
+from mesh.api.terms import JobTerms
+from mesh.model.look import Look
+
+
+@dataclass(frozen=True, slots=True)
+class ArchiveExportRequest:
+    job: str
+    """The name or ID of a job that has ended."""
+
+
+class PackageStandard(StrEnum):
+    DCP = "dcp"
+    IMF = "imf"
+
+
+@dataclass(frozen=True, slots=True)
+class PackageExportRequest:
+    """Whatever is left out is chosen as `mesh package` chooses it."""
+
+    job: str
+    """The name or ID of a job, whose frames need not be rendered yet."""
+    standard: PackageStandard = PackageStandard.DCP
+    frames: str = ""
+    """A range such as `1-48`."""
+    fps: str = ""
+    resolution: str = ""
+    """`2k` or `4k` for a DCP, and a size such as `1920x1080` for IMF."""
+    container: str = ""
+    """`flat`, `scope` or `full`, for a DCP."""
+    bit_rate: int | None = None
+    """In Mbit/s."""
+    sound: str = ""
+    """The ID of an upload that is a sound file as long as the frames. It is deleted once the request is accepted."""
+    language: str = ""
+    title: str = ""
+    issuer: str = ""
+    content_kind: str = ""
+    look: Look = Look()  # noqa: RUF009 - frozen
+    """For frames of the built-in renderer."""
+
+
+@dataclass(frozen=True, slots=True)
+class BakeExportRequest:
+    project: str
+    """The ID of an upload. It is deleted once the request is accepted."""
+    scene: str = ""
+    """One of the project's `scenes`. It may be left out if there is only one."""
+    name: str = ""
+    """How the names of the jobs begin."""
+    options: dict[str, Json] = field(default_factory=dict)
+    """The engine's options, such as `{"scene": "Beach"}`."""
+    terms: JobTerms = JobTerms()  # noqa: RUF009 - frozen
+    allow_missing: bool = False
+    submitter: str = ""
+    """As user@host. The default is the user who runs the node."""
+
+
+class ExportKind(StrEnum):
+    ARCHIVE = "archive"
+    PACKAGE = "package"
+    BAKE = "bake"
+
+
+class ExportState(StrEnum):
+    RUNNING = "running"
+    READY = "ready"
+    FAILED = "failed"
+
+
+@dataclass(frozen=True, slots=True)
+class Export:
+    id: str
+    """Any login that knows it can download the file."""
+    kind: ExportKind
+    name: str
+    """The name of the zip file."""
+    jobs: tuple[str, ...]
+    """The IDs of the jobs that it is made from."""
+    started_ms: int
+    state: ExportState = ExportState.RUNNING
+    message: str = ""
+    """What it is doing, or why it has failed."""
+    notes: tuple[str, ...] = ()
+    size: int = 0
+    """In bytes, once it is ready."""
+
+
+@dataclass(frozen=True, slots=True)
+class ExportList:
+    exports: tuple[Export, ...]
+    """The newest first."""

@@ -1,0 +1,66 @@
+/** Asks the node for a job's archive or package. `views/exports.js` shows the result. */
+
+import { hasEnded } from "../job_status.js";
+import { ApiError } from "../lib/api.js";
+import { ask } from "../lib/dialog.js";
+import { h } from "../lib/dom.js";
+import { may } from "../session.js";
+import { withUpload } from "../upload.js";
+import { showExports, startExport } from "../views/exports.js";
+import { choiceField, nameFields, soundField, textField, textOf } from "./fields.js";
+
+/** @param {Api.JobStatus} job */
+export function canArchive(job) {
+  return may("artist") && hasEnded(job) && ["render", "still"].includes(job.kind);
+}
+
+/** @param {Api.JobStatus} job */
+export async function makeArchive(job) {
+  showExports(await startExport("archives", { job: job.job }));
+}
+
+/** @param {Api.JobStatus} job */
+export function canPackage(job) {
+  return may("artist") && job.kind === "render" && (hasEnded(job) ? job.frames_done : job.frames_total) > 1;
+}
+
+/** @param {Api.JobStatus} job */
+export function makePackage(job) {
+  return ask({
+    title: `Make a package of ${job.name}`,
+    draw: () => [
+      h("p", {}, "The farm encodes the frames as they finish. You download the verified package as a zip."),
+      choiceField("format", "Format", [
+        ["dcp", "DCP for cinema"],
+        ["dcp 2k", "DCP, 2K"],
+        ["dcp 4k", "DCP, 4K"],
+        ["imf", "IMF for broadcast"],
+        ["imf 1920x1080", "IMF, 1920 × 1080"],
+        ["imf 3840x2160", "IMF, 3840 × 2160"],
+      ]),
+      textField("title", "Title", "Leave it empty for the job's name."),
+      textField("frames", "Frames", "A range without gaps, such as 1-48. Leave it empty for all frames."),
+      textField("fps", "Frame rate", "Such as 24. Leave it empty for the scene's rate."),
+      soundField(),
+      textField("language", "Language", "Of the sound, such as en or pt-BR."),
+    ],
+    confirm: "Make the package",
+    submit: (form) => requestPackage(job, form),
+  });
+}
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {FormData} form
+ */
+async function requestPackage(job, form) {
+  const [standard, resolution] = textOf(form, "format").split(" ");
+  const [title, frames, fps, language] = ["title", "frames", "fps", "language"].map((name) => textOf(form, name));
+  const request = { job: job.job, standard, resolution, title, frames, fps, language };
+  try {
+    showExports(await withUpload(form.get("sound"), (sound) => startExport("packages", { ...request, sound })));
+  } catch (error) {
+    if (error instanceof ApiError) error.message = nameFields(error.message, { frames: "Frames", fps: "Frame rate" });
+    throw error;
+  }
+}

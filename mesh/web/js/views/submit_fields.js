@@ -1,0 +1,138 @@
+/** The fields of the submit form, and the requests that they describe. */
+
+import { checkField, choiceField, nameFields, textField, textOf, words } from "../actions/fields.js";
+import { PRESETS } from "../actions/movie.js";
+import { h } from "../lib/dom.js";
+import { session } from "../session.js";
+
+const MISSING = "Render without missing files";
+const SCRIPTS = "Run the scripts in the file";
+
+/** @param {string[]} paths */
+const choices = (paths) => paths.map((path) => /** @type {[string, string]} */ ([path, path]));
+
+/** @param {Api.UploadedProject | undefined} project It is undefined until the upload is complete. */
+export function drawFields(project) {
+  const { scenes = [], sounds = [], archive = "" } = project ?? {};
+  const about = archive
+    ? "This is the archive of a job. It is rendered with the files and settings that it holds."
+    : "Leave a field empty to use what the file specifies.";
+  const ofScene = [
+    textField("resolution", "Resolution", "Such as 1920x1080.", "", { pattern: "\\s*\\d+\\s*[xX×]\\s*\\d+\\s*" }),
+    textField("samples", "Samples", "For each pixel.", "", { type: "number", min: 1 }),
+    textField("camera", "Camera", "Its name in the scene."),
+    textField("inner", "Scene", "If the file has several."),
+  ];
+  return [
+    !archive && scenes.length > 1 && h("div", { key: "scene" }, choiceField("scene", "Scene file", choices(scenes))),
+    h("p.muted", { key: "about" }, about),
+    h(
+      "div.fields",
+      { key: "fields" },
+      textField("name", "Job name", "Frames are named after it.", "", { maxlength: 100 }),
+      textField("frames", "Frames", "Such as 1-240, 1-240x2 or 1,5,9."),
+      textField("priority", "Priority", "Higher gets more machines.", "1", { type: "number", min: 1, required: true }),
+      textField("tags", "Machine tags", "Such as gpu, fast."),
+      !archive && ofScene,
+    ),
+    h(
+      "div.fields",
+      { key: "movie" },
+      choiceField("preset", "Movie", [["", "Only if the scene's output is one"], ...PRESETS]),
+      textField("fps", "Frame rate", "Of the movie, such as 24."),
+      sounds.length > 0 && choiceField("sound", "Sound of the movie", [["", "None"], ...choices(sounds)]),
+    ),
+    checkField("paused", "Start paused"),
+    !archive && checkField("missing", MISSING),
+    session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
+  ];
+}
+
+/**
+ * @param {Api.UploadedProject} project
+ * @param {FormData} form
+ */
+export function chosenScene(project, form) {
+  return project.archive || String(form.get("scene") ?? project.scenes[0]);
+}
+
+/**
+ * The `JobSpec` of the form.
+ * @param {Api.UploadedProject} project
+ * @param {FormData} form
+ */
+export function jobSpec(project, form) {
+  /** @param {string} name */
+  const given = (name) => textOf(form, name) || undefined;
+  const scene = chosenScene(project, form);
+  const stem = given("name") ?? scene.replace(/.*\/|\.[^.]*$/g, "");
+  const extension = PRESETS.find(([preset]) => preset === given("preset"))?.[2];
+  // Inputs start at the scene's folder.
+  const top = "../".repeat(scene.split("/").length - 1);
+  return {
+    files: [scene],
+    name: given("name"),
+    frames: given("frames"),
+    resolution: given("resolution")?.split(/[xX×]/).map(Number),
+    options: { ...sceneOptions(form), samples: given("samples") && Number(given("samples")), camera: given("camera") },
+    ...terms(form),
+    allow_missing: form.has("missing"),
+    movie: extension && `${stem}${extension}`,
+    keep_movie: true,
+    preset: given("preset"),
+    fps: given("fps"),
+    sound: given("sound") && `${top}${form.get("sound")}`,
+  };
+}
+
+/**
+ * The `BakeExportRequest` of the form.
+ * @param {Api.UploadedProject} project
+ * @param {FormData} form
+ */
+export function bakeRequest(project, form) {
+  return {
+    project: project.id,
+    scene: chosenScene(project, form),
+    name: textOf(form, "name"),
+    options: sceneOptions(form),
+    terms: terms(form),
+    allow_missing: form.has("missing"),
+    submitter: submitter(),
+  };
+}
+
+/** @param {FormData} form */
+function sceneOptions(form) {
+  return { scene: textOf(form, "inner") || undefined, allow_scripts: form.has("scripts") || undefined };
+}
+
+/** @param {FormData} form */
+function terms(form) {
+  return { priority: Number(textOf(form, "priority")), tags: words(textOf(form, "tags")), paused: form.has("paused") };
+}
+
+export function submitter() {
+  const { label, shared } = session.link;
+  return shared ? `${[...label.replaceAll("@", " ")].slice(0, 16).join("") || "web"}@${session.node_name}` : "";
+}
+
+/**
+ * The node's messages name the flags of `mesh submit`.
+ * @param {string} message
+ */
+export function inWordsOfTheForm(message) {
+  const forbidden = 'The owner of this node has not allowed "scripts" under [web] in mesh.toml, so use the add-on.';
+  const scripts = session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden;
+  return nameFields(message, {
+    name: "Job name",
+    frames: "Frames",
+    camera: "Camera",
+    scene: "Scene",
+    fps: "Frame rate",
+  })
+    .replace("Allow it for this job with --allow-scripts.", scripts)
+    .replace("If you trust the archive, add --allow-scripts.", scripts)
+    .replace(/--preset, .* need --movie FILE\./, "A frame rate and a sound need a format in the field “Movie”.")
+    .replaceAll("use --allow-missing", `tick “${MISSING}”`);
+}
