@@ -38,8 +38,8 @@ def check(folder, monkeypatch):
     monkeypatch.chdir(folder)
 
     def check(line):
-        given = package.make_context("package", line.split()).params
-        return check_package(read_request(given.pop("source"), given), None)
+        with package.make_context("package", line.split()) as context:
+            return check_package(read_request(context.params["source"], context.params), None)
 
     return check
 
