@@ -31,6 +31,11 @@ with saved("shot") as scene:
 with saved("film/shots/010") as scene:
     sky(scene, "film/textures/green.png").filepath_raw = "//../textures/green.png"
 
+with saved("film/shots/clip") as scene:
+    sky(scene, "film/textures/green.png").filepath_raw = "//../textures/green.png"
+    scene.render.image_settings.file_format = "FFMPEG"
+    scene.render.ffmpeg.format, scene.render.ffmpeg.codec = "MPEG4", "H264"
+
 with saved("private/library") as scene:
     sky(scene, "private/green.png")
 

@@ -132,3 +132,19 @@ def test_the_add_on_s_button_opens_the_page(ada, tmp_path):
     script = Path(__file__).with_name("addon_web.py")
     blender = ["blender", "--background", "--factory-startup", "--python-exit-code", "1", "--python", script]
     assert logs_in(press([*blender, "--", addon(ada.home, tmp_path)], tmp_path, {})["url"])
+
+
+def test_an_upload_gets_its_own_movie_and_its_archive_renders_the_same_picture(ada, scenes, tmp_path):
+    with ada.connect() as client:
+        spec = {"files": ["film/shots/clip.blend"], "frames": "1"}
+        plan = client.submit_project_spec(client.upload_project(scenes / "film.zip").id, spec)
+        assert any(note.text.endswith("Play or download it on the job's page") for note in plan.notes)
+        shot, movie = (client.wait(job.job) for job in plan.jobs)
+        assert (movie.state, b"".join(client.movie(shot.job))[4:8]) == ("done", b"ftyp")
+
+        client.save_export(client.export_archive(shot.job).id, tmp_path / "clip.zip")
+        user = WebUser.of(client, "artist")
+        upload = user.post("/v1/projects?name=clip.zip", (tmp_path / "clip.zip").read_bytes()).json["id"]
+        (again,) = user.post(f"/v1/projects/{upload}/submissions").json["jobs"]
+        (frame,) = client.collect(again["job"], tmp_path / "again")
+    assert has_green_sky(frame)
