@@ -61,7 +61,13 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
         raise BadMovie(file=output, reason=reason)
     wish = replace(movie_wish(job.spec, Path(output), scene.look), deliver=not job.spec.keep_movie)
     if prepared is None:
-        source = FrameSource(job.name, job.frames, Picture(*(job.spec.resolution or _ANY_SIZE)), _ANY_RATE)
+        assert scene.wish is not None
+        rate = (
+            _ANY_RATE
+            if scene.engine.knows_frames
+            else scene.engine.playback(scene.wish.wish.options, lambda _name: None).rate
+        )
+        source = FrameSource(job.name, job.frames, Picture(*(job.spec.resolution or _ANY_SIZE)), rate)
         checked = replace(wish, is_sound_checked=wish.rate is None)
     else:
         local = {file.tree_path: file.local for file in prepared.files}
@@ -73,7 +79,8 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
         check_movie(source, checked, caller.check_sound)
     except NoEncoder as error:
         return _noted(job, f"{error} The frames are rendered all the same, and `mesh encode` can use them.")
-    return replace(job, movie=wish)
+    job = replace(job, movie=wish)
+    return job if prepared else _noted(job, f"the movie {output} is submitted when the job starts")
 
 
 def _scene_movie(

@@ -155,8 +155,13 @@ class Planner:
             output = in_version(output, version)
             spec = replace(spec, movie=spec.movie and in_version(spec.movie, version))
             scene = replace(scene, spec=spec)
+            text = f"this version's folder is {os.path.dirname(output)}"
             notes.append(
-                PlanNote(NoteKind.OUTPUT, f"this version is written to {os.path.dirname(output)}", scene.name)
+                PlanNote(
+                    NoteKind.OUTPUT,
+                    f"{text}, and its movie is {spec.movie}" if spec.movie else text,
+                    scene.name,
+                )
             )
         pattern = self._pattern(scene, output)
         frames = scene.frames
