@@ -123,6 +123,15 @@ def test_a_clash_of_names_that_the_scenes_choose_is_not_blamed_on_the_output_fol
 
 
 def test_a_job_that_waits_for_files_is_refused_at_once_if_its_movie_can_have_no_frame_rate(mesh, node):
-    words = ("submit", "later.txt", "--engine", "sleep", "--wait-for-files", "--movie", "a.mp4", "--dry-run")
+    words = (
+        "submit",
+        "later.txt",
+        "--engine",
+        "command",
+        "--wait-for-files",
+        "--movie",
+        "a.mp4",
+        "--dry-run",
+    )
     assert "Specify it with --fps" in mesh(*words).err
     assert mesh(*words, "--fps", "24").code == ExitCode.DONE
