@@ -116,7 +116,7 @@ class Client(ApiClient):
         """
         from mesh.engines.output.writer_client import WriterClient
         from mesh.engines.protocol import Existing
-        from mesh.jobs.results.client_delivery import ClientDelivery
+        from mesh.jobs.results.client_delivery import ClientDelivery, is_destination
         from mesh.jobs.results.collection import Collector, FrameWritten
         from mesh.jobs.results.destination import destination_of
         from mesh.jobs.results.outputs import frames_to_write, parse_output, work_folder
@@ -130,7 +130,8 @@ class Client(ApiClient):
         frames = frames_to_write(pattern, parse_frames(status.frames), existing)
         with work_folder(pattern) as work, WriterClient() as writer:
             collector = Collector(self, writer, status.job, frames, pattern, work, existing=existing)
-            delivery = ClientDelivery(collector, destination_of(str(output), (), Look(), existing))
+            place = destination_of(str(output), (), Look(), existing)
+            delivery = ClientDelivery(collector, place if is_destination(status, pattern) else None)
             written = {one.frame: one.files for one in delivery.run() if isinstance(one, FrameWritten)}
         if taken := delivery.taken():
             raise taken

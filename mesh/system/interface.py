@@ -136,6 +136,9 @@ class FileSystem(Protocol):
     def sync_file(self, file: IO[bytes]) -> None:
         """Flush an open file and make its content survive a power cut."""
 
+    def share_like(self, folder: Path, file: Path) -> None:
+        """Let the users who may read and write in `folder` do so with `file`, whatever the umask is."""
+
     def read(self, path: Path) -> bytes:
         """Read a whole file with as few system calls as possible."""
 

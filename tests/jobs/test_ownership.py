@@ -153,3 +153,29 @@ def test_old_records_are_removed_once_their_jobs_are_gone(tmp_path, shot) -> Non
     assert record.exists()
     owners.forget_unused(())
     assert not record.exists()
+
+
+def test_skip_existing_waits_for_a_frame_that_its_owner_is_writing(ada, shot, monkeypatch) -> None:
+    shot = replace(shot, endings=(".txt",))
+    ada.take(OLD, shot, (1,), OVERWRITE)
+    monkeypatch.setattr(locks, "acquire", lambda _: shot.files(1)[0].write_text("finished meanwhile"))
+    ada.take(NEW, shot, (1,), Existing.SKIP)
+    assert ada.of(NEW, shot, (1,)).others == {OLD: {1}}
+
+
+def test_a_claim_is_read_once(ada, shot, monkeypatch) -> None:
+    ada.take(NEW, shot, (1,), OVERWRITE)
+    ada.of(OLD, shot, (1,))
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "open", None)
+        seen = ada.of(OLD, shot, (1,))
+    assert seen.taken == {1}
+
+
+@pytest.mark.skipif(locations.SYSTEM == "windows", reason="files inherit their folder's access list")
+def test_all_users_of_the_folder_can_use_its_claims_and_locks(ada, shot) -> None:
+    shot.folder.mkdir(parents=True)
+    shot.folder.chmod(0o770)
+    ada.take(OLD, shot, (1,), OVERWRITE)
+    with ada.writing(OLD, shot, 1):
+        assert [one.stat().st_mode & 0o777 for one in shot.folder.rglob("*") if one.is_file()] == [0o660] * 2

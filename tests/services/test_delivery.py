@@ -212,7 +212,7 @@ def test_a_successor_replaces_the_files_of_the_job_that_it_succeeds(desk: Desk) 
     assert (desk.files(), desk.state(new)) == ({"1.png": b"x", "2.png": b"y"}, ("delivered", 2))
 
 
-def test_a_second_successor_writes_the_frames_that_a_cancelled_one_left(desk: Desk) -> None:
+def test_a_second_successor_replaces_the_frames_of_the_first(desk: Desk) -> None:
     old = desk.submit(2, desk.destination(), "old")
     desk.render(b"a", b"b")
     desk.wait()
@@ -227,7 +227,7 @@ def test_a_second_successor_writes_the_frames_that_a_cancelled_one_left(desk: De
     desk.render(b"x", b"y")
     desk.wait()
 
-    assert desk.files() == {"1.png": b"f", "2.png": b"y"}
+    assert desk.files() == {"1.png": b"x", "2.png": b"y"}
 
 
 def test_frames_that_a_command_wrote_count_and_the_node_writes_none_itself(desk: Desk) -> None:

@@ -257,3 +257,57 @@ def test_a_share_that_hangs_blocks_neither_another_disk_nor_the_shutdown() -> No
         assert trio.run(run) == "written"
     finally:
         answers.set()
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_resubmitting_an_old_job_again_replaces_the_files_of_its_successor(desk: Desk, is_deleted) -> None:
+    old = desk.submit(1, desk.destination(), "a")
+    desk.render(b"a")
+    desk.wait()
+    for name in ("b", "c"):
+        new = desk.submit(1, None, name)
+        desk.call(desk.deliveries.inherit, new, old)
+        desk.render(name.encode())
+        desk.wait()
+        assert (desk.files(), desk.state(new)) == ({"1.png": name.encode()}, ("delivered", 1))
+        if is_deleted:
+            desk.bench.tell(DeleteJob(new))
+            desk.bench.wait(1.0)
+            desk.wait()
+        desk.restart()
+
+
+@pytest.mark.parametrize("is_past", [False, True])
+def test_another_machine_s_successor_may_replace_only_the_frames_that_the_user_named(
+    desk: Desk, is_past
+) -> None:
+    old = desk.submit(1, desk.destination(overwrite=True), "old")
+    desk.bench.peer(A)
+    new = desk.bench.offered(manifest("new", frames=2, buckets=1), by=A)
+    desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
+    if is_past:
+        desk.restart()
+    desk.wait()
+
+    deliverer = desk.deliveries._deliverers.get(new)
+    flags = deliverer and [deliverer.record.existing(frame) for frame in (1, 2)]
+    assert flags == (None if is_past else [Existing.OVERWRITE, Existing.REFUSE])
+
+
+def test_a_forged_claim_does_not_give_an_older_job_its_frames_back(tmp_path: Path) -> None:
+    desk = on_share(tmp_path, "ada")
+    old = desk.submit(1, desk.destination(overwrite=True), "old")
+    desk.bench.tell(ActOnJob(old, EditName.PAUSED, number=1))
+    desk.render(b"a")
+    new = desk.submit(1, None, "as if from another machine")
+    desk.render(b"n")
+    pattern = OutputPattern(desk.out, "#", (".png",))
+    Owners(None).take(new.hex(), pattern, (1,), Existing.OVERWRITE)
+    (desk.out / "1.png").write_bytes(b"n")
+    desk.wait()
+
+    Owners(None).take(old.hex(), pattern, (1,), Existing.OVERWRITE)
+    desk.restart()
+    desk.wait()
+
+    assert (desk.files(), desk.state(old)[0]) == ({"1.png": b"n"}, "replaced")

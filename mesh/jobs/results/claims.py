@@ -13,9 +13,10 @@ import secrets
 import shutil
 import stat
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 
 from mesh.errors import BadFrameSet, MeshError
@@ -56,8 +57,15 @@ class NameClaim:
             return set()
         # Different patterns can name the same file: `s.#` and `s.####` from frame 1000, or `s.0001` and `s.####`.
         name, other = OutputPattern(Path(), ours, ()).name, OutputPattern(Path(), theirs, ()).name
-        names = set(map(name, self.frames))
-        return {frame for frame in frames if other(frame) in names}
+        if "#" not in ours:
+            return {frame for frame in frames if other(frame).name == ours}
+        numbered = re.compile(r"(-?[0-9]{1,9})".join(map(re.escape, re.split("#+", ours, maxsplit=1))))
+
+        def is_named(file: Path) -> bool:
+            found = numbered.fullmatch(file.name)
+            return found is not None and int(found[1]) in self.frames and name(int(found[1])) == file
+
+        return {frame for frame in frames if is_named(other(frame))}
 
 
 class ClaimRecord:
@@ -84,6 +92,7 @@ class ClaimRecord:
             with (draft / _FILE).open("xb") as file:
                 file.write(json.dumps({**fields, "frames": format_frames(claim.frames)}).encode())
                 files.sync_file(file)
+            _open_like(self.folder, draft / _FILE)
             number = max(self._numbers(), default=0) + 1
             while not _rename(draft, self.folder / str(number)):
                 number += 1
@@ -100,16 +109,19 @@ class ClaimRecord:
         files.remove_tree(aside)
 
     @contextmanager
-    def locked(self, name: str) -> Iterator[None]:
-        """Keep other writers away from the file `name`. Where the disk has no locks, the claims alone decide."""
-        path = self.folder / f"lock-{zlib.crc32(name.casefold().encode(errors='replace')) % _LOCKS}"
+    def locked(self, names: Iterable[str]) -> Iterator[None]:
+        """Keep other writers away from these files. Where the disk has no locks, the claims alone decide."""
+        numbers = {zlib.crc32(name.casefold().encode(errors="replace")) % _LOCKS for name in names}
         with ExitStack() as stack:
-            with suppress(OSError):
-                self._create()
-                if not path.is_symlink():
-                    lock = _open_lock(path)
-                    stack.callback(os.close, lock)
-                    locks.acquire(lock)
+            for path in (self.folder / f"lock-{number}" for number in sorted(numbers)):
+                with suppress(OSError):
+                    self._create()
+                    if not path.is_symlink():
+                        lock = _open_lock(path)
+                        stack.callback(os.close, lock)
+                        if os.fstat(lock).st_nlink == 1:  # a hard link could be any file of this user's
+                            _open_like(self.folder, path)
+                        locks.acquire(lock)
             yield
 
     def _create(self) -> None:
@@ -130,7 +142,7 @@ class ClaimRecord:
 def _open_like(folder: Path, path: Path) -> None:
     """Every user who may write to the output folder must be able to use its record."""
     with suppress(OSError):  # it is another user's, or the file system has no modes
-        shutil.copymode(folder, path)
+        (shutil.copymode if path.is_dir() else files.share_like)(folder, path)
 
 
 def _open_lock(path: Path) -> int:
@@ -151,17 +163,24 @@ def _rename(draft: Path, entry: Path) -> bool:
 
 
 def _read(path: Path) -> NameClaim | None:
-    """Any user of a share may have written the file."""
     try:
-        if not stat.S_ISREG(path.lstat().st_mode):
+        found = path.lstat()
+        if not stat.S_ISREG(found.st_mode):
             return None
+        return _parse(path, (found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns))
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return None
+
+
+@lru_cache(maxsize=8192)
+def _parse(path: Path, _version: tuple[int, ...]) -> NameClaim | None:
+    """Any user of a share may have written the file. Claims never change, so each is read once."""
+    try:
         with path.open("rb") as file:
             fields = json.loads(file.read(_MAX_BYTES))
         job, stem, endings = fields["job"], fields["stem"], tuple(fields["endings"])
         if not (_JOB.fullmatch(job) and isinstance(stem, str)):
             return None
         return NameClaim(job, stem, endings, FrameSet(parse_ranges(fields["frames"])))
-    except (FileNotFoundError, NotADirectoryError, PermissionError):
-        return None
     except (ValueError, TypeError, KeyError, AttributeError, RecursionError, BadFrameSet):
         return None

@@ -46,6 +46,10 @@ def check_names(
         _owners(client).check(job, pattern, frames, existing, partial(_pending, client))
 
 
+def is_destination(job: JobStatus, pattern: OutputPattern) -> bool:
+    return job.destination == str(replace(pattern, folder=pattern.folder.absolute()))
+
+
 def report_present(
     client: ApiClient, job: str, pattern: OutputPattern, destination: Destination, present: Iterable[int]
 ) -> set[int]:
@@ -59,8 +63,11 @@ def report_present(
 
 
 class ClientDelivery:
-    def __init__(self, collector: Collector, destination: Destination, present: Iterable[int] = ()) -> None:
+    def __init__(
+        self, collector: Collector, destination: Destination | None, present: Iterable[int] = ()
+    ) -> None:
         """Take over the files of the collector's frames. `present` are the job's frames that were on the disk before.
+        Without a `destination` the files are a copy, which the node never hears of and never writes to.
 
         Raises DestinationBusy, OwnerNotRecorded and the errors of the disk.
         """
@@ -100,9 +107,7 @@ class ClientDelivery:
     def release_if_unused(self) -> None:
         """A job that was cancelled before it rendered anything gives its file names back. The node does that for its destination."""
         job = _status(self._client, self.collector.job)
-        if job is None or job.destination == str(
-            replace(self._pattern, folder=self._pattern.folder.absolute())
-        ):
+        if job is None or is_destination(job, self._pattern):
             return
         if job.state is JobState.CANCELLED and not job.frames_done:
             with suppress(OSError):
@@ -132,6 +137,8 @@ class ClientDelivery:
 
     def _report(self, left: Iterable[int]) -> None:
         """The frames are on the disk whether or not the node hears of it, so this never fails the client."""
+        if self._destination is None:
+            return
         collector = self.collector
         frames = format_frames((*self._present, *collector.frames_current))
         kept = format_frames((*self._present, *collector.frames_kept))

@@ -80,16 +80,16 @@ class Owners:
         wanted = set(frames)
         found = Ownership(set(wanted), {})
         for record in self._records(pattern.folder):
-            for ending in pattern.endings:
-                unclaimed = set(wanted)
-                for _, claim in record.newest_first(strict=strict) if wanted else ():
-                    covered = claim.covers(pattern.stem, ending, unclaimed)
-                    unclaimed -= covered
+            unclaimed = {ending: set(wanted) for ending in pattern.endings}
+            for _, claim in record.newest_first(strict=strict) if wanted else ():
+                for ending, rest in unclaimed.items():
+                    covered = claim.covers(pattern.stem, ending, rest)
+                    rest.difference_update(covered)
                     if covered and claim.job != job:
                         found.others.setdefault(claim.job, set()).update(covered)
-                    if not unclaimed:
-                        break
-                found.own.difference_update(unclaimed)
+                if not any(unclaimed.values()):
+                    break
+            found.own.difference_update(*unclaimed.values())
         found.own.difference_update(found.taken)
         return found
 
@@ -125,20 +125,24 @@ class Owners:
 
         Another job keeps its frames if `keeps` says so, and with SKIP those that are on the disk. Raises OwnerNotRecorded, OSError.
         """
-        wanted = set(frames)
+        wanted, records = set(frames), self._records(pattern.folder)
+        contested: set[int] = set()
         for owner, theirs in self.of(job, pattern, wanted, strict=False).others.items():
             if keeps(owner):
                 wanted -= theirs
             elif existing is Existing.SKIP:
-                wanted -= {frame for frame in theirs if pattern.exists(frame)}
-        claim = NameClaim(job, pattern.stem, pattern.endings, FrameSet.of(wanted))
-        for record in self._records(pattern.folder) if wanted else ():
-            try:
-                record.add(claim)
-            except OSError as error:
-                raise OwnerNotRecorded(
-                    pattern=pattern, record=record.folder, reason=error.strerror
-                ) from error
+                contested |= theirs
+        # The owner may be writing one of these right now.
+        with records[0].locked(pattern.name(frame).name for frame in contested):
+            wanted -= {frame for frame in contested if pattern.exists(frame)}
+            claim = NameClaim(job, pattern.stem, pattern.endings, FrameSet.of(wanted))
+            for record in records if wanted else ():
+                try:
+                    record.add(claim)
+                except OSError as error:
+                    raise OwnerNotRecorded(
+                        pattern=pattern, record=record.folder, reason=error.strerror
+                    ) from error
 
     def release(self, job: str, folder: Path) -> None:
         """Give the names back to their previous owners. This is only for a job that has written nothing. Raises OSError."""
@@ -151,7 +155,7 @@ class Owners:
     def writing(self, job: str, pattern: OutputPattern, frame: int) -> Iterator[None]:
         """Write a frame inside this block. A job that takes it over meanwhile writes afterwards.
         Raises FileTaken, DamagedClaim, OSError."""
-        with self._records(pattern.folder)[0].locked(pattern.name(frame).name):
+        with self._records(pattern.folder)[0].locked([pattern.name(frame).name]):
             if self.of(job, pattern, (frame,)).others:
                 raise FileTaken
             yield

@@ -176,6 +176,10 @@ class Deliverer:
             )
 
         ownership = await self._in_thread(read)
+        # Any user of a share can write a claim, so that alone does not lift a takeover by a job that has frames.
+        takers = (self._depot.views.job(one, shares=False) for one in self.record.ceded_to)
+        if any(view is not None and view.frames_done for view in takers):
+            ownership.own.clear()
         if self.record.destination is record.destination:
             new = replace(self.record.with_owners(ownership), claimed=self.record.claimed or bool(to_claim))
             if new.ceded != self.record.ceded or (self._collector and self._collector.ceded):

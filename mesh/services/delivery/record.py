@@ -40,6 +40,10 @@ class DeliveryRecord:
     """Whether the job's claim on its file names is recorded. If not, the node claims those that are free before it writes."""
     succeeds: tuple[JobId, ...] = ()
     """The jobs whose file names count as free for that claim."""
+    family: tuple[JobId, ...] = ()
+    """The other jobs that resubmissions have given this destination. Deleted ones stay listed, as their claims do."""
+    ceded_to: tuple[JobId, ...] = ()
+    """The jobs that have taken frames from this one."""
     by_client: bool = False
     """Whether a client, such as a waiting command, has started to write the frames to this place."""
     left: str = ""
@@ -99,13 +103,18 @@ class DeliveryRecord:
 
     def with_owners(self, ownership: Ownership) -> DeliveryRecord:
         """A ceded frame returns only if the job's own claim is the newest again. A record that has vanished frees nothing."""
-        return replace(self, ceded=_minus(_plus(self.ceded, ownership.taken), ownership.own))
+        takers = (*self.ceded_to, *(JobId(bytes.fromhex(one)) for one in ownership.others))
+        ceded = _minus(_plus(self.ceded, ownership.taken), ownership.own)
+        return replace(self, ceded=ceded, ceded_to=tuple(dict.fromkeys(takers)) if ceded else ())
 
-    def with_report(self, frames: set[int], kept: Iterable[int], left: Iterable[int]) -> DeliveryRecord:
+    def with_report(self, frames: set[int], kept: Collection[int], left: Iterable[int]) -> DeliveryRecord:
         """Count a client's frames. A file that it has `kept` is stale if this job was meant to replace it."""
         outdated = frames_in(self.outdated)
         stale = {frame for frame in kept if self.destination.overwrite or frame in outdated}
-        return replace(self.with_written(frames - stale), by_client=True, left=_plus(self.left, left))
+        ceded = _minus(self.ceded, frames.difference(kept))  # the user has taken these back
+        return replace(
+            self.with_written(frames - stale), by_client=True, ceded=ceded, left=_plus(self.left, left)
+        )
 
     def continuing(self, old: DeliveryRecord, frames: Sequence[int]) -> DeliveryRecord:
         """This new record, with the progress of an `old` one that `writes_like` it. Its frames add to the old choice."""
@@ -126,6 +135,8 @@ class DeliveryRecord:
             ceded=_minus(old.ceded, taken_back),
             displaced=old.displaced,
             left=old.left,
+            family=old.family,
+            ceded_to=old.ceded_to,
             has_written=old.has_written,
             hook_due=old.hook_due,
             verified=old.verified or not before.deliver,

@@ -65,12 +65,12 @@ class Deliveries:
         self._deliverers: dict[JobId, Deliverer] = {}
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts
-        self._successions = Successions(host, self._depot, self._deliverers, self._install)
-        self._dispatcher = Dispatcher(host, self._depot, self._deliverers, self._successions)
         for record in shelf.stored():
             manifest = host.views.manifest(record.job)
             frames = () if manifest is None else manifest.frames
             self._deliverers[record.job] = Deliverer(self._depot, record.after_restart(), frames, saved=True)
+        self._successions = Successions(host, self._depot, self._deliverers, self._install)
+        self._dispatcher = Dispatcher(host, self._depot, self._deliverers, self._successions)
 
     # --- reading --------------------------------------------------------------------------------------
 

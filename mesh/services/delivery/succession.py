@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 import trio
 
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.model.delivery import UNDER_WAY
+from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.host import DeliveryHost
@@ -32,6 +34,11 @@ class Successions:
         self._install = install
         self._carrying: dict[JobId, trio.Event] = {}
         """Other machines' successors that were given their turn. The event is set when that has ended."""
+        # Those that are known already have had it, or date from a release that did not deliver them.
+        past = trio.Event()
+        past.set()
+        for job in deliverers:
+            self._carrying.update(dict.fromkeys(host.views.successors(job), past))
 
     def is_due(self, job: JobId) -> bool:
         """Whether `carry_over` has anything to do."""
@@ -57,27 +64,33 @@ class Successions:
             done.set()
 
     async def inherit(self, job: JobId, source: JobId) -> None:
-        """`job` may replace the files of `source` and of the jobs that `source` has replaced, but none that others have taken."""
+        """`job` may replace the files of `source` and of the other jobs of its chain, but none that others have taken."""
         old, views = self._deliverers.get(source), self._host.views
         if old is None:
             return
         frames = self._host.view(job).manifest.frames
         if "#" not in old.record.place.stem and tuple(frames) != tuple(old.record.chosen(old.frames)):
             return  # that file is for one frame only
+        earlier = views.graph.predecessors(source)
+        chain = tuple(dict.fromkeys((*old.record.family, *earlier, *views.successors(source))))
+        in_chain: set[int] = set()
         with trio.move_on_after(DISK_SECONDS):
             await old.try_to_check_owners()
-        before, chain = old.record, views.graph.predecessors(source)
-        succeeds = [source, *(() if before.claimed else before.succeeds)]
-        replaceable, ceded, added = (
-            before.own(),
-            set(frames_in(before.ceded)),
-            set(frames).difference(old.frames),
-        )
+            in_chain = await self._owned_by(chain, old.record, frames)
+        before, is_foreign = old.record, self._host.view(job).submitter != self._host.me
+        succeeds = [source, *chain, *(() if before.claimed else before.succeeds)]
+        ceded, added = set(frames_in(before.ceded)) - in_chain, set(frames).difference(old.frames)
+        replaceable = replace(before, ceded=format_frames(ceded)).own()
+        destination = before.destination
+        if (
+            is_foreign and destination.overwrite
+        ):  # the user's flag covers only the frames that the user has named
+            replaceable |= set(before.chosen(old.frames)) - ceded
+            destination = replace(destination, overwrite=False)
         for other in old.rivals(self._deliverers.values()):
             if other.record.job in chain:
                 replaceable |= other.record.own() - ceded
                 added.difference_update(other.frames)
-                succeeds.append(other.record.job)
             elif other.state() not in UNDER_WAY and (
                 unwritten := ceded & other.due
             ):  # it will not write what it took
@@ -87,17 +100,35 @@ class Successions:
         deliver = before.destination.deliver or before.by_client or bool(before.written)
         record = DeliveryRecord(
             job,
-            replace(before.destination, deliver=deliver, frames=""),
+            replace(destination, deliver=deliver, frames=""),
             before.place,
-            succeeds=tuple(succeeds),
+            succeeds=tuple(one for one in succeeds if one != job),
+            family=tuple(one for one in (source, *chain) if one != job),
+            ceded_to=before.ceded_to,
         )
         record = record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))
         new = Deliverer(self._depot, record, frames)
         with trio.move_on_after(DISK_SECONDS):
-            if deliver and added and not new.is_foreign:
+            if deliver and added and not is_foreign:
                 await self._take_added(record, added)
             await new.try_to_check_owners()
         await self._install(new)
+        for relative in filter(None, map(self._deliverers.get, record.family)):
+            relative.record = replace(relative.record, family=(*relative.record.family, job))
+            await relative.try_to_save()
+
+    async def _owned_by(
+        self, jobs: Sequence[JobId], record: DeliveryRecord, frames: Sequence[int]
+    ) -> set[int]:
+        """Those `frames` of the record's place that belong to any of `jobs`, and to no other job."""
+        ids = {job.hex() for job in jobs}
+        read = partial(self._depot.owners.of, record.job.hex(), record.place.pattern, frames)
+        try:
+            others = (await in_own_thread(read)).others if ids else {}
+        except (OSError, MeshError):
+            return set()
+        owned = {frame for one in ids for frame in others.get(one, ())}
+        return owned.difference(*(theirs for one, theirs in others.items() if one not in ids))
 
     async def _take_added(self, record: DeliveryRecord, frames: set[int]) -> None:
         """Frames that the user has added to the job are a new request, with the destination's flags."""

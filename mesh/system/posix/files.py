@@ -59,6 +59,10 @@ def _flush(handle: int) -> None:
     os.fsync(handle)
 
 
+def share_like(folder: Path, file: Path) -> None:
+    file.chmod(folder.stat().st_mode & 0o666)
+
+
 def read(path: Path) -> bytes:
     handle = os.open(path, os.O_RDONLY)
     try:

@@ -126,6 +126,10 @@ def sync_file(file: IO[bytes]) -> None:
     os.fsync(file.fileno())
 
 
+def share_like(folder: Path, file: Path) -> None:
+    """A file inherits its folder's access list."""
+
+
 def read(path: Path) -> bytes:
     with io.FileIO(open_shared(path, READ, OPEN_EXISTING)) as file:
         return file.readall()
