@@ -319,6 +319,8 @@ class JobStatus:
     """Why the job was not made from the current frames of the jobs that it reads or comes after, and what to do."""
     movie: MovieStatus | None = None
     """Set if `kind` is `movie`."""
+    overwritten: str = ""
+    """The delivered frames whose files another job has taken over since. Only the machine that wrote them knows."""
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:

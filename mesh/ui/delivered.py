@@ -17,6 +17,8 @@ def delivered_cell(job: JobStatus) -> str:
     mark = _MARKS.get(job.delivery, "")
     if is_stale(job) and job.delivery is DeliveryState.DELIVERED:
         mark = ""
+    if job.overwritten and not job.successor:
+        mark = _MARKS[DeliveryState.REPLACED]
     if job.movie:
         return f"{'written' if job.frames_delivered else 'not yet'}{mark}"
     return f"{job.frames_delivered}/{job.frames_total}{mark}"

@@ -23,6 +23,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.services.watching.request import WatchRequest
 from mesh.services.watching.status import WatchState
 from mesh.services.watching.submission import submit_watched
+from mesh.ui.delivered import delivered_cell
 from tests.integration.test_commands import mesh_command
 from tests.support.fake_service import free_port
 from tests.support.real_nodes import job_in, wait_for
@@ -191,6 +192,24 @@ def test_a_comp_that_waits_for_files_gets_today_s_background_and_its_movie(node,
     assert mesh_command(node.home, "resubmit", "bg").returncode == 0
     wait_for(client, lambda mesh: sum(job.delivery is DeliveryState.DELIVERED for job in mesh.jobs) == 3)
     assert (colour_of("renders/comp.0001.png"), Path("comp.mp4").exists()) == (RED, True)
+
+
+@pytest.mark.parametrize("mode", [(), ("--deliver",)])
+def test_a_new_version_outdates_the_comp_of_the_old_one_and_takes_its_check_mark(node, client, mode):
+    def submit(*words):
+        done = mesh_command(node.home, "submit", *WORDS, *words)
+        assert done.returncode == 0, done.stderr
+        wait_for(client, lambda mesh: all(job.delivery is DeliveryState.DELIVERED for job in mesh.jobs))
+
+    background = ("bg.txt", "--with", "colour.png", "-o", "plate/", "--overwrite", *mode)
+    submit(*background)
+    submit("comp.txt", "--with", "plate", "--after", "bg", "--deliver")
+    assert [(job.outdated, job.overwritten) for job in client.jobs()] == [("", "")] * 2
+    paint("colour.png", GREEN)
+    submit(*background)
+    new, comp, old = client.jobs()
+    assert "bg was rendered again" in comp.outdated
+    assert [delivered_cell(job) for job in (new, comp, old)] == ["1/1 ✓", "1/1", "1/1 replaced"]
 
 
 def test_a_command_that_waits_for_files_also_waits_for_the_movie(node, client):

@@ -18,7 +18,7 @@ from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.printed import steering_command
 from mesh.errors import Mistakes
 from mesh.model.delivery import DeliveryState
-from mesh.model.frames import frames_in_words
+from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.ids import JobId, short
 from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
@@ -180,6 +180,8 @@ def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
     text = f"{delivery.written} ({count})" if delivery.written else count
     if deleted := deleted_frames(delivery):
         return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
+    if job.overwritten and not job.successor:
+        return f"{text}, but another job has taken over the files of {frames_in_words(parse_frames(job.overwritten))}"
     if job.delivery is DeliveryState.REPLACED:
         return f"{text}; another job writes the other frames to the same files"
     return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED and not is_stale(job) else text

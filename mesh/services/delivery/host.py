@@ -33,6 +33,8 @@ class DeliveryHost:
     writers: Writers = field(default_factory=Writers)
     volumes: tuple[Volume, ...] = ()
     hook: DeliveryConfig = field(default_factory=DeliveryConfig)
+    steers: Callable[[NodeId], bool] = lambda _submitter: True
+    """Whether this node may change the jobs of that submitter."""
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView]) -> DeliveryHost:
@@ -47,4 +49,5 @@ class DeliveryHost:
             node.event_log.warn,
             volumes=node.config.paths,
             hook=node.config.delivery,
+            steers=node.rights.steers,
         )

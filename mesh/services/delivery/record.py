@@ -72,6 +72,10 @@ class DeliveryRecord:
         frames = {*frames_in(self.written), *frames_in(self.outdated), *frames_in(self.begun)}
         return frames.difference(frames_in(self.ceded))
 
+    def overwritten(self) -> set[int]:
+        """The frames that were written, and whose files another job has taken over since."""
+        return set(frames_in(self.ceded)).intersection(frames_in(self.written)) if self.ceded else set()
+
     def existing(self, frame: int) -> Existing:
         return Existing.OVERWRITE if frame in frames_in(self.outdated) else existing_of(self.destination)
 

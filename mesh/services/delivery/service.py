@@ -30,6 +30,7 @@ from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.succession import Successions
+from mesh.services.delivery.takeover import note_takeover
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.services.shelf import Shelf
 
@@ -89,6 +90,7 @@ class Deliveries:
             destination=str(deliverer.record.place.pattern),
             frames_delivered=written,
             delivery_waiting=deliverer.reason,
+            overwritten=format_frames(deliverer.record.overwritten()),
         )
 
     def detail(self, job: JobId, after: int) -> DeliveryDetail:
@@ -170,6 +172,8 @@ class Deliveries:
         record = replace(record, claimed=True)
         copy = Deliverer(self._depot, record, view.manifest.frames)
         self._wake_rivals(copy)
+        with trio.move_on_after(DISK_SECONDS):
+            await note_takeover(self._host, copy, frames.difference(kept), self._deliverers.values())
         if view.submitter != self._host.me and job not in self._deliverers:
             return
         deliverer = self._deliverers.setdefault(job, copy)
@@ -268,6 +272,7 @@ class Deliveries:
                 if was_under_way and not deliverer.due.isdisjoint(due - other.due):
                     displaced = tuple(dict.fromkeys((*deliverer.record.displaced, other.record.job)))
                     deliverer.change(replace(deliverer.record, displaced=displaced))
+            await note_takeover(self._host, deliverer, deliverer.due, self._deliverers.values())
         for one in (deliverer, *rivals):
             one.report()
         self._host.revision.bump()

@@ -66,7 +66,12 @@ class FileHistory:
             f"{self._ticket}/{keys}.{scene}/{prepared.name}/frames",
             _by_ticket(self._known.values()),
         )
-        if (unlisted := found.get(ticket)) is None or unlisted.outdated or unlisted.delivery in _TAKEN_OVER:
+        if (
+            (unlisted := found.get(ticket)) is None
+            or unlisted.outdated
+            or unlisted.overwritten
+            or unlisted.delivery in _TAKEN_OVER
+        ):
             return JobIdentity(ticket, request, keys, scene, None)
         return JobIdentity(
             ticket, request, keys, scene, WatchedJob.of(unlisted), movie_ticket(ticket) not in found

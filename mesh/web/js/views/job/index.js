@@ -122,6 +122,7 @@ function drawMessages(job) {
     ["warn", "Waiting", shown(job).waiting],
     ["busy", "Preparing", job.preparing],
     ["warn", "Not saved yet", job.delivery_waiting],
+    ["warn", "Files taken over by another job", job.overwritten && !job.successor ? `frames ${job.overwritten}` : ""],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
     ["warn", "Warning", job.warnings.join("\n")],
   ];
