@@ -31,7 +31,10 @@ def scene_words(scene, save):
     file = bpy.data.filepath
     if not file or not (save or os.path.exists(file)):
         # The path is always the same, so that nodes can reuse the scene that they have open.
-        copy = os.path.join(bpy.app.tempdir, "render_mesh", f"{file_name()}.blend")
+        folder = os.path.join(bpy.app.tempdir, "render_mesh")
+        if any(not (one.job or one.is_over) for one in session.session.sent):  # that copy is still being read
+            folder = tempfile.mkdtemp(dir=bpy.app.tempdir)
+        copy = os.path.join(folder, f"{file_name()}.blend")
         os.makedirs(os.path.dirname(copy), exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
         return [copy]

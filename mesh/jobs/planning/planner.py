@@ -179,7 +179,12 @@ class Planner:
         # With --detach, the node only remembers the place, and only if the user chose one.
         if destination is None and (spec.deliver or (spec.detach and output is not None)):
             destination = destination_of(output, spec.formats, scene.look, scene.existing)
-            destination = replace(destination, deliver=spec.deliver, within=str(self.caller.writable or ""))
+            destination = replace(
+                destination,
+                beside=scene.beside if spec.skip_existing else (),
+                deliver=spec.deliver,
+                within=str(self.caller.writable or ""),
+            )
         job = PlannedJob(scene, pattern, frames, output, destination, notes=(*notes, *scene_notes(scene)))
         return plan_movie(job, self.caller, self._scratch_folder)
 
@@ -187,7 +192,7 @@ class Planner:
         pattern = parse_output(output, scene.name, scene.spec.formats, len(scene.frames), scene.files)
         if self.caller.writable:
             check_within(pattern.folder, self.caller.writable)
-        return pattern
+        return replace(pattern, others=scene.beside)
 
     def _version(self, scene: InspectedScene, output: str | None) -> str:
         parent = os.path.dirname(os.path.dirname(os.path.abspath(in_version(output, "v") + "_")))

@@ -12,7 +12,7 @@ import shutil
 import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
 
@@ -107,6 +107,8 @@ class OutputPattern:
     stem: str
     endings: tuple[str, ...]
     """Of the files that every frame has: `.exr`."""
+    others: tuple[str, ...] = field(default=(), compare=False)
+    """The further files of every frame that are known, as in `Plan.beside`."""
 
     def name(self, frame: int) -> Path:
         """Return a frame's path without an extension. As in Blender, a minus sign precedes the padding: `-0005`."""
@@ -121,6 +123,10 @@ class OutputPattern:
     def exists(self, frame: int) -> bool:
         """Return whether all files of a frame are on disk. Empty and truncated files do not count."""
         return all(map(is_complete, self.files(frame)))
+
+    def is_whole(self, frame: int) -> bool:
+        """Like `exists`, but the frame's `others` must be there too."""
+        return all(one.exists(frame) for one in (self, *map(self.beside, self.others)))
 
     def listed(self, frames: Sequence[int]) -> Sequence[int]:
         """Those that may have a file, by one look at the folder: asking for each of a million takes minutes."""

@@ -134,7 +134,7 @@ class Owners:
                 contested |= theirs
         # The owner may be writing one of these right now.
         with records[0].locked(pattern.name(frame).name for frame in contested):
-            wanted -= {frame for frame in contested if pattern.exists(frame)}
+            wanted -= {frame for frame in contested if pattern.is_whole(frame)}
             claim = NameClaim(job, pattern.stem, pattern.endings, FrameSet.of(wanted))
             for record in records if wanted else ():
                 try:

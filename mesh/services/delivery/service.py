@@ -231,7 +231,8 @@ class Deliveries:
         keeps: Callable[[str], bool],
     ) -> None:
         """Raises DestinationBusy, OwnerNotRecorded, NotMounted, LeadsOutside and the errors of the disk."""
-        job, pattern, ask = record.job.hex(), record.place.pattern, trio.from_thread.run_sync
+        job, ask = record.job.hex(), trio.from_thread.run_sync
+        pattern = replace(record.place.pattern, others=record.destination.beside)
 
         def take() -> None:
             record.place.check_reachable()

@@ -99,10 +99,10 @@ def test_an_archive_is_downloaded_and_submitted_again(farm, pages, hall):
     go(page, "/submit")
     choose_file(page, archive.suggested_filename, data)
     expect(page.locator("main")).to_contain_text("This is the archive of a job.")
-    fill(page, {"Job name": "hall again"})
+    fill(page, {"Job name": "hall twice"})
     page.get_by_role("button", name="Submit job").click()
-    expect(page.locator("main")).to_contain_text("Submitted hall again with 2 frames.")
-    job = farm.client.job("hall again").status
+    expect(page.locator("main")).to_contain_text("Submitted hall twice with 2 frames.")
+    job = farm.client.job("hall twice").status
     assert (job.width, job.samples) == (64, 1)
 
 
