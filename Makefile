@@ -4,7 +4,7 @@ PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 WEB     := node_modules/.ready
 
-.PHONY: help setup demo gallery reference screenshots test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real bench clean
+.PHONY: help setup demo gallery reference screenshots test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -57,7 +57,7 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff format .
 	node_modules/.bin/biome check --write
 
-soak: soak-tests soak-newest soak-simulated soak-real soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY) $(WEB)
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	sh tools/system_packages.sh
@@ -77,6 +77,8 @@ soak-simulated: $(READY)
 soak-arm: $(READY)
 	sh tools/system_packages.sh qemu-user-static
 	$(PYTHON) -m tools.arm
+soak-week: $(READY)
+	$(PYTHON) -m tests.week --weeks $(or $(WEEKS),500) --seed $(or $(SEED),1) --jobs 2
 soak-real: $(READY)
 	$(PYTHON) -m tools.soak --minutes $(or $(MINUTES),30)
 	$(PYTHON) -m tools.spoil --seeds 1-$(or $(SPOILT),200)

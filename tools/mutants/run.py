@@ -40,6 +40,7 @@ from tools.mutants import (
     stealing,
     stores,
     trust,
+    week,
 )
 from tools.mutants.mutant import Mutant
 
@@ -61,6 +62,7 @@ MUTANTS = (
     *scenes.MUTANTS,
     *hostile.MUTANTS,
     *blocks.MUTANTS,
+    *week.MUTANTS,
 )
 ROOT = Path(__file__).parent.parent.parent
 _PATIENCE = 300

@@ -1,0 +1,58 @@
+"""A few generated weeks of a studio, and short weeks that once went wrong. `make soak-week` generates many more."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+from tests.week.farm import running_farm
+from tests.week.machine import WeekFailed, generate, replay
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the nodes and commands are forked")
+
+WEEKS = {
+    "old_version": """
+        submit(route="command", mode="wait", existing="overwrite", paused=True)
+        submit(existing="overwrite", edited=True)
+        resume(job=0)""",
+    "copied_shot": """
+        submit(route="watched folder")
+        copy_shot()""",
+    "resubmitted_movie": """
+        submit(movie=True, paused=True)
+        resubmit(job=0)""",
+    "retried_frame": """
+        set_failing_frames(frames=(2,))
+        submit(route="command", mode="wait")
+        retry(job=0)""",
+    "one_failure": """
+        set_failing_frames(frames=(2,))
+        submit_for_the_night()""",
+    "trial_frame": "try_one_frame()",
+}
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with running_farm(tmp_path_factory.mktemp("week")) as running:
+        yield running
+
+
+def violation(run, *arguments):
+    try:
+        run(*arguments)
+    except WeekFailed as failure:
+        return str(failure)
+    return ""
+
+
+@pytest.mark.parametrize("name", WEEKS)
+def test_a_second_pass_keeps_the_rules(farm, name):
+    found = violation(replay, farm, f'start(disk="local")\n{WEEKS[name]}')
+    assert not found, found
+
+
+def test_generated_weeks_keep_the_rules(farm):
+    found = violation(generate, farm, 2, 1)
+    assert not found, found

@@ -1,0 +1,109 @@
+"""The two real nodes that the weeks share. They are forked, because starting Python is most of the cost of a week."""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from mesh.api.bodies.machines import MachineRequest
+from mesh.control.client import Client
+from tests.support.fake_service import free_port
+from tests.support.real_nodes import wait_for
+from tests.week import painter
+from tests.week.model import DESK, RACK
+from tools.harness import fork_server
+from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
+
+DISKS = ("local", "shared", "direct")
+"""Where a week's folder can be: on the artist's own disk, on a shared volume, or on one that rendering nodes write to."""
+
+
+class Farm:
+    def __init__(self, root: Path, nodes: dict[str, NodeProcess], stack: ExitStack) -> None:
+        self.root, self.nodes, self._stack = root, nodes, stack
+        self.clients: dict[str, Client] = {name: node.connect() for name, node in nodes.items()}
+        stack.callback(lambda: [client.close() for client in self.clients.values()])
+        self._weeks = 0
+        self._is_rendering = True
+
+    def new_folder(self, disk: str) -> Path:
+        self._weeks += 1
+        folder = self.root / disk / f"week{self._weeks}"
+        folder.mkdir()
+        return folder
+
+    def set_conditions(self, take: int, broken: Iterable[int]) -> None:
+        """The file keeps its inode, which is what the renderers' sandbox allows them to read."""
+        with (self.root / "conditions").open("r+") as file:
+            file.write(" ".join(map(str, (take, *broken))).ljust(64))
+
+    def set_rendering(self, is_on: bool) -> None:
+        if is_on != self._is_rendering:
+            rack = self.clients[RACK]
+            (rack.resume_machines if is_on else rack.drain_machines)(MachineRequest((RACK,)))
+            self._is_rendering = is_on
+
+    def environment(self, machine: str) -> dict[str, str]:
+        return dict(self.nodes[machine].environment)
+
+    def restart(self, machine: str, *, kill: bool) -> None:
+        old = self.nodes[machine]
+        self.clients[machine].close()
+        if kill:
+            old.kill()
+        old.end()
+        new = self.nodes[machine] = start_node(machine, old.home, *LOOPBACK)
+        self._stack.callback(new.end)
+        self.clients[machine] = new.connect()
+        for node in self.nodes.values():
+            wait_for_members(node, len(self.nodes))
+        self.wait_for_renderer()
+
+    def wait_for_renderer(self) -> None:
+        for client in self.clients.values():
+            wait_for(client, lambda mesh: not any(node.exploring for node in mesh.nodes))
+
+    def clear(self) -> None:
+        """Delete all jobs. The artist's node goes first, because only it knows those that wait for their files."""
+        for machine in (DESK, RACK):
+            client = self.clients[machine]
+            jobs = [job.job for job in client.jobs() if machine == RACK or not job.submitter_node]
+            if jobs:
+                client.delete_jobs(*jobs)
+        for client in self.clients.values():
+            wait_for(client, lambda mesh: not mesh.jobs)
+        self.set_rendering(True)
+
+
+@contextmanager
+def running_farm(root: Path) -> Iterator[Farm]:
+    fork_server.enable()
+    (root / "conditions").write_text("0")
+    run = [
+        sys.executable,
+        "-IS",
+        painter.__file__,
+        str(root / "conditions"),
+        "{scene}",
+        "{frame}",
+        "{output}",
+    ]
+    for disk in DISKS:
+        (root / disk).mkdir()
+    for machine in (RACK, DESK):
+        (root / machine).mkdir()
+        (root / machine / "mesh.toml").write_text(
+            f"slots = {int(machine == RACK)}\nthreads = 1\n"
+            "[jobs]\nattempts = 1\nnode_failures = 1000\naudit_percent = 0\n"
+            f'[web]\nlisten = "{free_port()}"\nallow = ["commands"]\n'
+            f'[engines.command.paint]\nrun = {json.dumps(run)}\noutput = ".png"\n'
+            f'[[paths]]\nname = "shared"\nlinux = "{root / "shared"}"\nmacos = "{root / "shared"}"\n'
+            f'[[paths]]\nname = "direct"\nlinux = "{root / "direct"}"\nmacos = "{root / "direct"}"\nwrite = true\n'
+        )
+    with running_mesh(root, (RACK, DESK)) as nodes, ExitStack() as stack:
+        farm = Farm(root, nodes, stack)
+        farm.wait_for_renderer()
+        yield farm

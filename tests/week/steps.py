@@ -1,0 +1,293 @@
+"""What people do in a week. A step acts on the farm and makes the same change to the model. The rules are checked after it.
+
+To add one, write a function with `@step`. Its arguments are plain values, so that a week can be printed and replayed.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from mesh.api.terms import JobChange
+from mesh.model.frames import format_frames
+from tests.week import routes
+from tests.week.model import (
+    DELIVER,
+    DESK,
+    DETACH,
+    OVERWRITE,
+    PLATE,
+    RACK,
+    REFUSE,
+    SKIP,
+    WAIT,
+    Job,
+    Model,
+    Request,
+)
+from tests.week.studio import Studio
+
+Choices = Sequence[object] | Callable[[Studio], Sequence[object]]
+"""The values of an argument. A repeated value is more likely. A step is possible only if each argument has one."""
+
+
+@dataclass(frozen=True)
+class Step:
+    function: Callable[..., None]
+    weight: int
+    arguments: dict[str, Choices]
+
+    def choices(self, studio: Studio) -> dict[str, Sequence[object]]:
+        return {name: one(studio) if callable(one) else one for name, one in self.arguments.items()}
+
+
+STEPS: dict[str, Step] = {}
+
+
+def step(weight: int, **arguments: Choices) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """An argument named `job` is drawn and printed as the job's number, and the function gets the model's `Job`."""
+
+    def register(function: Callable[..., None]) -> Callable[..., None]:
+        STEPS[function.__name__] = Step(function, weight, arguments)
+        return function
+
+    return register
+
+
+def jobs(wanted: Callable[[Job, Model], object], *, waiting_too: bool = False) -> Choices:
+    """The numbers of the render jobs that a step can be applied to, newest first."""
+    return lambda studio: [
+        job.number
+        for job in reversed(studio.model.live)
+        if not job.shot and (job.version or waiting_too) and wanted(job, studio.model)
+    ]
+
+
+def shots(studio: Studio) -> Sequence[str]:
+    return studio.model.shots
+
+
+FRAMES = ((1, 2), (1, 2), (1, 2, 3), (2, 3), (1,))
+FOLDERS = ("out", "out", "out", "final")
+EXISTING = (OVERWRITE, OVERWRITE, OVERWRITE, REFUSE, REFUSE, SKIP)
+MODES = (DELIVER, DELIVER, WAIT, WAIT, DETACH)
+SOMETIMES = (False, False, True)
+RARELY = (False, False, False, False, True)
+
+# --- files ------------------------------------------------------------------------------------------------
+
+
+@step(3, shot=shots, scene=("bg", "bg", "comp"))
+def edit_scene(studio: Studio, shot: str = "010", scene: str = "bg") -> None:
+    studio.save_scene(shot, scene)
+
+
+@step(2, shot=lambda studio: studio.model.shots if len(studio.model.shots) < 3 else (), with_frames=SOMETIMES)
+def copy_shot(studio: Studio, shot: str = "010", with_frames: bool = False) -> None:
+    """Start a shot from a copy of another's folder. Its job file and that file's status are copied too."""
+    model, new = studio.model, f"0{len(studio.model.shots) + 1}0"
+    left_out = (".mesh-?????????*[0-9a-f]", *(() if with_frames else ("out", "final", "test", "*.mp4")))
+    shutil.copytree(studio.folder / shot, studio.folder / new, ignore=shutil.ignore_patterns(*left_out))
+    model.shots.append(new)
+    for path, content in list(model.files.items()) if with_frames else ():
+        if path.startswith(shot):
+            model.files[new + path.removeprefix(shot)] = content
+    for scene in ("bg", "comp"):
+        studio.save_scene(new, scene)
+    if shot in model.job_files:
+        routes.by_watched_folder(studio, replace(model.job_files[shot].request, shot=new), is_copied=True)
+
+
+# --- submitting -------------------------------------------------------------------------------------------
+
+_ROUTES = (*["command", "python", "watched folder"] * 3, "job file", "job file", "add-on", "page")
+
+
+@step(
+    14,
+    route=_ROUTES,
+    shot=shots,
+    frames=FRAMES,
+    folder=FOLDERS,
+    existing=EXISTING,
+    mode=MODES,
+    movie=RARELY,
+    paused=SOMETIMES,
+    edited=(True, True, False),
+)
+def submit(studio: Studio, route: str = "python", shot: str = "010", edited: bool = False, **fields) -> None:
+    if edited:
+        studio.save_scene(shot, "bg")
+    request = Request(shot, **fields)
+    routes.ROUTES[route](studio, replace(request, movie=request.movie and request.existing != SKIP))
+
+
+@step(2, shot=lambda studio: list(studio.model.job_files), existing=EXISTING[2:4], edited=(True, False))
+def save_job_file_again(
+    studio: Studio, shot: str = "010", existing: str = REFUSE, edited: bool = False
+) -> None:
+    if edited:
+        studio.save_scene(shot, "bg")
+    routes.by_watched_folder(studio, replace(studio.model.job_files[shot].request, existing=existing))
+
+
+@step(
+    2,
+    shot=lambda studio: studio.model.shots if studio.disk != "local" else (),
+    frames=FRAMES,
+    existing=EXISTING,
+    paused=SOMETIMES,
+)
+def submit_on_other_machine(studio: Studio, shot: str = "010", **fields) -> None:
+    studio.save_scene(shot, "bg")
+    routes.by_python(studio, Request(shot, machine=RACK, **fields))
+
+
+@step(1, shot=shots, mode=(WAIT, DELIVER))
+def try_one_frame(studio: Studio, shot: str = "010", mode: str = WAIT) -> None:
+    routes.by_test_of_job_file(studio, Request(shot, existing=OVERWRITE, mode=mode, movie=True))
+
+
+@step(2, shot=shots, frames=FRAMES, paused=SOMETIMES)
+def submit_for_the_night(studio: Studio, shot: str = "010", **fields) -> None:
+    """One command waits for a job, for a second that comes after it, and for an unrelated third."""
+    first = Request(shot, existing=OVERWRITE, mode=WAIT, **fields)
+    second = replace(first, folder="final", paused=False, after=first)
+    routes.by_job_file(studio, first, second, Request(shot, "bg", (1,), "test", OVERWRITE, WAIT))
+
+
+def _writes_plate(job: Job, model: Model) -> bool:
+    """No second comp is submitted while one waits for its files, because that one has no claim yet."""
+    plate = f"{job.request.shot}/{PLATE}"
+    is_source = model.owner(plate) is job and job.output.path(1) == plate and not job.successor
+    return is_source and all(one.version or one.cancelled for one in model.live)
+
+
+@step(4, job=jobs(_writes_plate), route=("python", "python", "command"), waits_for_files=SOMETIMES)
+def submit_comp(studio: Studio, job: Job, route: str = "python", waits_for_files: bool = False) -> None:
+    request = Request(
+        job.request.shot, "comp", (1,), "out", OVERWRITE, after=job, waits_for_files=waits_for_files
+    )
+    routes.ROUTES[route](studio, request)
+
+
+# --- the farm ---------------------------------------------------------------------------------------------
+
+
+@step(3, frames=lambda studio: [()] if studio.model.broken else [(2,), (1,), (2, 3)])
+def set_failing_frames(studio: Studio, frames: Sequence[int]) -> None:
+    studio.model.broken = set(frames)
+
+
+@step(1, drained=lambda studio: [True] * studio.model.is_rendering)
+def drain(studio: Studio, drained: bool = True) -> None:
+    studio.model.is_rendering = not drained
+    studio.farm.set_rendering(not drained)
+
+
+@step(6, drained=lambda studio: [False] * (not studio.model.is_rendering))
+def resume_machine(studio: Studio, drained: bool = False) -> None:
+    drain(studio, drained)
+
+
+@step(1, machine=(DESK, DESK, RACK), kill=(False, True))
+def restart(studio: Studio, machine: str = DESK, kill: bool = False) -> None:
+    studio.farm.restart(machine, kill=kill)
+    studio.model.stop(machine)
+
+
+# --- operations -------------------------------------------------------------------------------------------
+
+
+def _act(studio: Studio, job: Job, action: str) -> None:
+    studio.client(job.machine).act(studio.ids[job], action)
+
+
+@step(1, job=jobs(lambda job, _: not job.ended and not job.paused))
+def pause(studio: Studio, job: Job) -> None:
+    _act(studio, job, "pause")
+    job.paused = True
+
+
+@step(6, job=jobs(lambda job, _: not job.ended and job.paused))
+def resume(studio: Studio, job: Job) -> None:
+    _act(studio, job, "resume")
+    job.paused = False
+
+
+@step(3, job=jobs(lambda job, _: not job.ended, waiting_too=True))
+def cancel(studio: Studio, job: Job) -> None:
+    _act(studio, job, "cancel")
+    studio.model.cancel(job)
+
+
+@step(6, job=jobs(lambda job, _: job.failed and not job.cancelled), mended=(True, True, False))
+def retry(studio: Studio, job: Job, mended: bool = True) -> None:
+    if mended:
+        studio.model.broken = set()
+        studio.farm.set_conditions(studio.model.take, ())
+    _act(studio, job, "retry")
+    job.failed.clear()
+
+
+@step(2, job=jobs(lambda job, _: not job.ended and len(job.frames) > 1), priority=(1, 5))
+def edit(studio: Studio, job: Job, priority: int = 1) -> None:
+    """Limit the job to its first frame, or lift that limit."""
+    job.limit = () if job.limit else job.frames[:1]
+    studio.client(job.machine).change(studio.ids[job], JobChange(priority, frames=format_frames(job.limit)))
+
+
+@step(4, job=jobs(lambda job, _: not job.cancelled and (job.rendered or job.failed)), whole=SOMETIMES)
+def rerender(studio: Studio, job: Job, whole: bool = False) -> None:
+    frames = job.frames if whole else job.frames[:1]
+    studio.client(job.machine).rerender(studio.ids[job], format_frames(frames))
+    studio.model.rerender(job, frames)
+
+
+@step(4, job=jobs(lambda job, _: not job.successor), by_admin=RARELY)
+def resubmit(studio: Studio, job: Job, by_admin: bool = False) -> None:
+    machine = RACK if by_admin else job.machine
+    studio.client(machine).resubmit(studio.ids[job])
+    studio.identify([studio.model.resubmit(job, machine)])
+
+
+def _is_unneeded(job: Job, model: Model) -> bool:
+    """The farm refuses to delete an unfinished job that another comes after."""
+    return job.done or not any(one.after and one.after.newest is job.newest for one in model.live)
+
+
+@step(2, job=jobs(_is_unneeded, waiting_too=True))
+def delete(studio: Studio, job: Job) -> None:
+    studio.client(job.machine).delete_jobs(studio.ids[job])
+    studio.model.delete(job)
+
+
+def _is_collectable(job: Job, model: Model) -> bool:
+    is_followed = any(job in command.to_write for command in model.commands)
+    return not is_followed and not job.cancelled and (not job.output or job.output.machine == job.machine)
+
+
+def _collect(studio: Studio, job: Job, folder: str, existing: str, *more: str) -> str:
+    """Returns the pattern, or nothing if the command has refused."""
+    pattern = replace(job.request, folder=folder).pattern
+    words = (studio.ids[job], "-o", studio.folder / pattern, *([f"--{existing}"] if existing else ()), *more)
+    refusal = routes.refusal_of(studio.start(job.machine, "collect", *words))
+    return pattern if routes.agree(studio.model.allows(pattern, job.frames, existing, job), refusal) else ""
+
+
+@step(
+    2,
+    job=jobs(lambda job, model: job.done and _is_collectable(job, model)),
+    folder=("final", "out"),
+    existing=EXISTING[1:4],
+)
+def collect(studio: Studio, job: Job, folder: str = "final", existing: str = OVERWRITE) -> None:
+    if pattern := _collect(studio, job, folder, existing):
+        studio.model.collect(job, pattern, existing, job.machine)
+
+
+@step(2, job=jobs(_is_collectable), folder=("final", "out"))
+def deliver(studio: Studio, job: Job, folder: str = "final") -> None:
+    if pattern := _collect(studio, job, folder, OVERWRITE, "--deliver"):
+        studio.model.deliver(job, pattern, OVERWRITE, job.machine)

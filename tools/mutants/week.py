@@ -1,0 +1,52 @@
+"""Faults of a shot's second pass, which the rules of a studio's week must notice."""
+
+from __future__ import annotations
+
+from tools.mutants.mutant import Mutant
+
+_WEEK = "tests/integration/test_week.py -k"
+
+MUTANTS = (
+    Mutant(
+        "old-version-replaces-new",
+        "jobs/results/ownership",
+        "if covered and claim.job != job:",
+        "if False:",
+        f"{_WEEK} old_version",
+    ),
+    Mutant(
+        "copied-shot-folder-says-done",
+        "services/watching/scanner",
+        "stored is not None and is_about(stored, file, self._root)",
+        "stored is not None",
+        f"{_WEEK} copied_shot",
+    ),
+    Mutant(
+        "resubmit-loses-the-movie",
+        "services/jobs/resubmitting",
+        "for part in self._attached(old):",
+        "for part in ():",
+        f"{_WEEK} resubmitted_movie",
+    ),
+    Mutant(
+        "retry-leaves-a-hole",
+        "jobs/results/client_delivery",
+        "left = self.collector.frames_missing",
+        "left = ()",
+        f"{_WEEK} retried_frame",
+    ),
+    Mutant(
+        "one-failure-blocks-the-command",
+        "cli/following/follow",
+        "is_stuck=lambda job: stopped_by(client, job) is not None,",
+        "is_stuck=lambda job: False,",
+        f"{_WEEK} one_failure",
+    ),
+    Mutant(
+        "test-frame-replaces-the-movie",
+        "jobs/inputs/job_files/specs",
+        "if spec.movie is None or not spec.overwrite:",
+        "if True:",
+        f"{_WEEK} trial_frame",
+    ),
+)
