@@ -16,8 +16,7 @@ from pathlib import Path
 from mesh.api.bodies.core import Refusal
 from mesh.api.convert import from_json, to_json
 from mesh.api.errors import from_node
-from mesh.engines.movie_options import ENGINE
-from mesh.engines.sandbox.launch import enter_sandbox, launch
+from mesh.engines.sandbox.launch import enter_sandbox_for_data, launch
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.movie.wish import BadMovie, check_sound_here
 from mesh.media.settings import MovieSettings
@@ -56,7 +55,7 @@ def check_sound_in_child(
 
 def main() -> None:
     task = from_json(_Task, json.load(sys.stdin))
-    enter_sandbox(ENGINE, (task.path,), gpu=False)
+    enter_sandbox_for_data((task.path,))
     try:
         check_sound_here(Path(task.path), task.frames, task.settings)
     except MeshError as error:

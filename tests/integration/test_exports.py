@@ -127,6 +127,7 @@ def test_an_uploaded_archive_reaches_no_file_of_the_node_and_a_viewer_cannot_fin
         upload = artist.post("/v1/projects?name=room.zip", with_files(archive, added)).json["id"]
         return artist.post(f"/v1/projects/{upload}/submissions", {"paused": True})
 
+    assert "it unpacks to 5.0 MB" in submitted({"._skipped": bytes(5_000_000)}).json["error"]
     assert submitted({VOLUMES_FILE: b"{}"}).kind == "NotAllowedOnWeb"
     trees = {
         client.plan(submitted({MAP_FILE: b"{}"}).json["jobs"][0]["job"]).manifest.scene_root for _ in "ab"

@@ -111,7 +111,14 @@ def test_every_option_declares_its_permission_and_every_path_needs_one():
 
 @pytest.mark.parametrize(
     ("pattern", "is_refused"),
-    [("maps/*.png", False), ("a/../b/*", False), ("**/**/../../*.png", True), ("~/x", True), ("../x", True)],
+    [
+        ("maps/*.png", False),
+        ("a/../b/*", False),
+        ("**/**/../../*.png", True),
+        ("~/x", True),
+        pytest.param("*" * 10**6, True, id="too long"),
+        ("../x", True),
+    ],
 )
 def test_a_pattern_cannot_lead_out_of_the_folder(pattern, is_refused):
     spec = JobSpec(("a.glb",), "/share", extra=(pattern,))

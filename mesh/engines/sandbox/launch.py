@@ -121,6 +121,14 @@ def enter_sandbox(name: str, reads: Iterable[str], *, gpu: bool, cache_name: str
         gpu_cache.use_cache(cache)  # only now, because an earlier job may have left links in it
 
 
+def enter_sandbox_for_data(reads: Iterable[str]) -> None:
+    """Like `enter_sandbox`, for a stranger's archive or sound. No setting turns it off, and it can write no kernels."""
+    _forget(_DESKTOP)
+    sandbox.confine(
+        [*libraries(), *map(Path, reads)], [Path.cwd()], programs=False, gpu=False, writes_code=False
+    )
+
+
 def cache_folders() -> set[str]:
     """Return the node's folders in which this renderer and its drivers keep files, as named and with links resolved."""
     named = [os.environ[name] for name in (CACHE, GPU_CACHES, gpu_cache.JOB_CACHE) if name in os.environ]

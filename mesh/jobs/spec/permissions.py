@@ -17,8 +17,7 @@ from mesh.jobs.spec.job_spec import GUESS, JobSpec, is_built_in_config
 from mesh.jobs.spec.keys import Key, PathBase, Permission, engine_keys
 from mesh.jobs.spec.options import ARCHIVE, FIELDS, chosen_scenes, engine_options, is_container
 
-_UNBOUNDED_PATTERN = re.compile(r"^~|[*?\[].*[/\\]\.\.(?:[/\\]|$)", re.DOTALL)
-"""A home folder, or `..` after a wildcard, which may match no folder at all."""
+_MAX_PATH = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,15 +65,23 @@ def _needs_of_field(spec: JobSpec, one: Key, value: Any, root: Path, place: str)
         return
     for path in value if isinstance(value, tuple) else (value,):
         if _leaves(spec, one, path, root):
-            yield PermissionNeed(one.flag, Permission.OUTSIDE, f"use {path}, which is outside {place}")
+            yield PermissionNeed(
+                one.flag, Permission.OUTSIDE, f"use {path[:_MAX_PATH]}, which is outside {place}"
+            )
         elif one.name == "files" and is_container(path, ARCHIVE, spec.engine):
             yield PermissionNeed(one.flag, Permission.OUTSIDE, "submit an archive")
 
 
 def _leaves(spec: JobSpec, one: Key, path: str, root: Path) -> bool:
-    if one.name == "extra" and _UNBOUNDED_PATTERN.search(path):
+    if len(path) > _MAX_PATH or (one.name == "extra" and _is_unbounded(path)):
         return True
     if one.path is PathBase.FOLDER and spec.checks_out:
         return bool(Path(path).anchor) or ".." in Path(path).parts
     full = os.path.join(spec.folder, path) if one.path is PathBase.FOLDER else path
     return not Path(os.path.realpath(full)).is_relative_to(os.path.realpath(root))
+
+
+def _is_unbounded(pattern: str) -> bool:
+    """Whether it names a home folder, or has `..` after a wildcard, which may match no folder at all."""
+    after_wildcard = "".join(re.split(r"[*?\[]", pattern, maxsplit=1)[1:])
+    return pattern.startswith("~") or ".." in re.split(r"[/\\]", after_wildcard)[1:]

@@ -8,8 +8,8 @@ import secrets
 import shutil
 import sys
 import time
-from collections.abc import AsyncGenerator, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -61,6 +61,8 @@ class Exports:
         self._folder = node.paths.spool / "exports"
         self._entries: dict[str, _Entry] = {}
         self._tasks = ServiceTasks("exports")
+        self._planning = 0
+        """The bakes that are being planned. They count as running."""
 
     async def run(self, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. First deletes what a stopped node or a failed run has left."""
@@ -86,19 +88,30 @@ class Exports:
 
     async def bake(self, request: BakeExportRequest, visitor: Visitor | None) -> Export:
         self._check_room()  # before any job is submitted
-        async with self._projects.baking(request, visitor) as bake:
-            name, jobs = (
-                _zip_name(Path(bake.task.scene).stem, ".baked"),
-                tuple(job.hex() for job in bake.jobs),
-            )
-            task = ExportTask(name, jobs, bake=bake.task, frames=bake.frames)
-            return await self._start(ExportKind.BAKE, task, bake.notes, bake.files)
+        with ExitStack() as planning:
+            planning.enter_context(self._place_reserved())
+            async with self._projects.baking(request, visitor) as bake:
+                name, jobs = (
+                    _zip_name(Path(bake.task.scene).stem, ".baked"),
+                    tuple(job.hex() for job in bake.jobs),
+                )
+                task = ExportTask(name, jobs, bake=bake.task, frames=bake.frames)
+                planning.close()
+                return await self._start(ExportKind.BAKE, task, bake.notes, bake.files)
+
+    @contextmanager
+    def _place_reserved(self) -> Iterator[None]:
+        self._planning += 1
+        try:
+            yield
+        finally:
+            self._planning -= 1
 
     def _check_room(self) -> None:
         exports = self.all()
-        if sum(one.state is ExportState.RUNNING for one in exports) >= MAX_RUNNING:
+        if sum(one.state is ExportState.RUNNING for one in exports) + self._planning >= MAX_RUNNING:
             raise TooManyExports(reason=f"{MAX_RUNNING} are running. Wait for one, or remove it")
-        if len(exports) >= MAX_EXPORTS:
+        if len(exports) + self._planning >= MAX_EXPORTS:
             raise TooManyExports(reason=f"it already keeps {MAX_EXPORTS}. Remove one")
 
     async def _start(

@@ -46,6 +46,17 @@ def extract(archive: Path, folder: Path, max_bytes: int) -> None:
         raise BadArchive(reason=f"it is damaged or incomplete, or is not a zip. {_REZIP}") from error
 
 
+def check_whole(archive: Path, max_bytes: int) -> None:
+    """Apply the limits to every entry of a job's archive, also to those that `extract` skips. Raises BadArchive."""
+    try:
+        with ZipFile(archive) as zipped:
+            entries = zipped.infolist()
+    except (BadZipFile, EOFError, ValueError, OverflowError, OSError, NotImplementedError) as error:
+        raise BadArchive(reason=f"it is damaged or incomplete, or is not a zip. {_REZIP}") from error
+    _files(entries)
+    _check_size(sum(entry.file_size for entry in entries), archive.stat().st_size, max_bytes)
+
+
 def _files(entries: list[ZipInfo]) -> dict[str, ZipInfo]:
     if len(entries) > MAX_ENTRIES:
         raise BadArchive(reason=f"it has {len(entries):,} entries, and the limit is {MAX_ENTRIES:,}")

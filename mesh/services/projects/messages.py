@@ -65,6 +65,8 @@ class WorkerTask:
     archived: dict[str, Json] | None = None
     """A `JobSpec` whose file is an archive."""
     sound: SoundTask | None = None
+    max_bytes: int = 0
+    """With `archived`: the size to which it may unpack."""
 
 
 @dataclass(frozen=True, slots=True)

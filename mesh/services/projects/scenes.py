@@ -49,9 +49,9 @@ class SandboxedScenes:
         self._folders = (work / str(number) for number in count())
         self._archived: PlannedUpload | None = None
 
-    async def open_archive(self, spec: JobSpec) -> str:
+    async def open_archive(self, spec: JobSpec, max_bytes: int) -> str:
         """Plan the archive that is the spec's only file, and return its engine. `prepare` then returns that job."""
-        task = WorkerTask(str(self._files), archived=to_json(spec))
+        task = WorkerTask(str(self._files), archived=to_json(spec), max_bytes=max_bytes)
         self._archived = await self._plan(task, spec.scenes[0].name)
         return self._archived.engine
 

@@ -136,11 +136,14 @@ class ProjectUploads:
         if size == 0:
             raise BadProject(name=project.name, reason="it is empty")
         if is_zip:
-            unpacking = UnpackTask(str(target), min(UNPACKED_FACTOR * limit, room_in(project.folder)))
+            unpacking = UnpackTask(str(target), self._max_unpacked(project))
             async with self._workers:
                 await run_task(
                     WorkerTask(str(project.files), unpacking), project.name, project.folder / "unpack", {}
                 )
+
+    def _max_unpacked(self, project: _Project) -> int:
+        return min(UNPACKED_FACTOR * self._node.config.web.max_upload, room_in(project.folder))
 
     async def _keep(self, key: str) -> None:
         project = self._projects[key]
@@ -194,7 +197,9 @@ class ProjectUploads:
         async with self._using(key, keep=keep or dry_run) as project:
             chosen = spec.files or ("" if spec.engine else project.archive,)
             spec = replace(spec, files=tuple(_chosen_scene(project, file) for file in chosen))
-            return await self._submission(project, visitor).run(spec, submitted_by, dry_run=dry_run)
+            return await self._submission(project, visitor).run(
+                spec, submitted_by, dry_run=dry_run, max_bytes=self._max_unpacked(project)
+            )
 
     @asynccontextmanager
     async def baking(

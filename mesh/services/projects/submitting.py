@@ -70,12 +70,15 @@ class UploadSubmission:
         self._environment = node_environment(node.paths, node.config.engines)
         self._scenes = SandboxedScenes(files, work, visitor, workers, self._environment)
 
-    async def run(self, spec: JobSpec, submitted_by: str, *, dry_run: bool) -> PlanSummary:
-        """The spec's `files` are in the upload. Its other inputs start at the folder of the first of them."""
+    async def run(self, spec: JobSpec, submitted_by: str, *, dry_run: bool, max_bytes: int) -> PlanSummary:
+        """The spec's `files` are in the upload. Its other inputs start at the folder of the first of them.
+
+        An archive may unpack to `max_bytes`.
+        """
         with paths_in_upload(self._files):
             spec = self._placed(spec)
             if is_container(spec.files[0], ARCHIVE, spec.engine):
-                spec = replace(spec, engine=await self._scenes.open_archive(spec))
+                spec = replace(spec, engine=await self._scenes.open_archive(spec, max_bytes))
             self._check_permissions(spec)
             plan = await _in_own_thread(partial(self._submit, spec, submitted_by, dry_run))
         notes = (replace(note, text=without_folder(note.text, str(self._files))) for note in plan.notes)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-from collections.abc import Iterable
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -19,15 +18,15 @@ from zipfile import ZIP_DEFLATED, ZipFile
 from mesh.api.bodies.core import Refusal
 from mesh.api.convert import Json, from_json, to_json
 from mesh.api.terms import JobTerms
+from mesh.blocks.marks import mark_from
 from mesh.engines.contract import Wish
-from mesh.engines.movie_options import ENGINE as MOVIE_ENGINE
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
-from mesh.engines.sandbox.launch import enter_sandbox
+from mesh.engines.sandbox.launch import enter_sandbox, enter_sandbox_for_data
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
 from mesh.model.look import Look
-from mesh.services.projects.archives import extract
+from mesh.services.projects.archives import check_whole, extract
 from mesh.services.projects.errors import BadArchive, NoRoomForUpload, NotInUpload
 from mesh.services.projects.messages import (
     ANSWER_FILE,
@@ -61,14 +60,15 @@ def _unpack(task: UnpackTask, folder: Path) -> None:
         raise NoRoomForUpload(reason=error.strerror) from error
 
 
-def _confine(renderer: str, reads: Iterable[str]) -> None:
-    enter_sandbox(renderer, reads, gpu=False)
+def _confine_to_data(path: str) -> None:
+    enter_sandbox_for_data((path,))
     end_with_parent()
 
 
 def _prepare(task: PlanTask, folder: Path) -> Prepared:
     installed = (place for build in task.builds for place in build.reads)
-    _confine(task.engine, (str(folder), *task.libraries, *installed))
+    enter_sandbox(task.engine, (str(folder), *task.libraries, *installed), gpu=False)
+    end_with_parent()
     # Imported only now, because a process that has started a thread cannot be confined.
     from mesh.jobs.submission import JobWish, prepare
 
@@ -101,8 +101,8 @@ def _prepare(task: PlanTask, folder: Path) -> Prepared:
     )
 
 
-def _prepare_archived(given: Json, folder: Path) -> Prepared:
-    _confine("command", (str(folder),))  # its sandbox can write nothing that other jobs read
+def _prepare_archived(given: Json, folder: Path, max_bytes: int) -> Prepared:
+    _confine_to_data(str(folder))
     from mesh.engines.protocol import Existing
     from mesh.jobs.planning.archived import engine_of_archive, prepare_archived
     from mesh.jobs.planning.plan import InspectedScene
@@ -113,6 +113,7 @@ def _prepare_archived(given: Json, folder: Path) -> Prepared:
     from mesh.model.frames import parse_frames
 
     spec = from_json(JobSpec, given)
+    check_whole(spec.scenes[0], max_bytes)
     renderer = engine_of_archive(spec.scenes[0])
     target, *others = scene_targets(spec.scenes, chosen_scenes(renderer, spec), spec.name)
     if others:
@@ -159,7 +160,7 @@ def _with_movie(planned: PlannedUpload, export: MovieExport) -> PlannedUpload:
 
 
 def _attach_bake(task: PlanTask, folder: Path, frames: Path) -> None:
-    """Save the baked scene beside the original, and zip the files that this adds to the project."""
+    """Save the baked scene beside the original, and zip the files that this adds to the project or changes."""
     baking, scene = _prepare(task, folder).plan.baking, folder / task.scene
     assert baking is not None, "the task is a bake"
     caches, output = Path("unpacked").absolute(), scene.with_stem(f"{scene.stem}.baked")
@@ -168,17 +169,21 @@ def _attach_bake(task: PlanTask, folder: Path, frames: Path) -> None:
         baking.unpack(job, (frames / str(number) / str(frame) for frame in job.frames), caches)
     shutil.rmtree(frames)
     output.unlink(missing_ok=True)
-    uploaded = set(folder.rglob("*"))
+    uploaded = _versions(folder)
     baking.attach(caches, scene, output)
     with ZipFile(RESULT_FILE, "x", ZIP_DEFLATED, compresslevel=1, strict_timestamps=False) as zipped:
-        for file in sorted(filter(Path.is_file, set(folder.rglob("*")) - uploaded)):
+        for file in sorted(file for file, _ in _versions(folder) - uploaded):
             zipped.write(file, file.relative_to(folder).as_posix())
             file.unlink()
 
 
+def _versions(folder: Path) -> set[tuple[Path, str]]:
+    return {(file, mark_from(file.stat())) for file in folder.rglob("*") if file.is_file()}
+
+
 def _decode_sound(task: SoundTask) -> int:
     """Return the number of channels."""
-    _confine(MOVIE_ENGINE, (task.file,))
+    _confine_to_data(task.file)
     from mesh.jobs.kinds.package.sounds import read_sound_here
 
     sound = read_sound_here(Path(task.file), task.frames, Fraction(*task.rate), None, ())
@@ -192,7 +197,7 @@ def _run(task: WorkerTask) -> WorkerAnswer:
     if task.sound is not None:
         return WorkerAnswer(channels=_decode_sound(task.sound))
     if task.archived is not None:
-        return WorkerAnswer(_planned(_prepare_archived(task.archived, folder)))
+        return WorkerAnswer(_planned(_prepare_archived(task.archived, folder, task.max_bytes)))
     if task.plan is not None and not task.caches:
         return WorkerAnswer(_planned(_prepare(task.plan, folder)))
     if task.plan is not None:
