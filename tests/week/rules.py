@@ -96,7 +96,8 @@ def files_are_their_owners(studio: Studio, seen: Observation) -> Iterator[str]:
 def outdated_jobs_are_marked(studio: Studio, seen: Observation) -> Iterator[str]:
     """Each movie and each dependent job was made from the current frames of its source, or is marked as outdated."""
     for machine, job, status in _statuses(studio, seen):
-        if job.is_stale and job.rendered and not status.outdated:
+        is_replaced = job.successor and status.successor and "✓" not in delivered_cell(status)
+        if job.is_stale and job.rendered and not (status.outdated or is_replaced):
             yield f"{machine} does not mark {job} as outdated"
 
 
