@@ -12,7 +12,7 @@ from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus
 from mesh.ui.delivered import delivered_cell
 from tests.support.real_nodes import PATIENCE
-from tests.week.model import DESK, SKIP, Job
+from tests.week.model import DESK, SKIP, Job, Model
 from tests.week.routes import watched_status
 from tests.week.studio import Studio, Violation
 
@@ -73,11 +73,19 @@ def is_idle(studio: Studio, seen: Observation) -> Iterator[str]:
         if job.output and job.version and machine == job.output.machine:
             shown["destination"] = (status.destination, str(studio.folder / job.output.pattern))
             shown["written"] = (status.frames_delivered, len(job.output.written))
-            shown["under way"] = (status.delivery in UNDER_WAY, model.is_under_way(job))
+            if not _is_unaware(model, job):
+                shown["under way"] = (status.delivery in UNDER_WAY, model.is_under_way(job))
             shown["delivered"] = (status.delivery is DeliveryState.DELIVERED, job.is_written)
         for what, (found, wanted) in shown.items():
             if found != wanted:
                 yield f"{machine} shows {job} with {what} = {found}, not {wanted} ({status.waiting or status.delivery_waiting})"
+
+
+def _is_unaware(model: Model, job: Job) -> bool:
+    """A node polls no share, so it may learn of another machine's takeover only when it has that frame to write."""
+    output = job.output
+    owners = (model.owner(output.path(frame)) for frame in output.due - job.rendered.keys())
+    return any(owner and owner.output and owner.output.machine != output.machine for owner in owners)
 
 
 def files_are_their_owners(studio: Studio, seen: Observation) -> Iterator[str]:
