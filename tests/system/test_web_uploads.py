@@ -107,7 +107,10 @@ def test_a_packed_blend_needs_nothing_else_and_an_upload_cannot_open_a_library_o
     packed = user.submit("shot.blend", (scenes / "shot.blend").read_bytes(), terms={"paused": True})
     assert packed.kind == "ok", packed.body
     film = (scenes / "film.zip").read_bytes()
-    assert "film/shots/010.blend, film/shots/linked.blend" in user.submit("film.zip", film).json["error"]
+    assert (
+        "010.blend, film/shots/clip.blend, film/shots/linked.blend"
+        in user.submit("film.zip", film).json["error"]
+    )
     refused = user.submit("film.zip", film, scene="film/shots/linked.blend")
     assert refused.kind == "NotInUpload", refused.body
     assert "private/library.blend" in refused.json["error"]
