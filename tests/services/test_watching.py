@@ -214,7 +214,11 @@ def test_the_status_follows_the_jobs_and_a_second_copy_is_cancelled(file, ada, g
 
     ada.outcome = submit
     ada.scan_at(0, SETTLE, 10)
-    grace.jobs = [*ada.jobs, replace(ada.jobs[0], job="bb", destination="out")]
+    grace.jobs = [
+        *ada.jobs,
+        replace(ada.jobs[0], job="bb", destination="out"),
+        replace(ada.jobs[0], job="cc", destination="out", successor="aa"),
+    ]
     grace.scan(0)
     assert grace.cancelled == ["bb"]
     for delivery, state in (

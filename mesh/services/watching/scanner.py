@@ -144,7 +144,10 @@ class FolderScanner:
         updated = status.with_progress({job.job: job for job in mesh.jobs})
         ids = {job.ticket: job.job for job in updated.jobs if job.ticket.startswith(f"{status.ticket}/")}
         for job in mesh.jobs:
-            if ids.get(job.ticket, job.job) != job.job and job.destination and job.state not in ENDED:
+            is_copy = (
+                ids.get(job.ticket, job.job) != job.job and not job.successor
+            )  # a successor has the same ticket
+            if is_copy and job.destination and job.state not in ENDED:
                 with suppress(RefusedByNode):  # it has just ended
                     self._client.act(job.job, JobAction.CANCEL)
                     self._report(
