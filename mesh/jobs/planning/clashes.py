@@ -44,7 +44,7 @@ def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
 def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:
     writers: dict[str, list[PlannedJob]] = {}
     for job in jobs:
-        for pattern in _patterns(job) if job.output or not job.spec.scene_output else ():
+        for pattern in job.pattern.with_others() if job.output or not job.spec.scene_output else ():
             others = writers.setdefault(_folded(pattern.folder / pattern.stem), [])
             for other in others:
                 if other is not job and not set(job.scene.frames).isdisjoint(other.scene.frames):
@@ -62,14 +62,16 @@ def _check_inputs_are_not_outputs(jobs: Sequence[PlannedJob]) -> None:
     writers = [job for job in jobs if job.frames]
     if len(jobs) < 2:
         return
-    folders = {_real(pattern.folder) for job in writers if job.is_written for pattern in _patterns(job)}
+    folders = {
+        _real(pattern.folder) for job in writers if job.is_written for pattern in job.pattern.with_others()
+    }
     movies = {_real(job.movie.output): job for job in writers if job.movie and job.movie.deliver}
     for reader in jobs:
         for file, real in _inputs(reader.scene, folders | {os.path.dirname(movie) for movie in movies}):
             found = (
                 job
                 for job in writers
-                if job.is_written and any(_writes(one, job.frames, real) for one in _patterns(job))
+                if job.is_written and any(_writes(one, job.frames, real) for one in job.pattern.with_others())
             )
             writer = movies.get(real) or next((job for job in found if job is not reader), None)
             if writer is not None and writer is not reader:
@@ -95,10 +97,6 @@ def check_reads_current(scene: InspectedScene, earlier: Iterable[JobStatus]) -> 
 def not_yet_written(earlier: Iterable[JobStatus]) -> JobStatus | None:
     """Return the first of these jobs that is not done, or whose frames are still being written."""
     return next((job for job in earlier if job.state is not JobState.DONE or job.delivery in UNDER_WAY), None)
-
-
-def _patterns(job: PlannedJob) -> tuple[OutputPattern, ...]:
-    return (job.pattern, *map(job.pattern.beside, job.scene.beside))
 
 
 def _inputs(scene: InspectedScene, folders: set[str]) -> Iterator[tuple[Path, str]]:

@@ -27,7 +27,7 @@ from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
 from mesh.jobs.results.client_delivery import check_names
 from mesh.jobs.results.destination import check_within, destination_of
 from mesh.jobs.results.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
-from mesh.jobs.results.versions import in_version, next_version
+from mesh.jobs.results.versions import in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
@@ -166,7 +166,7 @@ class Planner:
         pattern = self._pattern(scene, output)
         frames = scene.frames
         if spec.deliver or not spec.detach:
-            frames = frames_to_write(pattern, frames, scene.existing, scene.beside)
+            frames = frames_to_write(pattern, frames, scene.existing)
             with work_folder(pattern) as work:
                 picture = scene.prepared.plan.picture if scene.prepared else None
                 # A frame with post-processing arrives as finished files, and is not assembled here.
@@ -195,7 +195,7 @@ class Planner:
         return replace(pattern, others=scene.beside)
 
     def _version(self, scene: InspectedScene, output: str | None) -> str:
-        parent = os.path.dirname(os.path.dirname(os.path.abspath(in_version(output, "v") + "_")))
+        parent = os.path.abspath(versions_folder(output))
         if parent not in self._versions:
             self._pattern(scene, output)  # no folder is made for an output that is refused
             reserves = not self.caller.is_dry_run

@@ -81,7 +81,7 @@ class PlanSubmission:
                 raise NodeIsOlder(release=release)
             spec = replace(job.spec, output=job.output or DEFAULT_FOLDER, new_version=False)
             if job.movie is None:  # this machine cannot encode it, as a note has said
-                spec = replace(spec, movie=None, preset=None, fps=None, sound=None, burn_in=False)
+                spec = spec.without_movie()
             wish = replace(scene.wish, terms=terms, wish=replace(scene.wish.wish, frames=job.frames))
             request = replace(pending_request(wish), spec=to_json(with_absolute_paths(spec)))
             self._note_sending()

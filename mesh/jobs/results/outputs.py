@@ -126,7 +126,7 @@ class OutputPattern:
 
     def is_whole(self, frame: int) -> bool:
         """Like `exists`, but the frame's `others` must be there too."""
-        return all(one.exists(frame) for one in (self, *map(self.beside, self.others)))
+        return all(one.exists(frame) for one in self.with_others())
 
     def listed(self, frames: Sequence[int]) -> Sequence[int]:
         """Those that may have a file, by one look at the folder: asking for each of a million takes minutes."""
@@ -147,6 +147,10 @@ class OutputPattern:
         """That of other files of its frames, as in `Plan.beside`."""
         path = self.folder / file
         return OutputPattern(path.parent, path.stem, (path.suffix,))
+
+    def with_others(self) -> tuple[OutputPattern, ...]:
+        """This pattern, followed by those of its `others`."""
+        return (self, *map(self.beside, self.others))
 
     def __str__(self) -> str:
         if len(self.endings) == 1:
@@ -210,12 +214,9 @@ def _file_name(name: str) -> str:
     return f"_{plain}" if paths.problem("", plain) else plain
 
 
-def frames_to_write(
-    pattern: OutputPattern, frames: Iterable[int], existing: Existing, beside: Sequence[str] = ()
-) -> tuple[int, ...]:
-    """The frames to render or fetch; `beside` are their other files, as in `Plan.beside`. Raises OutputExists where some are
-    there and nothing allows that."""
-    wanted, patterns = tuple(frames), (pattern, *map(pattern.beside, beside))
+def frames_to_write(pattern: OutputPattern, frames: Iterable[int], existing: Existing) -> tuple[int, ...]:
+    """The frames to render or fetch. Raises OutputExists if some of their files are there and nothing allows that."""
+    wanted, patterns = tuple(frames), pattern.with_others()
     if existing is Existing.SKIP:
         whole = set.intersection(*(set(filter(one.exists, one.listed(wanted))) for one in patterns))
         return tuple(frame for frame in wanted if frame not in whole)

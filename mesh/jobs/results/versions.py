@@ -11,12 +11,17 @@ from mesh.jobs.results.outputs import DEFAULT_FOLDER, UnwritableFolder, names_fo
 _VERSION = re.compile(r"v(\d{1,9})", re.IGNORECASE | re.ASCII)
 
 
+def versions_folder(output: str | None) -> Path:
+    """Return the folder that holds the version folders of `-o output`."""
+    return _split(output)[0]
+
+
 def next_version(output: str | None, *, reserve: bool = True) -> str:
     """Return the name of the next version folder for `-o output`, such as `v003`. Raises UnwritableFolder.
 
     With `reserve` the folder is created. Only one caller can do that, also on NFS and SMB, so no two get the same version.
     """
-    folder = _split(output)[0]
+    folder = versions_folder(output)
     try:
         names = os.listdir(folder) if folder.exists() else []
         number = max((int(found[1]) for found in map(_VERSION.fullmatch, names) if found), default=0) + 1

@@ -6,7 +6,7 @@ CONTRIBUTING.md shows how to add one.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from mesh.api.convert import Json
@@ -323,6 +323,9 @@ class JobSpec:
     """Leave the movie on the farm, from where it can be downloaded. `movie` then only names it."""
     source: SourceRevision | None = key(None, permission=NONE)
     ticket: str = key("", permission=NONE)
+
+    def without_movie(self) -> JobSpec:
+        return replace(self, movie=None, preset=None, fps=None, sound=None, burn_in=False)
 
     @property
     def detaches(self) -> bool:

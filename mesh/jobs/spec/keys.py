@@ -11,6 +11,7 @@ from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 from mesh.engines.contract import Engine
 from mesh.engines.options import how_of, is_for_people
+from mesh.jobs.files.restrictions import runs_template
 from mesh.jobs.spec.values import FiniteNumber, OneOf, ValueReader, WholeNumber
 from mesh.model.bounds import Range
 
@@ -110,7 +111,7 @@ def _engine_permission(renderer: Engine[Any], name: str) -> Permission:
     """Every engine that can run a scene's own code calls that option `allow_scripts`."""
     if name == "allow_scripts":
         return Permission.SCRIPTS
-    return Permission.TEMPLATE if (renderer.name, name) == ("command", "template") else Permission.NONE
+    return Permission.TEMPLATE if runs_template(renderer.name) and name == "template" else Permission.NONE
 
 
 def _reader(kind: Any, limits: Range) -> ValueReader:

@@ -177,7 +177,7 @@ class WatchedSubmission:
         pattern = parse_output(
             scene.spec.output, scene.name, scene.spec.formats, len(scene.frames), scene.files
         )
-        return PlannedJob(scene, pattern, (), submitted_as=job_id)
+        return PlannedJob(scene, replace(pattern, others=scene.beside), (), submitted_as=job_id)
 
     def _remember(self, files: Iterable[Path]) -> None:
         self._marks = {file: _mark(file) for file in files} | self._marks

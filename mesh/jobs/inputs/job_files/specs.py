@@ -86,7 +86,7 @@ def _sparing_the_movie(spec: JobSpec, replaced: set[str], note: Callable[[str], 
         note(
             f"{spec.movie} is left as it is, because --frames replaces the job file's frames. Add --movie FILE to encode these"
         )
-        return replace(spec, movie=None, preset=None, fps=None, sound=None, burn_in=False)
+        return spec.without_movie()
     if "output" in replaced and spec.output:
         folder = spec.output if names_folder(spec.output) else os.path.dirname(spec.output)
         movie = os.path.join(folder, os.path.basename(spec.movie))
