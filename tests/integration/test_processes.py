@@ -91,13 +91,14 @@ def test_what_died_with_two_of_three_nodes_is_rendered_again_by_the_third(tmp_pa
             job = submit_naps(ada, tmp_path, frames=30, milliseconds=100)
             wait_for(ada, is_done(job))
         wait_for(linus, is_done(job))
-        linus.free()
-        # when both are killed
+        # when both are killed, which linus may notice at different times
         nodes["ada"].kill()
         nodes["grace"].kill()
+        wait_for(linus, lambda status: state_of(status, "ada") is state_of(status, "grace") is NodeState.DEAD)
         # then linus says what cannot be had, renders it again by itself, and all can be had from it
         wanted = {"results-away", "results-given-up"}
         wait_for(linus, lambda status: wanted <= {event.kind for event in status.events})
+        linus.free()
         wait_for(linus, is_done(job))
         check_every_pixel(linus, job, 30)
 

@@ -69,7 +69,8 @@ def test_an_admins_resubmit_makes_the_artists_movie_again_and_marks_a_separate_o
     with wave.open(str(desk.folder / "mix.wav"), "wb") as sound:
         sound.setparams((1, 2, 48_000, 0, "NONE", ""))
         sound.writeframes(bytes(8000))
-    submit = SUBMIT.replace("--detach", "--deliver --name cut --frames 1-2 -o cut")
+    # The folder has another name than the job, because `mesh encode` prefers a folder that exists.
+    submit = SUBMIT.replace("--detach", "--deliver --name cut --frames 1-2 -o frames")
     desk.does(f"{submit} --movie cut.mp4 --fps 24 --sound mix.wav")
     desk.does("mesh encode cut -o other.mp4 --fps 24")
 
@@ -88,6 +89,8 @@ def test_an_admins_resubmit_makes_the_artists_movie_again_and_marks_a_separate_o
 
     wait_for_movie("cut.mp4", first)
     assert b"soun" in (desk.folder / "cut.mp4").read_bytes()
+    with desk.client() as client:
+        wait_for(client, lambda _status: client.job(separate).status.outdated)
     assert re.search(r"└ other.mp4 +outdated", desk.does("mesh jobs"))
     desk.does(resubmitted.proposed("resubmit"))
     wait_for_movie("other.mp4", separate)
