@@ -4,7 +4,8 @@
 
     planning                          the planner, which turns a spec into a graph of jobs and submits it
     inputs                            job files, archives and checkouts
-    kinds | spec                      bakes, movies and packages | `JobSpec`, the description of a request
+    spec                              `JobSpec`, the description of a request
+    kinds                             bakes, movies and packages
     results                           fetches results, and writes them to their destinations
     submission                        inspects a scene, uploads its files and submits its job
     files                             which files a job may include, and how they reach the node

@@ -7,11 +7,12 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from mesh.cli.options.package import read_request
 from mesh.cli.rendering.package import package
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.kinds.package.staging import staging
+from mesh.jobs.spec.package_options import read_request
+from mesh.model.look import Look
 from mesh.packages.frame_format import ColorModel
 from mesh.packages.settings import DcpSettings, ImfSettings
 from tests.support.packages import Packager, hiss, noise
@@ -39,7 +40,7 @@ def check(folder, monkeypatch):
 
     def check(line):
         with package.make_context("package", line.split()) as context:
-            return check_package(read_request(context.params["source"], context.params), None)
+            return check_package(read_request(context.params["source"], context.params, Look()), None)
 
     return check
 

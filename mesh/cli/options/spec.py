@@ -16,14 +16,14 @@ from mesh.jobs.results.outputs import Format
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key
 from mesh.jobs.spec.options import FIELDS, read_text, with_values
-from mesh.jobs.spec.values import FiniteNumber, NameList, OneOf, WholeNumber
+from mesh.jobs.spec.values import AnyCase, FiniteNumber, NameList, OneOf, WholeNumber
 from mesh.model.look import View
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
 MACHINE_FIELDS = ("priority", "category", "tags", "site", "on", "memory")
-_VIEW_FIELDS = ("view", "exposure", "denoise", "ocio", "display")
-OUTPUT_FIELDS = ("output", "formats", *_VIEW_FIELDS, "exr_bits", "overwrite", "skip_existing", "as_json")
+VIEW_FIELDS = ("view", "exposure", "denoise", "ocio", "display")
+OUTPUT_FIELDS = ("output", "formats", *VIEW_FIELDS, "exr_bits", "overwrite", "skip_existing", "as_json")
 
 _COMPLETERS = {
     "engine": completers.complete_engines,
@@ -38,7 +38,7 @@ _COMPLETERS = {
 
 class KeyOption(click.Option):
     def __init__(self, key: Key, *, hidden: bool = False) -> None:
-        flags = (*([f"-{key.short}"] if key.short else []), f"--{key.flag}")
+        flags = (*([f"-{key.short}"] if key.short else []), *(f"--{one}" for one in (key.flag, *key.aliases)))
         is_shown = (
             bool(key.default) and "Default:" not in key.help and isinstance(key.default, int | float | Enum)
         )
@@ -91,7 +91,9 @@ def _click_type(key: Key) -> click.ParamType[Any]:
             return Finite(low, high, min_open=above)
         case OneOf() as choice:
             return _Member(choice)
-    return KeyType(key)
+        case AnyCase() as words:
+            return click.Choice(list(words.words.values()), case_sensitive=False)
+    return click.INT if key.read is int else KeyType(key)
 
 
 def type_of(name: str) -> click.ParamType[Any]:
@@ -119,7 +121,7 @@ def spec_options(*names: str, **helps: str) -> Callable[[Command], Command]:
 def view_options(command: Command) -> Command:
     """Add the options for a look, to a command that makes no PNGs."""
     return spec_options(
-        *_VIEW_FIELDS, **{name: FIELDS[name].help.replace("PNGs", "frames") for name in _VIEW_FIELDS}
+        *VIEW_FIELDS, **{name: FIELDS[name].help.replace("PNGs", "frames") for name in VIEW_FIELDS}
     )(command)
 
 

@@ -13,8 +13,7 @@ from typing import Any
 
 import click
 
-from mesh.cli.options.package import SECTIONS, read_request
-from mesh.cli.options.spec import view_options
+from mesh.cli.options.spec import VIEW_FIELDS, KeyOption, view_options
 from mesh.cli.shared.common import telling
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
@@ -27,18 +26,22 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.package.checking import CheckedPackage, check_package
 from mesh.jobs.kinds.package.making import PackageProgress, PackageReport, build_package
 from mesh.jobs.kinds.package.request import PackageRequest
-from mesh.jobs.spec.parts import check_look
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.package_options import SECTIONS, read_request
+from mesh.jobs.spec.parts import check_look, look_of
 from mesh.model import words
 from mesh.model.look import Look
 from mesh.system import processes
 
+_OPTIONS = {title: [KeyOption(key) for key in keys] for title, keys in SECTIONS.items()}
+
 
 class _PackageCommand(MeshCommand):
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        listed = {option for options in SECTIONS.values() for option in options}
+        listed = {option for options in _OPTIONS.values() for option in options}
         others = [one for one in self.get_params(ctx) if isinstance(one, click.Option) and one not in listed]
         for title, options in {
-            **SECTIONS,
+            **_OPTIONS,
             "EXR folders and the built-in renderer": others[:-1],
             "Help": others[-1:],
         }.items():
@@ -46,7 +49,7 @@ class _PackageCommand(MeshCommand):
                 formatter.write_dl([row for one in options if (row := one.get_help_record(ctx))])
 
 
-@click.command(cls=_PackageCommand, params=[option for options in SECTIONS.values() for option in options])
+@click.command(cls=_PackageCommand, params=[option for options in _OPTIONS.values() for option in options])
 @click.argument("source", metavar="JOB|FOLDER|MOVIE", callback=translate_paths, shell_complete=complete_jobs)
 @view_options
 def package(source: str, **given: Any) -> None:
@@ -61,7 +64,7 @@ def package(source: str, **given: Any) -> None:
       mesh package master.mov --imf film_imf --color ycbcr --bit-rate 150
       mesh package renders --imf film_v2 --supplement-to film_imf
     """
-    request = read_request(source, given)
+    request = read_request(source, given, look_of(JobSpec(**{name: given[name] for name in VIEW_FIELDS})))
     printer = _Printer(request, as_json=given["json"])
     try:
         checked = _checked(request, None) if os.path.exists(source) else None

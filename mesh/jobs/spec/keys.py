@@ -55,6 +55,8 @@ class Key:
     flag: str = ""
     """Its name on the command line and in job files, without dashes in front. The default follows from the field's name."""
     short: str = ""
+    aliases: tuple[str, ...] = ()
+    """Further names, like `flag`."""
     repeats: bool = False
     """It can be given several times, and its value is a tuple."""
     section: str = ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Protocol
 
@@ -69,6 +69,18 @@ class OneOf:
         if text not in self.members:
             raise ValueError(f"{text!r} is not one of {', '.join(map(repr, self.members))}")
         return self.members[text]
+
+
+class AnyCase:
+    """A choice among words, in upper or lower case."""
+
+    def __init__(self, words: Iterable[object]) -> None:
+        self.words = {str(word).casefold(): str(word) for word in words}
+
+    def __call__(self, text: str) -> str:
+        if text.casefold() not in self.words:
+            raise ValueError(f"{text!r} is not one of {', '.join(map(repr, self.words))}")
+        return self.words[text.casefold()]
 
 
 @dataclass(frozen=True, slots=True)

@@ -60,16 +60,23 @@ class CheckedPackage:
 
 
 def check_package(
-    request: PackageRequest, client: ApiClient | None, read_sound: SoundReader = read_sound_here
+    request: PackageRequest,
+    client: ApiClient | None,
+    read_sound: SoundReader = read_sound_here,
+    *,
+    planned: FrameSource | None = None,
 ) -> CheckedPackage:
-    """`client` is needed only if the source is a job. Raises as many validation errors together as it can."""
+    """`client` is needed only if the source is a job, or `planned` if that job is not submitted yet.
+
+    Raises as many validation errors together as it can.
+    """
     mistakes = Mistakes()
     with mistakes:
         check_output(request)
     with mistakes:
         request.metadata.check(is_imf=request.is_imf)
     with mistakes, _reworded():
-        source, movie = _find_source(request, client)
+        source, movie = _find_source(request, client, planned)
         source.check()
         original = _read_original(request)
         frames = _frame_format(request, source, original)
@@ -96,12 +103,17 @@ def _reworded() -> Iterator[None]:
 
 
 def _find_source(
-    request: PackageRequest, client: ApiClient | None
+    request: PackageRequest, client: ApiClient | None, planned: FrameSource | None
 ) -> tuple[FrameSource, MovieTimeline | None]:
     path, look = Path(request.source), request.look
     if look.ocio is not None and not look.ocio.config.startswith("ocio://"):
         reason = "other nodes cannot read the --ocio file. Write the frames as PNG, and package their folder"
         raise BadPackageRequest(reason=reason)
+    if planned is not None:
+        chosen = (
+            select_frames(planned.name, planned.frames, request.frames) if request.frames else planned.frames
+        )
+        return replace(planned, frames=chosen), None
     if path.is_dir():
         images = folder_frames(path, request.frames)
         is_linear = images.picture.files == ("*.exr",)

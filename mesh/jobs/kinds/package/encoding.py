@@ -49,8 +49,13 @@ def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
     )
 
 
-def submit_encoding(client: ApiClient, checked: CheckedPackage, work: Path, progress: Progress) -> str:
-    """Return the job's ID. `work` is a folder for temporary files. Raises NoBuild and the node's errors."""
+def submit_encoding(
+    client: ApiClient, checked: CheckedPackage, work: Path, progress: Progress, *, attached: bool = False
+) -> str:
+    """Return the job's ID. `work` is a folder for temporary files. Raises NoBuild and the node's errors.
+
+    An `attached` package belongs to the request that created its shot, so operations on the shot reach it.
+    """
     source, options = checked.source, encoding_options(checked)
     needs = (READS_MOVIES,) if checked.movie else ()
     build, _ = find_build(engine(ENGINE), options, needs, client)
@@ -62,20 +67,15 @@ def submit_encoding(client: ApiClient, checked: CheckedPackage, work: Path, prog
     )
     listed, root = ((), stored) if isinstance(stored, bytes) else (stored, None)
     output = checked.request.output.absolute()
-    content = repr((str(output), stored, options, source.job, source.frames[0]))
-    name = (
-        "".join(filter(str.isprintable, output.name))[:60].strip()
-        + f" frames {blake3(content.encode()).hexdigest(4)}"
-    )
-    for job in client.jobs():
-        if (job.engine, job.name, job.submitter) == (
-            ENGINE,
-            name,
-            submitter(),
-        ) and job.state is not JobState.CANCELLED:
-            if job.frames_failed:
-                client.act(job.job, JobAction.RETRY)
-            return job.job
+    name = "".join(filter(str.isprintable, output.name))[:60].strip()
+    terms = replace(source.terms, unlisted=True)
+    if attached and source.job is not None:
+        name, terms = name or "package", replace(source.terms, part_of=source.job.hex())
+    else:
+        content = repr((str(output), stored, options, source.job, source.frames[0]))
+        name += f" frames {blake3(content.encode()).hexdigest(4)}"
+        if job := _resume(client, name):
+            return job
     picture = Picture(source.picture.width, source.picture.height, files=("*.j2c",))
     request = SubmitRequest(
         name,
@@ -88,10 +88,21 @@ def submit_encoding(client: ApiClient, checked: CheckedPackage, work: Path, prog
         build,
         pack(options),
         needs=needs,
-        terms=replace(source.terms, unlisted=True),
+        terms=terms,
         scene=root,
         inputs=None
         if source.job is None
         else Inputs(source.job, source.frames, source.picture, options.group),
     )
     return client.submit(request).job.hex()
+
+
+def _resume(client: ApiClient, name: str) -> str | None:
+    """Return the job that an interrupted command has left, after retrying its failed frames."""
+    for job in client.jobs():
+        is_ours = (job.engine, job.name, job.submitter) == (ENGINE, name, submitter())
+        if is_ours and job.state is not JobState.CANCELLED:
+            if job.frames_failed:
+                client.act(job.job, JobAction.RETRY)
+            return job.job
+    return None

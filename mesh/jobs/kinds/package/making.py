@@ -60,8 +60,11 @@ class PackageReport:
 Reporter = Callable[[PackageProgress], None]
 
 
-def build_package(client: ApiClient, checked: CheckedPackage, progress: Reporter) -> PackageReport:
-    request, job = checked.request, ""
+def build_package(
+    client: ApiClient, checked: CheckedPackage, progress: Reporter, *, encoded_by: str = ""
+) -> PackageReport:
+    """`encoded_by` is the ID of an encoding job that exists already, and is kept. By default, one is submitted and deleted."""
+    request, job = checked.request, encoded_by
 
     def storing(transfer: TransferStatus) -> None:
         progress(
@@ -75,15 +78,15 @@ def build_package(client: ApiClient, checked: CheckedPackage, progress: Reporter
 
     with staging(request.output) as stage:
         stage.clear()
-        job = submit_encoding(client, checked, stage.downloads, storing)
+        job = job or submit_encoding(client, checked, stage.downloads, storing)
         written, status = _write(client, checked, job, stage, progress)
         verification = verify(stage.package, request.earlier_packages, verifying)
         if verification.passed:
             check_output(request)  # hours may have passed
             stage.publish()
-    # The encoded frames are as large as the package, and two nodes hold each of them.
-    with suppress(RefusedByNode):
-        client.delete_jobs(job)
+    if not encoded_by:  # the encoded frames are as large as the package, and two nodes hold each of them
+        with suppress(RefusedByNode):
+            client.delete_jobs(job)
     if not verification.passed:
         raise PackageInvalid(findings=" ".join(map(str, verification.errors[:3])))
     return PackageReport(

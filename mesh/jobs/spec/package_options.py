@@ -1,46 +1,45 @@
-"""The options of `mesh package`, and the request that they describe."""
+"""The options of `mesh package`, and the request that they describe. `JobSpec.package` takes the same options."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Mapping
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-import click
-
-from mesh.cli.options.spec import typed_spec
-from mesh.cli.shared.volume_paths import VolumePath
 from mesh.jobs.kinds.package.request import PackageRequest
-from mesh.jobs.spec.parts import look_of
+from mesh.jobs.spec.job_spec import BadSpec
+from mesh.jobs.spec.keys import Key, PathBase
+from mesh.jobs.spec.values import AnyCase
 from mesh.media.settings import parse_rate
+from mesh.model.look import Look
 from mesh.packages import standards
 from mesh.packages.frame_format import ColorModel, FrameFit, SourceGamma
 from mesh.packages.settings import DCP_CONTAINERS, DcpSettings, ImfSettings, PackageMetadata
 
-_PATH = VolumePath(path_type=Path)
+_PATH = PathBase.FOLDER
 _CHANNELS = {"stereo": 2, "5.1": 6}
 _KINDS = dict.fromkeys((*standards.DCP_CONTENT_KINDS, *standards.IMF_CONTENT_KINDS))
 _DCP_ONLY = ("container", "source_gamma")
 _IMF_ONLY = ("color", "bits", "lossless", "main_level", "sub_level")
 
 
-def _one_of(words: Iterable[object]) -> click.Choice[str]:
-    return click.Choice([str(word) for word in words], case_sensitive=False)
-
-
-def _option(flags: str, help_text: str, **details: Any) -> click.Option:
-    return click.Option(flags.split(), help=help_text, **details)
+def _option(flags: str, help_text: str, **details: Any) -> Key:
+    """`details` are further fields of `Key`. An option that names a file must have a `path`."""
+    flag, *aliases = (one.removeprefix("--") for one in flags.split())
+    default = False if details.get("read") is bool else () if details.get("repeats") else None
+    names = {"name": flag.replace("-", "_"), "flag": flag, "aliases": tuple(aliases)}
+    return Key(help_text, **names | {"default": default} | details)
 
 
 SECTIONS = {
     "Package": (
-        _option("--dcp", "Write a cinema package (SMPTE DCP) to this folder.", type=_PATH, metavar="DIR"),
+        _option("--dcp", "Write a cinema package (SMPTE DCP) to this folder.", path=_PATH, metavar="DIR"),
         _option(
             "--imf",
             "Write a broadcast package (IMF Application 2E) to this folder.",
-            type=_PATH,
+            path=_PATH,
             metavar="DIR",
         ),
         _option(
@@ -50,7 +49,7 @@ SECTIONS = {
         _option(
             "--reel-length --segment-length",
             "Start a new reel or segment after this many frames.",
-            type=int,
+            read=int,
             metavar="N",
         ),
         _option(
@@ -61,18 +60,18 @@ SECTIONS = {
         _option(
             "--supplement-to",
             "Package only what differs from this earlier package.",
-            type=_PATH,
+            path=_PATH,
             metavar="DIR",
         ),
         _option(
             "--original",
             "A package that the earlier one refers to, if that is a supplement too. Repeatable.",
-            type=_PATH,
+            path=_PATH,
             metavar="DIR",
-            multiple=True,
+            repeats=True,
         ),
-        _option("--overwrite", "Replace the package if it already exists.", is_flag=True),
-        _option("--json", "Print progress as one JSON object per line, for scripts.", is_flag=True),
+        _option("--overwrite", "Replace the package if it already exists.", read=bool),
+        _option("--json", "Print progress as one JSON object per line, for scripts.", read=bool),
     ),
     "Picture": (
         _option(
@@ -83,12 +82,12 @@ SECTIONS = {
         _option(
             "--fit",
             "For a source of another size: scale and pad (the default), scale and crop, or only pad.",
-            type=_one_of(FrameFit),
+            read=AnyCase(FrameFit),
         ),
         _option(
             "--bit-rate",
             "The Mbit/s that no frame may exceed. Default: 200, or 800 for IMF wider than 2048 pixels.",
-            type=int,
+            read=int,
             metavar="MBITS",
         ),
     ),
@@ -96,43 +95,43 @@ SECTIONS = {
         _option(
             "--container",
             "The shape of the picture. Default: the nearest to the source.",
-            type=_one_of(DCP_CONTAINERS),
+            read=AnyCase(DCP_CONTAINERS),
         ),
         _option(
             "--source-gamma",
             "The display that the source was made for. Default: 2.4.",
-            type=_one_of(SourceGamma),
+            read=AnyCase(SourceGamma),
         ),
     ),
     "IMF picture": (
         _option(
             "--color",
             "RGB 4:4:4 (the default) or YCbCr 4:2:2.",
-            type=_one_of((ColorModel.RGB, ColorModel.YCBCR)),
+            read=AnyCase((ColorModel.RGB, ColorModel.YCBCR)),
         ),
-        _option("--bits", "Bits per component. Default: 10.", type=_one_of((10, 12))),
-        _option("--lossless", "Compress without loss, and without a bit rate limit.", is_flag=True),
+        _option("--bits", "Bits per component. Default: 10.", read=AnyCase((10, 12))),
+        _option("--lossless", "Compress without loss, and without a bit rate limit.", read=bool),
         _option(
-            "--main-level", "The JPEG 2000 main level. Default: the lowest possible.", type=int, metavar="N"
+            "--main-level", "The JPEG 2000 main level. Default: the lowest possible.", read=int, metavar="N"
         ),
-        _option("--sub-level", "The JPEG 2000 sub level, which limits the bit rate.", type=int, metavar="N"),
+        _option("--sub-level", "The JPEG 2000 sub level, which limits the bit rate.", read=int, metavar="N"),
     ),
     "Sound": (
         _option(
             "--sound",
             "A mono, stereo or 5.1 file as long as the frames. Repeat it for several IMF tracks. Default: the movie's sound.",
-            type=_PATH,
+            path=_PATH,
             metavar="FILE",
-            multiple=True,
+            repeats=True,
         ),
         _option(
             "--language",
             "The spoken language, such as en. Repeat it for each --sound.",
             metavar="TAG",
-            multiple=True,
+            repeats=True,
         ),
         _option(
-            "--channels", "The channels of each track. Default: those of its file.", type=_one_of(_CHANNELS)
+            "--channels", "The channels of each track. Default: those of its file.", read=AnyCase(_CHANNELS)
         ),
     ),
     "Metadata": (
@@ -148,31 +147,33 @@ SECTIONS = {
         _option("--annotation", "A note for the recipient.", metavar="TEXT"),
     ),
 }
+KEYS = [key for section in SECTIONS.values() for key in section]
 
 
-def read_request(source: str, given: dict[str, Any]) -> PackageRequest:
-    """Raises click.UsageError and BadFrameRate. The request itself is checked later."""
+def read_request(source: str, values: Mapping[str, Any], look: Look) -> PackageRequest:
+    """`values` has what was read for each key's name. Raises BadSpec and BadFrameRate. The request itself is checked later."""
+    given = {key.name: values.get(key.name, key.default) for key in KEYS}
     if (given["dcp"] is None) == (given["imf"] is None):
-        raise click.UsageError("Specify either --dcp DIR or --imf DIR.")
-    other, foreign = ("--dcp", _DCP_ONLY) if given["imf"] else ("--imf", _IMF_ONLY)
+        raise BadSpec(reason="Specify either --dcp DIR or --imf DIR.")
+    other, foreign = ("--dcp", _DCP_ONLY) if given["dcp"] is None else ("--imf", _IMF_ONLY)
     if name := next((one for one in foreign if given[one] is not None and given[one] is not False), None):
-        raise click.UsageError(f"--{name.replace('_', '-')} applies only to {other}.")
+        raise BadSpec(reason=f"--{name.replace('_', '-')} applies only to {other}.")
     texts = {name: given[name] for name in ("title", "issuer", "content_kind", "version_label", "annotation")}
     return PackageRequest(
         source,
-        given["dcp"] or given["imf"],
-        _imf_settings(given) if given["imf"] else _dcp_settings(given),
+        Path(given["imf"] if given["dcp"] is None else given["dcp"]),
+        _imf_settings(given) if given["dcp"] is None else _dcp_settings(given),
         PackageMetadata(issue_date=_date(given["issue_date"]), **texts),
         frames=given["frames"],
         rate=None if given["fps"] is None else parse_rate(given["fps"]),
-        sounds=given["sound"],
+        sounds=tuple(map(Path, given["sound"])),
         languages=given["language"],
         channels=_CHANNELS.get(given["channels"]),
         reel_length=given["reel_length"],
         reel_starts=_frame_list(given["reel_starts"]),
-        supplement_to=given["supplement_to"],
-        originals=given["original"],
-        look=look_of(typed_spec()),
+        supplement_to=None if given["supplement_to"] is None else Path(given["supplement_to"]),
+        originals=tuple(map(Path, given["original"])),
+        look=look,
         overwrite=given["overwrite"],
     )
 
@@ -190,7 +191,7 @@ def _dcp_settings(given: dict[str, Any]) -> DcpSettings:
 def _imf_settings(given: dict[str, Any]) -> ImfSettings:
     size = re.fullmatch(r"([1-9][0-9]{0,4})[xX]([1-9][0-9]{0,4})", given["resolution"] or "")
     if given["resolution"] is not None and size is None:
-        raise click.BadParameter("IMF takes a size such as 1920x1080", param_hint="--resolution")
+        raise BadSpec(reason="--resolution: IMF takes a size such as 1920x1080.")
     return ImfSettings(
         size=(int(size[1]), int(size[2])) if size else None,
         fit=given["fit"] and FrameFit(given["fit"]),
@@ -208,7 +209,7 @@ def _date(text: str | None) -> datetime | None:
         return None if text is None else datetime.fromisoformat(text).astimezone()
     except (ValueError, OverflowError):
         problem = f"{text!r} is not a date such as 2026-03-01 or 2026-03-01T12:00+01:00"
-        raise click.BadParameter(problem, param_hint="--issue-date") from None
+        raise BadSpec(reason=f"--issue-date: {problem}.") from None
 
 
 def _frame_list(text: str | None) -> tuple[int, ...]:
@@ -216,4 +217,4 @@ def _frame_list(text: str | None) -> tuple[int, ...]:
         return () if text is None else tuple(int(one) for one in text.split(","))
     except ValueError:
         problem = f"{text!r} is not a list of frame numbers such as 1441,2881"
-        raise click.BadParameter(problem, param_hint="--reel-starts") from None
+        raise BadSpec(reason=f"--reel-starts: {problem}.") from None
