@@ -22,6 +22,9 @@ WEEKS = {
     "resubmitted_movie": """
         submit(movie=True, paused=True)
         resubmit(job=0)""",
+    "detached_job_of_another_user": """
+        submit(mode="detach", existing="overwrite")
+        resubmit(job=0, by_admin=True)""",
     "retried_frame": """
         set_failing_frames(frames=(2,))
         submit(route="command", mode="wait")

@@ -216,8 +216,9 @@ def test_the_status_follows_the_jobs_and_a_second_copy_is_cancelled(file, ada, g
     ada.scan_at(0, SETTLE, 10)
     grace.jobs = [
         *ada.jobs,
-        replace(ada.jobs[0], job="bb", destination="out"),
-        replace(ada.jobs[0], job="cc", destination="out", successor="aa"),
+        replace(ada.jobs[0], job="bb", destination="out", submitter_node="grace"),
+        replace(ada.jobs[0], job="cc", destination="out", submitter_node="grace", successor="aa"),
+        replace(ada.jobs[0], job="dd", destination="out"),  # its successor was deleted
     ]
     grace.scan(0)
     assert grace.cancelled == ["bb"]

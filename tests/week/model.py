@@ -5,6 +5,7 @@ It imports nothing of the product and reads none of its records. Paths are relat
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
@@ -40,14 +41,16 @@ class Request:
     after: Job | Request | None = None
     waits_for_files: bool = False
     machine: str = DESK
+    version_folder: str = ""
+    """The folder that --new-version is to choose."""
 
     @property
     def pattern(self) -> str:
-        return f"{self.shot}/{self.folder}/{self.scene}.####.png"
+        return "/".join(filter(None, (self.shot, self.folder, self.version_folder, f"{self.scene}.####.png")))
 
     @property
     def movie_file(self) -> str:
-        return f"{self.shot}/review.mp4"
+        return "/".join(filter(None, (self.shot, self.version_folder, "review.mp4")))
 
 
 @dataclass(eq=False)
@@ -87,6 +90,7 @@ class Job:
     shot: Job | None = None
     """For a movie, the job whose frames it shows. A movie has the single frame 1."""
     movie: Job | None = None
+    """The movie of the same request."""
     successor: Job | None = None
     paused: bool = False
     cancelled: bool = False
@@ -177,6 +181,8 @@ class Model:
         self.files: dict[str, object] = {}
         self.job_files: dict[str, JobFile] = {}
         """By shot."""
+        self.versions: Counter[str] = Counter()
+        """The number of version folders of each shot."""
         self._claims: dict[str, list[Job]] = {}
 
     @property
@@ -309,9 +315,16 @@ class Model:
                 job.output.written.remove(frame)
                 job.output.due.add(frame)
                 job.output.replaceable.add(frame)
-        for movie in job.with_movie()[1:]:
-            if not movie.cancelled:
+        for movie in self.live:
+            if movie.shot is job and not movie.cancelled:
                 self.rerender(movie, (1,))
+
+    def encode(self, shot: Job, file: str, existing: str) -> Job:
+        """A separate command makes a movie. Of the operations on its shot, only a rerender reaches it."""
+        movie = self._add(shot.request, (1,), shot.machine, shot=shot, version=shot.version)
+        movie.output = Output(file, shot.machine, existing, True, {1})
+        self._claim(movie, file, (1,))
+        return movie
 
     def resubmit(self, old: Job, machine: str) -> Job:
         """The new job takes the old one's place, with its movie."""
@@ -362,6 +375,12 @@ class Model:
             job.output = Output(pattern, machine, existing)
         job.output.written, job.output.due, job.output.had_command = set(job.frames), set(), True
         job.has_written = True
+
+    def complete(self, job: Job, pattern: str) -> None:
+        """A command copies those frames of a delivered job that another folder lacks."""
+        missing = [frame for frame in job.frames if path_of(pattern, frame) not in self.files]
+        self._claim(job, pattern, missing)
+        self.files |= {path_of(pattern, frame): job.rendered[frame] for frame in missing}
 
     def deliver(self, job: Job, pattern: str, existing: str, machine: str) -> None:
         """The job gets a new destination, or takes back all files of the one that it has."""

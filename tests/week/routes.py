@@ -39,7 +39,7 @@ def refusal_of(command: RunningCommand, followed: int = 0) -> str:
 
 def keys_of(studio: Studio, request: Request) -> dict[str, object]:
     """The request as the keys of a job file, which are also the options of the command."""
-    after = request.after
+    after, unversioned = request.after, replace(request, version_folder="")
     keys = {
         "file": str(studio.folder / request.shot / f"{request.scene}.txt"),
         "name": name_of(request),
@@ -47,11 +47,12 @@ def keys_of(studio: Studio, request: Request) -> dict[str, object]:
         "template": "paint",
         "resolution": f"{WIDTH}x{HEIGHT}",
         "frames": format_frames(request.frames),
-        "output": str(studio.folder / request.pattern),
+        "output": str(studio.folder / unversioned.pattern),
+        "new-version": bool(request.version_folder),
         "with": request.scene == "comp" and PLATE,
         "after": after and (name_of(after) if isinstance(after, Request) else studio.ids[after]),
         "wait-for-files": request.waits_for_files,
-        "movie": request.movie and str(studio.folder / request.movie_file),
+        "movie": request.movie and str(studio.folder / unversioned.movie_file),
         "fps": request.movie and "24",
         "paused": request.paused,
         request.mode: request.mode != WAIT,

@@ -87,9 +87,13 @@ def edit_scene(studio: Studio, shot: str = "010", scene: str = "bg") -> None:
 def copy_shot(studio: Studio, shot: str = "010", with_frames: bool = False) -> None:
     """Start a shot from a copy of another's folder. Its job file and that file's status are copied too."""
     model, new = studio.model, f"0{len(studio.model.shots) + 1}0"
-    left_out = (".mesh-?????????*[0-9a-f]", *(() if with_frames else ("out", "final", "test", "*.mp4")))
+    left_out = (
+        ".mesh-?????????*[0-9a-f]",
+        *(() if with_frames else ("out", "final", "test", "v0*", "*.mp4")),
+    )
     shutil.copytree(studio.folder / shot, studio.folder / new, ignore=shutil.ignore_patterns(*left_out))
     model.shots.append(new)
+    model.versions[new] = model.versions[shot] * with_frames
     for path, content in list(model.files.items()) if with_frames else ():
         if path.startswith(shot):
             model.files[new + path.removeprefix(shot)] = content
@@ -121,6 +125,19 @@ def submit(studio: Studio, route: str = "python", shot: str = "010", edited: boo
         studio.save_scene(shot, "bg")
     request = Request(shot, **fields)
     routes.ROUTES[route](studio, replace(request, movie=request.movie and request.existing != SKIP))
+
+
+@step(
+    2,
+    route=("command", "python", "job file"),
+    shot=shots,
+    mode=(WAIT, DELIVER),
+    movie=RARELY,
+    paused=SOMETIMES,
+)
+def submit_new_version(studio: Studio, route: str = "python", shot: str = "010", **fields) -> None:
+    studio.model.versions[shot] += 1
+    submit(studio, route, shot, True, version_folder=f"v{studio.model.versions[shot]:03}", **fields)
 
 
 @step(2, shot=lambda studio: list(studio.model.job_files), existing=EXISTING[2:4], edited=(True, False))
@@ -268,9 +285,13 @@ def _is_collectable(job: Job, model: Model) -> bool:
     return not is_followed and not job.cancelled and (not job.output or job.output.machine == job.machine)
 
 
+def _pattern_in(job: Job, folder: str) -> str:
+    return replace(job.request, folder=folder, version_folder="").pattern
+
+
 def _collect(studio: Studio, job: Job, folder: str, existing: str, *more: str) -> str:
     """Returns the pattern, or nothing if the command has refused."""
-    pattern = replace(job.request, folder=folder).pattern
+    pattern = _pattern_in(job, folder)
     words = (studio.ids[job], "-o", studio.folder / pattern, *([f"--{existing}"] if existing else ()), *more)
     refusal = routes.refusal_of(studio.start(job.machine, "collect", *words))
     return pattern if routes.agree(studio.model.allows(pattern, job.frames, existing, job), refusal) else ""
@@ -291,3 +312,30 @@ def collect(studio: Studio, job: Job, folder: str = "final", existing: str = OVE
 def deliver(studio: Studio, job: Job, folder: str = "final") -> None:
     if pattern := _collect(studio, job, folder, OVERWRITE, "--deliver"):
         studio.model.deliver(job, pattern, OVERWRITE, job.machine)
+
+
+def _has_other_destination(job: Job, model: Model) -> bool:
+    is_delivered = job.done and job.output and job.output.is_delivered
+    return is_delivered and _is_collectable(job, model) and job.output.pattern != _pattern_in(job, "final")
+
+
+@step(1, job=jobs(_has_other_destination))
+def collect_missing_frames(studio: Studio, job: Job) -> None:
+    if pattern := _collect(studio, job, "final", SKIP):
+        studio.model.complete(job, pattern)
+
+
+def _can_be_encoded(job: Job, model: Model) -> bool:
+    return job.done and model.is_rendering and not job.successor and not job.is_stale
+
+
+@step(2, job=jobs(_can_be_encoded), name=("other.mp4", "other.mp4", "review.mp4"), existing=EXISTING[1:4])
+def encode(studio: Studio, job: Job, name: str = "other.mp4", existing: str = OVERWRITE) -> None:
+    file = f"{job.request.shot}/{name}"
+    words = (studio.ids[job], "-o", studio.folder / file, "--fps", 24, *([f"--{existing}"] * bool(existing)))
+    refusal = routes.refusal_of(studio.start(job.machine, "encode", *words))
+    if routes.agree(studio.model.allows(file, (1,), existing), refusal):
+        known, found = studio.ids.values(), studio.client(job.machine).jobs()
+        (studio.ids[studio.model.encode(job, file, existing)],) = (
+            one.job for one in found if one.movie and one.job not in known
+        )

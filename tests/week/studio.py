@@ -114,7 +114,8 @@ class Studio:
 
     def files(self) -> dict[str, object]:
         """The content of every frame and movie in the week's folder."""
-        found = (*self.folder.glob("*/[!.]*/[!.]*.png"), *self.folder.glob("*/[!.]*.mp4"))
+        patterns = ("*/[!.]*/[!.]*.png", "*/out/v*/[!.]*.png", "*/[!.]*.mp4", "*/v*/[!.]*.mp4")
+        found = (file for pattern in patterns for file in self.folder.glob(pattern))
         return {file.relative_to(self.folder).as_posix(): _content(file.read_bytes()) for file in found}
 
 

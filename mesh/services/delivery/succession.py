@@ -77,39 +77,14 @@ class Successions:
         with trio.move_on_after(DISK_SECONDS):
             await old.try_to_check_owners()
             in_chain = await self._owned_by(chain, old.record, frames)
-        before, is_foreign = old.record, self._host.view(job).submitter != self._host.me
-        succeeds = [source, *chain, *(() if before.claimed else before.succeeds)]
-        ceded, added = set(frames_in(before.ceded)) - in_chain, set(frames).difference(old.frames)
-        replaceable = replace(before, ceded=format_frames(ceded)).own()
-        destination = before.destination
-        if (
-            is_foreign and destination.overwrite
-        ):  # the user's flag covers only the frames that the user has named
-            replaceable |= set(before.chosen(old.frames)) - ceded
-            destination = replace(destination, overwrite=False)
-        for other in old.rivals(self._deliverers.values()):
-            if other.record.job in chain:
-                replaceable |= other.record.own() - ceded
-                added.difference_update(other.frames)
-            elif other.state() not in UNDER_WAY and (
-                unwritten := ceded & other.due
-            ):  # it will not write what it took
-                replaceable |= unwritten & other.record.own()
-                ceded -= unwritten
-                succeeds.append(other.record.job)
-        deliver = before.destination.deliver or before.by_client or bool(before.written)
-        record = DeliveryRecord(
-            job,
-            replace(destination, deliver=deliver, frames=""),
-            before.place,
-            succeeds=tuple(one for one in succeeds if one != job),
-            family=tuple(one for one in (source, *chain) if one != job),
-            ceded_to=before.ceded_to,
-        )
-        record = record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))
+        is_foreign = self._host.view(job).submitter != self._host.me
+        rivals = old.rivals(self._deliverers.values())
+        record = _inherited(job, frames, old, rivals, chain, in_chain, is_foreign=is_foreign)
+        relatives = (one for one in rivals if one.record.job in chain)
+        added = set(frames).difference(old.frames, *(one.frames for one in relatives))
         new = Deliverer(self._depot, record, frames)
         with trio.move_on_after(DISK_SECONDS):
-            if deliver and added and not is_foreign:
+            if record.destination.deliver and added and not is_foreign:
                 await self._take_added(record, added)
             await new.try_to_check_owners()
         await self._install(new)
@@ -149,3 +124,44 @@ class Successions:
             if view is not None and view.submitter != self._host.me:
                 return successor
         return None
+
+
+def _inherited(
+    job: JobId,
+    frames: Sequence[int],
+    old: Deliverer,
+    rivals: Sequence[Deliverer],
+    chain: Sequence[JobId],
+    in_chain: set[int],
+    *,
+    is_foreign: bool,
+) -> DeliveryRecord:
+    """The record of `old`'s successor. `chain` has their other versions, which own the frames `in_chain`."""
+    before = old.record
+    succeeds = [before.job, *chain, *(() if before.claimed else before.succeeds)]
+    ceded = set(frames_in(before.ceded)) - in_chain
+    replaceable = replace(before, ceded=format_frames(ceded)).own()
+    deliver = before.destination.deliver or before.by_client or bool(before.written)
+    destination = replace(before.destination, deliver=deliver, frames="")
+    if is_foreign and destination.overwrite:
+        # The user's flag covers only the frames that the user has named.
+        destination = replace(destination, overwrite=False)
+        if deliver:
+            replaceable |= set(before.chosen(old.frames)) - ceded
+    for other in rivals:
+        if other.record.job in chain:
+            replaceable |= other.record.own() - ceded
+        elif other.state() not in UNDER_WAY and (unwritten := ceded & other.due):
+            # It will not write what it took.
+            replaceable |= unwritten & other.record.own()
+            ceded -= unwritten
+            succeeds.append(other.record.job)
+    record = DeliveryRecord(
+        job,
+        destination,
+        before.place,
+        succeeds=tuple(one for one in succeeds if one != job),
+        family=tuple(one for one in (before.job, *chain) if one != job),
+        ceded_to=before.ceded_to,
+    )
+    return record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))

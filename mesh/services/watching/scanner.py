@@ -141,12 +141,16 @@ class FolderScanner:
 
         Also cancels any second copy of the jobs. There is one if a node submitted a job and was cut off before any other heard of it.
         """
-        updated = status.with_progress({job.job: job for job in mesh.jobs})
-        ids = {job.ticket: job.job for job in updated.jobs if job.ticket.startswith(f"{status.ticket}/")}
+        jobs = {job.job: job for job in mesh.jobs}
+        updated = status.with_progress(jobs)
+        listed = {
+            job.ticket: jobs[job.job]
+            for job in updated.jobs
+            if job.job in jobs and job.ticket.startswith(f"{status.ticket}/")
+        }
         for job in mesh.jobs:
-            is_copy = (
-                ids.get(job.ticket, job.job) != job.job and not job.successor
-            )  # a successor has the same ticket
+            # A resubmitted job has the same ticket as its successor.
+            is_copy = listed.get(job.ticket, job).submitter_node != job.submitter_node and not job.successor
             if is_copy and job.destination and job.state not in ENDED:
                 with suppress(RefusedByNode):  # it has just ended
                     self._client.act(job.job, JobAction.CANCEL)
