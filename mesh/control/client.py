@@ -131,7 +131,7 @@ class Client(ApiClient):
         with work_folder(pattern) as work, WriterClient() as writer:
             collector = Collector(self, writer, status.job, frames, pattern, work, existing=existing)
             place = destination_of(str(output), (), Look(), existing)
-            delivery = ClientDelivery(collector, place if is_destination(status, pattern) else None)
+            delivery = ClientDelivery(collector, place, is_copy=not is_destination(status, pattern))
             written = {one.frame: one.files for one in delivery.run() if isinstance(one, FrameWritten)}
         if taken := delivery.taken():
             raise taken

@@ -300,6 +300,10 @@ class Views:
             return None
         return job.logs.count, job.edits.brief(), job.inherited, job.end.state, job.stored.absence is None
 
+    @property
+    def foreign_deliveries(self) -> int:
+        return self._core.foreign_deliveries
+
     def ledger_sum(self, job_id: JobId) -> tuple[int, int]:
         """(entries, checksum): equal where two nodes have the same ledger."""
         job = self._core.jobs.get(job_id)

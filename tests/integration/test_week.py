@@ -25,6 +25,17 @@ WEEKS = {
     "detached_job_of_another_user": """
         submit(mode="detach", existing="overwrite")
         resubmit(job=0, by_admin=True)""",
+    "replaced_plate": """
+        submit()
+        submit_comp(job=0)
+        submit(existing="overwrite", edited=True, paused=True)
+        cancel(job=2)
+        submit(mode="detach", folder="final", edited=True)
+        collect_by_script(job=3)""",
+    "plate_of_another_machine": """
+        submit()
+        submit_comp(job=0)
+        submit_on_other_machine(existing="overwrite")""",
     "retried_frame": """
         set_failing_frames(frames=(2,))
         submit(route="command", mode="wait")
@@ -52,7 +63,7 @@ def violation(run, *arguments):
 
 @pytest.mark.parametrize("name", WEEKS)
 def test_a_second_pass_keeps_the_rules(farm, name):
-    found = violation(replay, farm, f'start(disk="local")\n{WEEKS[name]}')
+    found = violation(replay, farm, f'start(disk="shared")\n{WEEKS[name]}')
     assert not found, found
 
 

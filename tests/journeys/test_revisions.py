@@ -86,6 +86,8 @@ def test_an_admins_resubmit_makes_the_artists_movie_again_and_marks_a_separate_o
     until(admin, "other.mp4", "done")
     (desk.folder / "cut.mp4").unlink()
     resubmitted = admin.types("mesh resubmit cut")
+    with desk.client() as client:  # until then, two unrelated jobs have the movie's name
+        wait_for(client, lambda _status: client.job(first).status.successor)
 
     wait_for_movie("cut.mp4", first)
     assert b"soun" in (desk.folder / "cut.mp4").read_bytes()

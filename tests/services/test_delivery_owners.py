@@ -311,3 +311,70 @@ def test_a_forged_claim_does_not_give_an_older_job_its_frames_back(tmp_path: Pat
     desk.wait()
 
     assert (desk.files(), desk.state(old)[0]) == ({"1.png": b"n"}, "replaced")
+
+
+def overwritten(desk: Desk, job: JobId) -> str:
+    return desk.deliveries.describe(job_status(job=job.hex())).overwritten
+
+
+def test_a_job_counts_as_replaced_only_once_the_newer_job_has_frames(desk: Desk) -> None:
+    old = desk.submit(1, desk.destination(), "old")
+    desk.render(b"o")
+    desk.wait()
+    cancel(desk, desk.submit(1, desk.destination(overwrite=True), "cancelled"))
+    desk.submit(1, desk.destination(overwrite=True), "new")
+    desk.wait()
+    assert overwritten(desk, old) == ""
+    desk.render(b"n")
+    desk.wait()
+    desk.restart()
+    assert (desk.files(), overwritten(desk, old)) == ({"1.png": b"n"}, "1")
+
+
+def test_a_takeover_is_noticed_later_if_the_claims_cannot_be_read_at_once(desk: Desk, monkeypatch) -> None:
+    old = desk.submit(1, desk.destination(), "old")
+    desk.render(b"o")
+    desk.wait()
+    desk.submit(1, desk.destination(overwrite=True), "new")
+    desk.render(b"n")
+    read = Owners.of
+
+    def fail_for_the_old_job(owners, job, *arguments, **options):
+        if job == old.hex():
+            raise OSError("the share is busy")
+        return read(owners, job, *arguments, **options)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Owners, "of", fail_for_the_old_job)
+        desk.wait()
+    assert (desk.files(), overwritten(desk, old)) == ({"1.png": b"n"}, "")
+    desk.wait(600)
+    assert overwritten(desk, old) == "1"
+
+
+def test_a_node_notices_at_its_start_what_another_machine_has_replaced(tmp_path: Path) -> None:
+    ada, grace = on_share(tmp_path, "ada"), on_share(tmp_path, "grace")
+    old = ada.submit(1, ada.destination(), "old")
+    ada.render(b"o")
+    ada.wait()
+    grace.submit(1, grace.destination(overwrite=True), "new")
+    grace.render(b"n")
+    grace.wait()
+    ada.restart()
+    ada.wait()
+    assert overwritten(ada, old) == "1"
+
+
+def test_a_successor_overwrites_only_the_frames_that_the_user_has_named(desk: Desk) -> None:
+    old = desk.submit(2, None, "old")
+    desk.render(b"a", b"b")
+    desk.out.mkdir()
+    (desk.out / "1.png").write_bytes(b"painted")
+    desk.call(desk.deliveries.deliver, old, desk.destination(overwrite=True, frames="2"))
+    desk.wait()
+    new = desk.submit(2, None, "new")
+    desk.call(desk.deliveries.inherit, new, old)
+    desk.render(b"x", b"y")
+    desk.wait()
+    assert desk.files() == {"1.png": b"painted", "2.png": b"y"}
+    assert "already exists" in desk.problem(new)

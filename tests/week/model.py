@@ -6,7 +6,7 @@ It imports nothing of the product and reads none of its records. Paths are relat
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -67,6 +67,8 @@ class Output:
     written: set[int] = field(default_factory=set)
     replaceable: set[int] = field(default_factory=set)
     """The frames whose files may be replaced without --overwrite, because they are the job's own."""
+    replaced: set[int] = field(default_factory=set)
+    """The written frames whose files another job has replaced since."""
     had_command: bool = False
 
     def path(self, frame: int) -> str:
@@ -103,6 +105,8 @@ class Job:
     """The files that it has returned to their previous owners."""
     is_stale: bool = False
     """Whether it was made from other frames than its source has now."""
+    was_changed: bool = False
+    """Whether anything has happened to its frames or files that can outdate other jobs."""
 
     def __repr__(self) -> str:
         return f"job {self.number}"
@@ -128,6 +132,11 @@ class Job:
     def is_stuck(self) -> bool:
         """Whether a job that it waits for has failed or is cancelled."""
         return bool(self.awaits and (self.awaits.ended or self.awaits.is_stuck))
+
+    @property
+    def may_be_stale(self) -> bool:
+        sources = filter(None, (self.after, self.shot))
+        return any(source.was_changed or source.may_be_stale for source in sources)
 
     @property
     def is_written(self) -> bool:
@@ -308,6 +317,7 @@ class Model:
             self._give_back(one)
 
     def rerender(self, job: Job, frames: Iterable[int]) -> None:
+        job.was_changed = True
         for frame in frames:
             job.rendered.pop(frame, None)
             job.failed.discard(frame)
@@ -328,7 +338,7 @@ class Model:
 
     def resubmit(self, old: Job, machine: str) -> Job:
         """The new job takes the old one's place, with its movie."""
-        new = self._successor(old, machine)
+        new, old.was_changed = self._successor(old, machine), True
         for movie in old.with_movie()[1:]:
             new.movie = self._successor(movie, machine)
             new.movie.shot = new
@@ -364,10 +374,15 @@ class Model:
         is_same = theirs is not None and (theirs.pattern, theirs.machine) == (output.pattern, output.machine)
         return is_same and frame in theirs.due and not owner.deleted and not self.is_under_way(owner)
 
+    def copy(self, job: Job, pattern: str, frames: Collection[int], machine: str) -> None:
+        """A client writes frames of a job that is done."""
+        self._claim(job, pattern, frames)
+        for frame in frames:
+            self._replace(job, pattern, frame, {machine})
+
     def collect(self, job: Job, pattern: str, existing: str, machine: str) -> None:
         """A command writes all frames of a job that is done. That is a copy, unless the job has no better destination."""
-        self._claim(job, pattern, job.frames)
-        self.files |= {path_of(pattern, frame): content for frame, content in job.rendered.items()}
+        self.copy(job, pattern, job.frames, machine)
         old = job.output
         if old is None or old.pattern != pattern:
             if old is not None and (old.is_delivered or self.owned(job, old.due) or job.is_written):
@@ -375,12 +390,6 @@ class Model:
             job.output = Output(pattern, machine, existing)
         job.output.written, job.output.due, job.output.had_command = set(job.frames), set(), True
         job.has_written = True
-
-    def complete(self, job: Job, pattern: str) -> None:
-        """A command copies those frames of a delivered job that another folder lacks."""
-        missing = [frame for frame in job.frames if path_of(pattern, frame) not in self.files]
-        self._claim(job, pattern, missing)
-        self.files |= {path_of(pattern, frame): job.rendered[frame] for frame in missing}
 
     def deliver(self, job: Job, pattern: str, existing: str, machine: str) -> None:
         """The job gets a new destination, or takes back all files of the one that it has."""
@@ -416,6 +425,12 @@ class Model:
             if file.job and not file.job.newest.deleted:
                 file.was_done = file.job.newest.is_written
         for job in self.live:
+            owners = (
+                {self.owner(job.output.path(frame)) for frame in job.output.written} if job.output else set()
+            )
+            job.was_changed |= any(
+                one.rendered or one.has_written or one.was_changed for one in owners - {job, None}
+            )
             if job.reads_after and job.after.newest.rendered.get(1, job.plate) != job.plate:
                 job.is_stale = True
             if job.shot and job.rendered:
@@ -430,6 +445,8 @@ class Model:
         return is_written and f"{job.request.shot}/{PLATE}" in self.files
 
     def _render(self, job: Job) -> None:
+        if job.shot and job.shot.cancelled and not job.rendered:
+            job.cancelled = True  # its frames will never exist
         if not self.is_rendering or not job.version or job.paused or job.cancelled or job.awaits:
             return
         if job.shot is not None:
@@ -448,12 +465,34 @@ class Model:
         output = job.output
         path = output.path(frame)
         if path not in self.files or output.existing == OVERWRITE or frame in output.replaceable:
-            self.files[path] = job.rendered[frame]
+            # Other machines hear of a delivery only from the job's submitter.
+            self._replace(
+                job,
+                output.pattern,
+                frame,
+                {DESK, RACK} if job.machine == output.machine else {output.machine},
+            )
         elif output.existing == REFUSE:
             return False
         output.written.add(frame)
         job.has_written = True
         return True
+
+    def _replace(self, job: Job, pattern: str, frame: int, informed: set[str]) -> None:
+        """Write a file. `informed` are the machines that get to know it."""
+        path = path_of(pattern, frame)
+        self.files[path] = job.rendered[frame]
+        for old in self.live:
+            output = old.output
+            if output is None or output.pattern != pattern:
+                continue
+            if old is job:
+                output.replaced.discard(frame)
+            elif frame in output.written and output.machine in informed:
+                output.replaced.add(frame)
+                old.was_changed = True
+                for comp in self.live if old.done and path.endswith(PLATE) else ():
+                    comp.is_stale |= comp.reads_after and comp.after is old and comp.plate != self.files[path]
 
     def _write_by_commands(self, job: Job) -> None:
         for command in self.commands:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.frames import format_frames
 from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus
 from mesh.ui.delivered import delivered_cell
@@ -66,6 +67,7 @@ def is_idle(studio: Studio, seen: Observation) -> Iterator[str]:
             "rendered": (status.frames_done, len(job.rendered)),
             "failed": (status.frames_failed, len(job.failed)),
             "cancelled": (status.state is JobState.CANCELLED, job.cancelled),
+            "limit": (status.limit, format_frames(job.limit)),
             "started": (bool(status.submitter_node), bool(job.version)),
         }
         if not job.shot and not job.ended:
@@ -107,6 +109,18 @@ def outdated_jobs_are_marked(studio: Studio, seen: Observation) -> Iterator[str]
         is_replaced = job.successor and status.successor and "✓" not in delivered_cell(status)
         if job.is_stale and job.rendered and not (status.outdated or is_replaced):
             yield f"{machine} does not mark {job} as outdated"
+        if status.outdated and not job.may_be_stale:
+            yield f"{machine} marks {job} as outdated without a cause: {status.outdated}"
+
+
+def replaced_files_are_marked(studio: Studio, seen: Observation) -> Iterator[str]:
+    """A job loses its check mark when another job replaces its files, and not when that job only asks for them."""
+    for machine, job, status in _statuses(studio, seen):
+        if job.output and machine == job.output.machine:
+            if job.output.replaced & job.output.written and "✓" in delivered_cell(status):
+                yield f"{machine} shows a check mark for {job}, whose files were replaced"
+            if status.overwritten and not job.was_changed:
+                yield f"{machine} shows {job} as replaced without a cause"
 
 
 def _is_untrue(studio: Studio, seen: Observation, job: Job) -> bool:
@@ -164,6 +178,7 @@ RULES = (
     is_idle,
     files_are_their_owners,
     outdated_jobs_are_marked,
+    replaced_files_are_marked,
     successes_are_true,
     commands_follow_their_jobs,
 )

@@ -25,6 +25,7 @@ from tests.week.model import (
     Job,
     Model,
     Request,
+    path_of,
 )
 from tests.week.studio import Studio
 
@@ -322,7 +323,19 @@ def _has_other_destination(job: Job, model: Model) -> bool:
 @step(1, job=jobs(_has_other_destination))
 def collect_missing_frames(studio: Studio, job: Job) -> None:
     if pattern := _collect(studio, job, "final", SKIP):
-        studio.model.complete(job, pattern)
+        missing = [frame for frame in job.frames if path_of(pattern, frame) not in studio.model.files]
+        studio.model.copy(job, pattern, missing, job.machine)
+
+
+@step(1, job=jobs(lambda job, model: job.done and _is_collectable(job, model)), folder=("final", "out"))
+def collect_by_script(studio: Studio, job: Job, folder: str = "out") -> None:
+    """This never gives the job another destination."""
+    pattern = _pattern_in(job, folder)
+    studio.client(job.machine).collect(studio.ids[job], studio.folder / pattern, overwrite=True)
+    if job.output and job.output.pattern == pattern:
+        studio.model.collect(job, pattern, OVERWRITE, job.machine)
+    else:
+        studio.model.copy(job, pattern, job.frames, job.machine)
 
 
 def _can_be_encoded(job: Job, model: Model) -> bool:

@@ -50,3 +50,5 @@ class WrittenFrames:
     """The frames that it stopped waiting for. The node writes them if they are rendered later, for example after a retry."""
     claimed: bool = False
     """Whether the client has recorded the job as the owner of its files. Otherwise the node does that."""
+    copy: bool = False
+    """Whether the files are a copy, which never becomes the job's destination."""

@@ -64,17 +64,22 @@ def report_present(
 
 class ClientDelivery:
     def __init__(
-        self, collector: Collector, destination: Destination | None, present: Iterable[int] = ()
+        self,
+        collector: Collector,
+        destination: Destination,
+        present: Iterable[int] = (),
+        *,
+        is_copy: bool = False,
     ) -> None:
         """Take over the files of the collector's frames. `present` are the job's frames that were on the disk before.
-        Without a `destination` the files are a copy, which the node never hears of and never writes to.
+        The node never writes to a copy.
 
         Raises DestinationBusy, OwnerNotRecorded and the errors of the disk.
         """
         self.collector = collector
         self._client, self._pattern = collector.client, collector.pattern
         self._owners = collector.owners = _owners(collector.client)
-        self._destination = destination
+        self._destination, self._is_copy = destination, is_copy
         self._present = frozenset(present)
         self._claimed_as = collector.job
         self._reported: WrittenFrames | None = None
@@ -137,12 +142,12 @@ class ClientDelivery:
 
     def _report(self, left: Iterable[int]) -> None:
         """The frames are on the disk whether or not the node hears of it, so this never fails the client."""
-        if self._destination is None:
-            return
         collector = self.collector
         frames = format_frames((*self._present, *collector.frames_current))
         kept = format_frames((*self._present, *collector.frames_kept))
-        report = WrittenFrames(self._destination, frames, kept, format_frames(left), claimed=True)
+        report = WrittenFrames(
+            self._destination, frames, kept, format_frames(left), claimed=True, copy=self._is_copy
+        )
         if report == self._reported and not self._present:  # present frames count only once they are rendered
             return
         self._next_at = time.monotonic() + _REPORT_SECONDS

@@ -93,6 +93,13 @@ class Owners:
         found.own.difference_update(found.taken)
         return found
 
+    def claims_of(self, job: str, folder: Path) -> Iterator[tuple[OutputPattern, FrameSet]]:
+        """The file names that a job has claimed in a folder, even if others have taken them since. Raises OSError."""
+        for record in self._records(folder):
+            for _, claim in record.newest_first(strict=False):
+                if claim.job == job:
+                    yield OutputPattern(folder, claim.stem, claim.endings), claim.frames
+
     def check(
         self,
         job: str,

@@ -90,6 +90,7 @@ class Recorder:
         core.touch(job)
         core.notify(JobKnown(job.id, job.manifest, job.submitter))
         job.edits.join(edits)
+        core.foreign_deliveries += _foreign_delivery(core, job) is not None
         core.allowance.weigh(job)
         job.facts.rerender(_requests(job))
         _read_session(job)
@@ -117,8 +118,10 @@ class Recorder:
         self, job: Job, edits: Iterable[Edit], may: Callable[[Edit], bool] = lambda _: True
     ) -> list[Edit]:
         """Applies the new edits that `may` allows, and returns them."""
+        delivery = _foreign_delivery(self._core, job)
         news = job.edits.join(edits, may)
         if news:
+            self._core.foreign_deliveries += _foreign_delivery(self._core, job) not in (None, delivery)
             self._core.allowance.weigh(job)
             self._core.links += any(edit.name in _LINKS for edit in news)
             self._write_edits(job)
@@ -255,6 +258,14 @@ class Recorder:
             job.replica.fresh_logs.setdefault(name, first)
         if job.replica.watchers:
             job.replica.fresh_for_watchers.setdefault(name, first)
+
+
+def _foreign_delivery(core: Core, job: Job) -> object:
+    """A value that changes when another machine has written a job's first frames, and whenever it has written the last."""
+    edit = job.edits.get(EditName.DELIVERED)
+    if edit is None or not edit.number or job.submitter == core.me:
+        return None
+    return edit.counter if edit.number == len(job.manifest.frames) else edit.words[:1]
 
 
 def _requests(job: Job) -> Rerenders:

@@ -5,7 +5,7 @@
     succession.py passes a destination on to a resubmitted job
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     record.py     what is stored of a delivery, and the rules for which frames are due
-    takeover.py   records that written files were taken over, and outdates the jobs that used them
+    takeover.py   has jobs notice that their files were replaced, and outdates the jobs that used them
     place.py      the destination on the disk: its file names, its mount and its work folder
     sharing.py    invites rendering nodes to write to a destination on a shared volume
     direct.py     their side: writes the frames that this node renders

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import math
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -70,8 +70,10 @@ class Depot:
     shelf: Shelf[DeliveryRecord]
     arrived: Callable[[JobId, FrameWritten], None]
     owners: Owners
-    released: Callable[[Deliverer], None]
-    """Called when a job has given its file names back."""
+    review_rivals: Callable[[Deliverer], Awaitable[None]]
+    """Called when a job has written files, or has given its file names back."""
+    outdate_dependents: Callable[[JobId], None]
+    """Called when another request has replaced a job's files."""
     volumes: Sequence[Volume] = ()
     threads: DiskThreads = field(default_factory=DiskThreads)
     saving: trio.Lock = field(default_factory=trio.Lock)
@@ -99,6 +101,7 @@ class Deliverer:
         self._collector: Collector | None = None
         self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
         self._changes = 0
+        self._owner_changes = self._owners_read = 0
         self._pause = 0.0
         self._retry_at = 0.0
         self._reported_at = -math.inf
@@ -125,12 +128,21 @@ class Deliverer:
         self.problem, self.waiting = "", ""
         self._pause = self._retry_at = self.wake_at = 0.0
 
+    def owners_changed(self) -> None:
+        """The claims have to be read again, even if nothing is left to write."""
+        self._owner_changes += 1
+        self.wake_at = 0.0
+
     async def serve(self) -> None:
         """Does the next piece of work, if there is any, and sets `wake_at`."""
         self.wake_at = math.inf
         self.follow_results()
         if trio.current_time() >= self._retry_at:
             await self._try()
+        if self._owners_read != self._owner_changes and not self.problem:
+            await self.try_to_check_owners()
+            if self._owners_read != self._owner_changes:
+                self._wake(trio.current_time() + _LAST_RETRY)
         if self.is_foreign:
             self._watch()
         elif self._depot.volumes:
@@ -158,7 +170,7 @@ class Deliverer:
     async def check_owners(self) -> None:
         """Makes the job's claim if that is still to be done, and reads which frames other jobs own.
         Raises OSError, and the errors of `Place.check_reachable` and `Owners`."""
-        record, owners = self.record, self._depot.owners
+        record, owners, changes = self.record, self._depot.owners, self._owner_changes
         job, place = record.job.hex(), record.place
         is_due = self.due and not record.claimed and not self._is_abandoned()
         to_claim = self.due.union(record.own()) if is_due else ()
@@ -185,6 +197,17 @@ class Deliverer:
             if new.ceded != self.record.ceded or (self._collector and self._collector.ceded):
                 self._collector = None
             self._set(new)
+            self._note_replaced(ownership)
+            self._owners_read = max(self._owners_read, changes)
+
+    def _note_replaced(self, ownership: Ownership) -> None:
+        for owner, theirs in ownership.others.items():
+            taker = JobId(bytes.fromhex(owner))
+            view, lost = self._depot.views.job(taker, shares=False), theirs & self.record.unreplaced()
+            if lost and (view is None or view.frames_done or view.delivery.frames):
+                self._set(self.record.with_replaced(lost))
+                if taker not in self.record.family:  # the graph of jobs knows about resubmissions by itself
+                    self._depot.outdate_dependents(self.record.job)
 
     async def try_to_check_owners(self) -> None:
         """If the claims cannot be read now, the next turn reports that, and nothing is written until they can."""
@@ -223,7 +246,7 @@ class Deliverer:
         # If the job is resubmitted, its successor may take the names from these owners again.
         previous = tuple(JobId(bytes.fromhex(one)) for one in (await self._in_thread(release)).others)
         self._set(replace(self.record, claimed=False, succeeds=previous))
-        self._depot.released(self)
+        await self._depot.review_rivals(self)
 
     def _is_abandoned(self) -> bool:
         """Whether the job was cancelled before it rendered anything."""
@@ -231,9 +254,8 @@ class Deliverer:
         return view is not None and view.state is JobState.CANCELLED and not view.frames_done
 
     def _watch(self) -> None:
-        view = self._depot.views.job(self.record.job, shares=False) if self.due else None
-        if view and (view.state not in ENDED or view.frames_done > len(self.frames) - len(self.due)):
-            self._depot.feed(Watch(view.job))
+        if self._expects_more():
+            self._depot.feed(Watch(self.record.job))
             self._wake(trio.current_time() + _WATCH_SECONDS)
 
     def follow_results(self) -> None:
@@ -283,8 +305,12 @@ class Deliverer:
         return bool(self.due) and not self.due.isdisjoint(self._depot.views.ended_frames(self.record.job)[0])
 
     def _expects_more(self) -> bool:
-        view = self._depot.views.job(self.record.job) if self.due else None
-        return view is not None and view.state not in ENDED
+        """The results of another machine's job may arrive here after the news of its end."""
+        view = self._depot.views.job(self.record.job, shares=False) if self.due else None
+        if view is None:
+            return False
+        is_behind = view.submitter != self._depot.me and view.frames_done > len(self.frames) - len(self.due)
+        return view.state not in ENDED or is_behind
 
     def _is_unverified(self) -> bool:
         return self.record.destination.deliver and bool(self.record.written) and not self.record.verified
@@ -349,6 +375,8 @@ class Deliverer:
             # This raises at once if the node is stopping. The frames of this turn are then written again after its restart.
             await self._in_thread(place.close, job, [file for one in written for file, _ in one.files])
             collector.client.close()
+            if written:
+                await self._depot.review_rivals(self)
             if written and self._changes == changes:
                 self._set(self.record.with_written([one.frame for one in written]))
         outstanding = collector.outstanding

@@ -18,6 +18,7 @@ from mesh.services.delivery.hook import run_hook
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import NotMounted
 from mesh.services.delivery.succession import Successions
+from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import in_own_thread
 
 logger = logging.getLogger(__name__)
@@ -32,12 +33,18 @@ _CLEAN_UP_SECONDS = 60.0
 
 class Dispatcher:
     def __init__(
-        self, host: DeliveryHost, depot: Depot, deliverers: dict[JobId, Deliverer], successions: Successions
+        self,
+        host: DeliveryHost,
+        depot: Depot,
+        deliverers: dict[JobId, Deliverer],
+        successions: Successions,
+        takeovers: Takeovers,
     ) -> None:
         self._host = host
         self._depot = depot
         self._deliverers = deliverers
         self._successions = successions
+        self._takeovers = takeovers
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()
         """The folders that are being written. Jobs that share one take turns."""
@@ -64,6 +71,7 @@ class Dispatcher:
     def dispatch(self, nursery: trio.Nursery) -> float:
         """Starts the deliverers that have something to do, and returns when the next one will."""
         now, wake_at = trio.current_time(), math.inf
+        self._takeovers.review_shares()
         for job, deliverer in list(self._deliverers.items()):
             folder, mark = deliverer.record.place.real_folder, self._host.views.change_mark(job)
             if folder in self._busy or deliverer.is_serving:

@@ -52,6 +52,8 @@ class DeliveryRecord:
     """Whether any file in this place was ever written for the job."""
     hook_due: bool = False
     """Whether frames were written since the delivery hook last ran."""
+    replaced: str = ""
+    """Written frames that are ceded to a job which has rendered frames of its own, so that a cancellation cannot undo it."""
 
     def chosen(self, frames: Sequence[int]) -> Sequence[int]:
         """Those of the job's `frames` that belong in this place."""
@@ -74,7 +76,11 @@ class DeliveryRecord:
 
     def overwritten(self) -> set[int]:
         """The frames that were written, and whose files another job has taken over since."""
-        return set(frames_in(self.ceded)).intersection(frames_in(self.written)) if self.ceded else set()
+        return set(filter(frames_in(self.written).__contains__, frames_in(self.replaced)))
+
+    def unreplaced(self) -> set[int]:
+        """The other frames that were written."""
+        return set(frames_in(self.written)).difference(frames_in(self.replaced))
 
     def existing(self, frame: int) -> Existing:
         return Existing.OVERWRITE if frame in frames_in(self.outdated) else existing_of(self.destination)
@@ -109,16 +115,22 @@ class DeliveryRecord:
         """A ceded frame returns only if the job's own claim is the newest again. A record that has vanished frees nothing."""
         takers = (*self.ceded_to, *(JobId(bytes.fromhex(one)) for one in ownership.others))
         ceded = _minus(_plus(self.ceded, ownership.taken), ownership.own)
-        return replace(self, ceded=ceded, ceded_to=tuple(dict.fromkeys(takers)) if ceded else ())
+        replaced = _minus(self.replaced, ownership.own)
+        return replace(
+            self, ceded=ceded, ceded_to=tuple(dict.fromkeys(takers)) if ceded else (), replaced=replaced
+        )
+
+    def with_replaced(self, frames: Iterable[int]) -> DeliveryRecord:
+        return replace(self, replaced=_plus(self.replaced, frames))
 
     def with_report(self, frames: set[int], kept: Collection[int], left: Iterable[int]) -> DeliveryRecord:
         """Count a client's frames. A file that it has `kept` is stale if this job was meant to replace it."""
         outdated = frames_in(self.outdated)
         stale = {frame for frame in kept if self.destination.overwrite or frame in outdated}
         ceded = _minus(self.ceded, frames.difference(kept))  # the user has taken these back
-        return replace(
-            self.with_written(frames - stale), by_client=True, ceded=ceded, left=_plus(self.left, left)
-        )
+        replaced = _minus(self.replaced, frames.difference(kept))
+        new = self.with_written(frames - stale)
+        return replace(new, by_client=True, ceded=ceded, replaced=replaced, left=_plus(self.left, left))
 
     def continuing(self, old: DeliveryRecord, frames: Sequence[int]) -> DeliveryRecord:
         """This new record, with the progress of an `old` one that `writes_like` it. Its frames add to the old choice."""
@@ -137,6 +149,7 @@ class DeliveryRecord:
             written=_minus(old.written, taken_back),
             outdated=format_frames(outdated - taken_back),
             ceded=_minus(old.ceded, taken_back),
+            replaced=_minus(old.replaced, taken_back),
             displaced=old.displaced,
             left=old.left,
             family=old.family,

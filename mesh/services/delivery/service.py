@@ -30,7 +30,7 @@ from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.succession import Successions
-from mesh.services.delivery.takeover import note_takeover
+from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.services.shelf import Shelf
 
@@ -51,6 +51,8 @@ class Deliveries:
         self._host = host
         shelf = Shelf(DeliveryRecord, folder, partial(host.warn, "disk-damaged"), _LOSS)
         self._owners = Owners(folder.with_name("owners"), host.volumes)
+        self._deliverers: dict[JobId, Deliverer] = {}
+        self._takeovers = Takeovers(host, self._deliverers)
         self._depot = Depot(
             host.me,
             host.views,
@@ -60,10 +62,10 @@ class Deliveries:
             shelf,
             self._arrived,
             self._owners,
-            self._wake_rivals,
+            self._takeovers.review_rivals,
+            self._takeovers.outdate_dependents,
             host.volumes,
         )
-        self._deliverers: dict[JobId, Deliverer] = {}
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts
         for record in shelf.stored():
@@ -71,7 +73,7 @@ class Deliveries:
             frames = () if manifest is None else manifest.frames
             self._deliverers[record.job] = Deliverer(self._depot, record.after_restart(), frames, saved=True)
         self._successions = Successions(host, self._depot, self._deliverers, self._install)
-        self._dispatcher = Dispatcher(host, self._depot, self._deliverers, self._successions)
+        self._dispatcher = Dispatcher(host, self._depot, self._deliverers, self._successions, self._takeovers)
 
     # --- reading --------------------------------------------------------------------------------------
 
@@ -171,10 +173,8 @@ class Deliveries:
                 await self._take(record, frames, Existing.OVERWRITE, partial(self._is_newer, view.manifest))
         record = replace(record, claimed=True)
         copy = Deliverer(self._depot, record, view.manifest.frames)
-        self._wake_rivals(copy)
-        with trio.move_on_after(DISK_SECONDS):
-            await note_takeover(self._host, copy, frames.difference(kept), self._deliverers.values())
-        if view.submitter != self._host.me and job not in self._deliverers:
+        await self._takeovers.review_rivals(copy)
+        if report.copy or (view.submitter != self._host.me and job not in self._deliverers):
             return
         deliverer = self._deliverers.setdefault(job, copy)
         if record.writes_like(deliverer.record):
@@ -189,6 +189,10 @@ class Deliveries:
         ):
             return
         deliverer.change(record.with_report(frames, kept, left))
+        if record.ceded:  # a client also reports the frames that it wrote before they were taken over
+            deliverer.owners_changed()
+            with trio.move_on_after(DISK_SECONDS):
+                await deliverer.try_to_check_owners()
         deliverer.report()
         self._host.revision.bump()
         await deliverer.try_to_save()
@@ -273,19 +277,11 @@ class Deliveries:
                 if was_under_way and not deliverer.due.isdisjoint(due - other.due):
                     displaced = tuple(dict.fromkeys((*deliverer.record.displaced, other.record.job)))
                     deliverer.change(replace(deliverer.record, displaced=displaced))
-            await note_takeover(self._host, deliverer, deliverer.due, self._deliverers.values())
         for one in (deliverer, *rivals):
             one.report()
         self._host.revision.bump()
         for one in (deliverer, *rivals):
             await one.try_to_save()
-
-    def _wake_rivals(self, deliverer: Deliverer) -> None:
-        """The owner of some files may have changed."""
-        for other in deliverer.rivals(self._deliverers.values()):
-            if other.record.wanted(other.frames):
-                other.wake_at = 0.0
-                self._host.revision.bump()
 
     # --- running --------------------------------------------------------------------------------------
 

@@ -143,7 +143,7 @@ def _inherited(
     replaceable = replace(before, ceded=format_frames(ceded)).own()
     deliver = before.destination.deliver or before.by_client or bool(before.written)
     destination = replace(before.destination, deliver=deliver, frames="")
-    if is_foreign and destination.overwrite:
+    if destination.overwrite and (is_foreign or before.destination.frames):
         # The user's flag covers only the frames that the user has named.
         destination = replace(destination, overwrite=False)
         if deliver:

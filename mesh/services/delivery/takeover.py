@@ -1,40 +1,63 @@
-"""What follows when a job takes over files that another job has already written."""
+"""What follows when another job replaces files that a job has already written."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Set
+from collections.abc import Iterable, Mapping
 
+import trio
+
+from mesh.config.volumes import on_volume
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
 from mesh.sched.events import ActOnJob
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
-from mesh.services.delivery.record import frames_in
+from mesh.services.delivery.threads import DISK_SECONDS
 from mesh.wire.jobs import EditName
 
 
-async def note_takeover(
-    host: DeliveryHost, new: Deliverer, frames: Set[int], others: Iterable[Deliverer]
-) -> None:
-    """`new` has claimed these frames. The jobs that wrote them before record that, and their dependents become outdated."""
-    for old in new.rivals(others):
-        before = old.record.overwritten()
-        if frames.isdisjoint(set(frames_in(old.record.written)) - before):
-            continue
-        await old.try_to_check_owners()
-        if old.record.overwritten() - before:
-            # The graph of jobs knows about resubmissions by itself.
-            if old.record.job not in (*new.record.succeeds, *new.record.family):
-                _outdate_dependents(host, old.record.job)
-            host.revision.bump()
-            await old.try_to_save()
+class Takeovers:
+    def __init__(self, host: DeliveryHost, deliverers: Mapping[JobId, Deliverer]) -> None:
+        self._host = host
+        self._deliverers = deliverers
+        self._foreign_deliveries = -1
 
+    async def review_rivals(self, deliverer: Deliverer) -> None:
+        """`deliverer` has written or released files. A rival that cannot read the claims now does so in its own turn."""
+        rivals = self._wake(deliverer.rivals(self._deliverers.values()))
+        with trio.move_on_after(DISK_SECONDS):
+            for other in rivals:
+                await other.try_to_check_owners()
+                await other.try_to_save()
 
-def _outdate_dependents(host: DeliveryHost, job: JobId) -> None:
-    graph, view = host.views.graph, host.views.job(job, shares=False)
-    if view is None or view.state is not JobState.DONE:  # nothing that comes after it has started
-        return
-    chain = {job, *graph.predecessors(job)}
-    for dependent in filter(None, map(host.views.job, graph.downstream(job))):
-        if not chain.isdisjoint(dependent.after) and host.steers(dependent.submitter):
-            host.feed(ActOnJob(dependent.job, EditName.OUTDATED, words=(view.manifest.name,)))
+    def review_shares(self) -> None:
+        """If another machine has written frames, they may have replaced files on a shared volume."""
+        volumes, count = self._host.volumes, self._host.views.foreign_deliveries
+        if volumes and count != self._foreign_deliveries:
+            self._foreign_deliveries = count
+            self._wake(
+                one
+                for one in self._deliverers.values()
+                if any(
+                    on_volume(path, volumes)
+                    for path in (one.record.place.folder, one.record.place.real_folder)
+                )
+            )
+
+    def outdate_dependents(self, job: JobId) -> None:
+        host = self._host
+        graph, view = host.views.graph, host.views.job(job, shares=False)
+        if view is None or view.state is not JobState.DONE:  # nothing that comes after it has started
+            return
+        chain = {job, *graph.predecessors(job)}
+        for dependent in filter(None, map(host.views.job, graph.downstream(job))):
+            if not chain.isdisjoint(dependent.after) and host.steers(dependent.submitter):
+                host.feed(ActOnJob(dependent.job, EditName.OUTDATED, words=(view.manifest.name,)))
+
+    def _wake(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
+        """Returns those that still have something to lose or to gain."""
+        woken = [one for one in deliverers if one.record.wanted(one.frames) or one.record.unreplaced()]
+        for one in woken:
+            one.owners_changed()
+            self._host.revision.bump()
+        return woken

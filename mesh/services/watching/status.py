@@ -64,10 +64,10 @@ class WatchedJob:
         message = job.waiting or job.delivery_waiting or failure
         if job.state is JobState.DONE and job.outdated:
             state, message = WatchState.FAILED, f"it is outdated: {job.outdated}"
+        elif job.state is JobState.DONE and (job.delivery is DeliveryState.REPLACED or job.overwritten):
+            state, message = WatchState.CANCELLED, message or "another job has taken over its files"
         elif job.state is JobState.DONE and job.delivery is DeliveryState.DELIVERED:
             state = WatchState.DONE
-        elif job.state is JobState.DONE and job.delivery is DeliveryState.REPLACED:
-            state, message = WatchState.CANCELLED, message or "another job has taken over its files"
         counts = job.frames_total, job.frames_done, job.frames_delivered
         return cls(job.name, job.job, state or WatchState.SUBMITTED, *counts, message, job.ticket)
 
