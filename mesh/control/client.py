@@ -124,7 +124,8 @@ class Client(ApiClient):
 
         while (page := self.results(job, 0)).picture is None and page.status.state not in ENDED:
             time.sleep(_POLL_SECONDS)  # it waits for its files
-        status, existing = page.status, Existing.OVERWRITE if overwrite else Existing.REFUSE
+        status = self.job(page.status.job).status  # with its destination
+        existing = Existing.OVERWRITE if overwrite else Existing.REFUSE
         files = page.picture.files if page.picture else ()
         pattern = parse_output(str(output), status.name, (), status.frames_total, files)
         frames = frames_to_write(pattern, parse_frames(status.frames), existing)

@@ -31,7 +31,8 @@ WEEKS = {
         submit(existing="overwrite", edited=True, paused=True)
         cancel(job=2)
         submit(mode="detach", folder="final", edited=True)
-        collect_by_script(job=3)""",
+        collect_by_script(job=3)
+        collect_by_script(job=3, folder="final")""",
     "plate_of_another_machine": """
         submit()
         submit_comp(job=0)

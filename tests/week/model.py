@@ -445,7 +445,7 @@ class Model:
         return is_written and f"{job.request.shot}/{PLATE}" in self.files
 
     def _render(self, job: Job) -> None:
-        if job.shot and job.shot.cancelled and not job.rendered:
+        if job.shot and (job.shot.cancelled or job.shot.deleted) and not job.rendered:
             job.cancelled = True  # its frames will never exist
         if not self.is_rendering or not job.version or job.paused or job.cancelled or job.awaits:
             return
