@@ -10,7 +10,7 @@ from typing import Any
 
 import bpy
 
-from .datablocks import all_point_caches, editor_strips, may_show, node_trees
+from .datablocks import all_point_caches, editor_strips, may_show, node_trees, point_caches
 from .volumes import WINDOWS, mapping_for, translated
 
 _IMAGES = {"FILE": "file", "MOVIE": "file", "SEQUENCE": "sequence", "TILED": "tiles"}
@@ -132,9 +132,10 @@ def _all_names() -> Iterator[Name]:
     if computes_paths():
         yield from (name for name in _strings() if name.text.lower().endswith(_IMPORTED))
     yield from _in_strips()
+    seen = [cache for _, cache in point_caches()]
     for owner, cache in all_point_caches():
         if cache.use_external and cache.filepath:
-            yield Name(cache, "filepath", owner, "folder")
+            yield Name(cache, "filepath", owner, "folder", required=cache in seen)
 
 
 def computes_paths() -> bool:
