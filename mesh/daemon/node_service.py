@@ -50,6 +50,7 @@ from mesh.services.administration import Administration
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import check_destination
 from mesh.services.delivery.service import Deliveries
+from mesh.services.exports.packages import ShotPackages
 from mesh.services.exports.service import Exports
 from mesh.services.extension import ExtensionBuilds
 from mesh.services.jobs import actions
@@ -87,6 +88,7 @@ class NodeService:
         self._node = node
         self._steering = self._new_steering(reading=True)  # a new job only refers to other jobs and machines
         self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
+        self.packages = ShotPackages(node)
         self.supplier: Supplier = Supplier(node, self._view)
         self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
         self._payloads = Payloads(node)
@@ -140,7 +142,7 @@ class NodeService:
         return replace(status, jobs=jobs, live=self.live.sessions())
 
     def _describe(self, status: JobStatus) -> JobStatus:
-        return self.previews.describe(self.deliveries.describe(status))
+        return self.previews.describe(self.packages.describe(self.deliveries.describe(status)))
 
     def sites(self) -> SitesStatus:
         return sites_status(self._node)

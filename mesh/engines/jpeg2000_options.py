@@ -56,3 +56,8 @@ class Jpeg2000Options:
     def indices_of(self, unit: int) -> range:
         """Return the frames of a unit, counted from 0. Its result has one file for each."""
         return range(self.count)[(unit - 1) * self.group : unit * self.group]
+
+
+def group_size(count: int) -> int:
+    """A film of `count` frames is cut into at least 500 units if it can be, so that it occupies a large farm."""
+    return min(MAX_GROUP, max(1, count // 500))

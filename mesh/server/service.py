@@ -47,6 +47,7 @@ from mesh.services.stills.interface import Stills
 
 if TYPE_CHECKING:
     from mesh.node.rendering.permission import OwnersPermission
+    from mesh.services.exports.packages import ShotPackages
     from mesh.services.exports.service import Exports
     from mesh.services.projects.service import ProjectUploads
     from mesh.services.web.service import WebService
@@ -213,6 +214,9 @@ class MeshService(Farm, Protocol):
 
     @property
     def exports(self) -> Exports: ...
+
+    @property
+    def packages(self) -> ShotPackages: ...
 
     @property
     def web(self) -> WebService: ...

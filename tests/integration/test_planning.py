@@ -12,14 +12,18 @@ from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
+import av
 import pytest
 from PIL import Image
 
+from mesh.api.bodies.core import JobAction
 from mesh.blocks.errors import DiskFull
 from mesh.config.watch import WatchConfig
-from mesh.errors import ExitCode
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.kinds.package.staging import staging
 from mesh.jobs.planning import submitting
 from mesh.model.delivery import DeliveryState
+from mesh.model.status import JobState
 from mesh.services.watching.request import WatchRequest
 from mesh.services.watching.status import WatchState
 from mesh.services.watching.submission import submit_watched
@@ -286,3 +290,96 @@ def test_an_upload_takes_a_spec_with_a_movie_and_sound_and_no_permission_that_th
     shot, made = user.post(route, spec).json["jobs"]
     assert (shot["name"], client.wait(made["job"]).state) == ("bg", "done")
     assert b"soun" in user.get(f"/v1/jobs/{made['job']}/movie").body
+
+
+def packaged_colours(folder):
+    """The name of the main colour of each frame in an IMF package, as FFmpeg decodes it."""
+    (track,) = Path(folder).glob("*.mxf")
+    with av.open(track) as container:
+        return ["rgb"[frame.to_ndarray(format="rgb24")[0, 0].argmax()] for frame in container.decode(video=0)]
+
+
+IMF = {"files": ["bg.txt"], "extra": ["colour.png"], "options": {"template": "copy"}, "frames": "1-2", **KEYS}
+IMF |= {"imf": "film", "fps": "24", "package": ["resolution=32x32", "fit=fill"]}
+
+
+def test_a_package_follows_its_shot_until_a_newer_one_takes_the_folder(node, client):
+    words = ("--imf", "film", "--fps", "24", "--package", "resolution=32x32", "--package", "fit=FILL")
+    done = mesh_command(
+        node.home,
+        "submit",
+        "bg.txt",
+        *WORDS,
+        "--with",
+        "colour.png",
+        "--frames",
+        "1-2",
+        *words,
+        "--package",
+        "title=A=B",
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert packaged_colours("film") == ["r", "r"]
+    assert done.stdout.endswith(f"The package is verified and written to {Path('film').resolve()}.\n")
+    (first,) = Path("film").glob("CPL_*")
+    assert ">A=B<" in first.read_text()
+
+    with staging(Path("film")):  # the node cannot write meanwhile
+        client.rerender("bg", "2")
+        assert "✓" not in delivered_cell(client.job("film").status)
+        package = client.job("film").status.job
+        wait_for(client, lambda mesh: "another command is writing" in job_in(mesh, package).delivery_waiting)
+        assert first.exists()
+    delivered(client, package)
+    assert not first.exists()
+
+    (longer,) = client.resubmit("bg", "1-3").parts
+    delivered(client, longer)
+    assert packaged_colours("film") == ["r", "r", "r"]
+
+    paint("colour.png", GREEN)
+    with pytest.raises(MeshError, match="film already exists"):
+        client.submit_spec(IMF)
+    shot, newer = client.submit_spec(IMF | {"name": "green", "overwrite": True}).jobs
+    delivered(client, newer.job)
+    assert (newer.part_of, client.job(longer).status.delivery) == (shot.job, DeliveryState.REPLACED)
+    client.delete_jobs(shot.job)
+    assert newer.job not in [job.job for job in client.jobs()]
+    assert packaged_colours("film") == ["g", "g"]
+
+
+def test_a_watched_file_lists_its_package_and_cancelling_the_shot_cancels_that(node, client):
+    file = WatchedFile(node)
+    text = (
+        f'{BG}paused = true\nimf = "film"\nfps = 24\npackage = {{ resolution = "32x32", lossless = true }}\n'
+    )
+    assert "cannot add sound or other files to a package" in file.save(f'{text}sound = "a.wav"').errors[0]
+    assert not file.save(text).errors
+    shot, package = file.jobs
+    assert [job.job for job in file.save(text).jobs] == [shot.job, package.job]
+    with pytest.raises(MeshError, match="is still going to write"):
+        client.submit_spec(IMF)
+    assert len(client.jobs()) == 2
+    client.act(shot.job, JobAction.CANCEL)
+    status = client.job(package.job).status
+    assert (status.state, status.delivery) == (JobState.CANCELLED, DeliveryState.NONE)
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"imf": None, "fps": None}, "--package needs --dcp DIR or --imf DIR"),
+        ({"dcp": "other"}, "either --dcp DIR or --imf DIR"),
+        ({"package": ["titel=A"]}, "Did you mean title"),
+        ({"package": ["title"]}, "needs a value, as in title=TEXT"),
+        ({"package": ["bits=11"]}, "--package bits: '11' is not one of"),
+        ({"package": ["dcp=/elsewhere"]}, "Use --dcp itself"),
+        ({"package": []}, "at least 32x32"),
+        ({"sound": "absent.wav"}, "absent.wav"),
+        ({"output": "film/frames"}, "would also hold the job's other files"),
+        ({"files": ["bg.txt", "comp.txt"]}, "several jobs would write it"),
+    ],
+)
+def test_a_package_that_cannot_be_made_is_refused_before_anything_is_submitted(client, changes, message):
+    with pytest.raises(MeshError, match=message):
+        client.submit_spec(IMF | changes, dry_run=True)

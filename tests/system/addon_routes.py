@@ -1,4 +1,4 @@
-"""Runs inside Blender: saves a scene with cloth and a movie output, and presses Render Animation.
+"""Runs inside Blender: saves a scene with cloth, a movie output and a package, and presses Render Animation.
 
 python addon_routes.py SCENE.blend ADDON.zip
 """
@@ -16,12 +16,12 @@ bpy.ops.preferences.addon_enable(module="render_mesh")
 from render_mesh import session  # noqa: E402  # it is there only now
 
 scene = bpy.context.scene
-scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 32, 18, 3
+scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 32, 32, 3
 scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
 scene.render.filepath, scene.render.image_settings.file_format = "//add-on/clip.mp4", "FFMPEG"
 scene.render.ffmpeg.format, scene.render.ffmpeg.codec = "MPEG4", "H264"
 scene.objects["Cube"].modifiers.new("Cloth", "CLOTH")
-scene.render_mesh.wait = False
+scene.render_mesh.wait, scene.render_mesh.package = False, "imf"
 bpy.ops.wm.save_as_mainfile(filepath=sys.argv[-2])
 bpy.ops.render_mesh.animation()
 sending, deadline = session.session.sent[0], time.monotonic() + 240

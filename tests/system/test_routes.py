@@ -49,39 +49,47 @@ def test_all_six_routes_make_the_same_graph_of_jobs(blender, tmp_path):
             [blender, Path(__file__).with_name("addon_routes.py"), scene, addon(home, tmp_path)], tmp_path, {}
         )
         assert pressed["job"], pressed
-        wait_for(client, lambda mesh: len(mesh.jobs) == 4)
+        wait_for(client, lambda mesh: len(mesh.jobs) == 5)
         graphs["add-on"] = take_graph(client)
 
-        (tmp_path / "job.toml").write_text('file = "share/shot.blend"\ndeliver = true')
+        (tmp_path / "job.toml").write_text('file = "share/shot.blend"\ndeliver = true\nimf = "file/shot_imf"')
         for route, words in (
-            ("command", (scene, "--deliver", "-o", tmp_path / "out")),
+            ("command", (scene, "--deliver", "-o", tmp_path / "out", "--imf", tmp_path / "command/shot_imf")),
             ("job file", (tmp_path / "job.toml",)),
         ):
             done = mesh_command(home, "submit", *map(str, words))
             assert done.returncode == 0, done.stderr
             graphs[route] = take_graph(client)
 
-        (share / "job.toml").write_text('file = "shot.blend"')
+        (share / "job.toml").write_text('file = "shot.blend"\nimf = "shot_imf"')
         ended = (WatchState.SUBMITTED, WatchState.REFUSED)
         wait_for(client, lambda _: (status := read_status(share / "job.toml")) and status.state in ended)
         graphs["watched folder"] = take_graph(client)
 
-        client.submit_scene(scene)
+        client.submit_spec({"files": [str(scene)], "imf": str(tmp_path / "python/shot_imf")})
         graphs["Python"] = take_graph(client)
 
-        answer = WebUser.of(client, "artist", shared=False).submit("shot.blend", scene.read_bytes())
+        user = WebUser.of(client, "artist", shared=False)
+        upload = user.post("/v1/projects?name=shot.blend", scene.read_bytes()).json["id"]
+        answer = user.post(
+            f"/v1/projects/{upload}/submissions",
+            {"files": ["shot.blend"], "imf": str(tmp_path / "page/shot_imf")},
+        )
         assert answer.kind == "ok", answer.body
         graphs["page"] = take_graph(client)
 
         planned = json.loads(
-            mesh_command(home, "submit", str(scene), "--detach", "--dry-run", "--json").stdout
+            mesh_command(
+                home, "submit", str(scene), "--detach", "--imf", str(tmp_path / "dry"), "--dry-run", "--json"
+            ).stdout
         )
 
-    assert set(graphs["command"]) == {"bake", "render", "segments", "movie"}
+    assert set(graphs["command"]) == {"bake", "render", "segments", "movie", "package"}
     for route, graph in graphs.items():
         assert graph == graphs["command"], route
     assert [(step["kind"], step["needs"]) for step in planned["steps"]] == [
         ("bake", []),
         ("render", [0]),
         ("movie", [1]),
+        ("package", [1]),
     ]

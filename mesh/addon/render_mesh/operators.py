@@ -125,6 +125,7 @@ class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
     def send(self, scene, words, start):
         words += ["--frames", frame_set(scene.frame_start, scene.frame_end, scene.frame_step)]
         output = output_pattern(lambda frame: scene.render.frame_path(frame=frame))
+        words += scene.render_mesh.package_words(output)
         session.session.send_animation(file_name(), words, output, scene, **start)
 
 

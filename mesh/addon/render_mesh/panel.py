@@ -156,7 +156,7 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
         column = self.layout.column()
         column.use_property_split = True
         column.use_property_decorate = False  # nobody animates these
-        for name in ("priority", "device"):
+        for name in ("priority", "device", "package"):
             column.prop(settings, name)
         column = self.layout.column()
         for name in ("nodes", "tags"):  # their names are too long to stand beside them

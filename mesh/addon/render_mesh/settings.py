@@ -3,6 +3,7 @@
 is trusted with is kept in no file: a stranger's would come with all of it allowed."""
 
 import math
+import os
 
 import bpy
 
@@ -18,6 +19,11 @@ DEVICES = (
     ("hip", "HIP", "Render on AMD cards"),
     ("oneapi", "oneAPI", "Render on Intel cards"),
     ("metal", "Metal", "Render on Apple GPUs"),
+)
+PACKAGES = (
+    ("none", "None", "Make no package"),
+    ("dcp", "DCP", "A package for cinemas, without sound"),
+    ("imf", "IMF", "A package for broadcasters, without sound"),
 )
 
 
@@ -98,6 +104,20 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         step=0.1,
         precision=3,
     )
+    package: bpy.props.EnumProperty(
+        name="Package",
+        description="Render Animation also makes this package of the frames, in a folder beside the .blend",
+        items=PACKAGES,
+    )
+
+    def package_words(self, output):
+        """The arguments of `mesh submit` that apply only to an animation. The package of an unsaved file goes beside `output`."""
+        if self.package == "none":
+            return []
+        folder, file = os.path.split(bpy.data.filepath)
+        scene = bpy.path.clean_name(self.id_data.name) if len(bpy.data.scenes) > 1 else ""
+        name = "_".join(filter(None, (os.path.splitext(file)[0] or "untitled", scene, self.package)))
+        return [f"--{self.package}", os.path.join(folder or os.path.dirname(output), name)]
 
     def progressive_words(self):
         """The arguments of `mesh submit` that apply only to a single frame."""

@@ -136,15 +136,19 @@ def delivery_words(job):
     count = f"{job['frames_delivered']} of {job['frames_total']} delivered"
     if job.get("movie"):
         count = "movie delivered" if job["frames_delivered"] else "movie not delivered yet"
-    return f"{count}, replaced by a newer job" if state == "replaced" else count
+    elif job.get("kind") == "package":
+        count = "package written" if job["frames_delivered"] else "package not written yet"
+    is_replaced = state == "replaced" or (job.get("overwritten") and not job.get("successor"))
+    return f"{count}, replaced by a newer job" if is_replaced else count
 
 
 def job_icon(job):
-    """A check mark means that the files are on the disk."""
+    """A check mark means that the files on the disk are this job's, and that no newer job has replaced it."""
     delivery = job.get("delivery")
     if delivery == "held" or job.get("outdated"):
         return "ERROR"
-    if job["state"] == "done" and delivery in ("delivered", "pending"):
+    is_current = not (job.get("overwritten") or job.get("successor"))
+    if job["state"] == "done" and delivery in ("delivered", "pending") and is_current:
         return "CHECKMARK" if delivery == "delivered" else "IMPORT"
     return _ICONS[job["state"]]
 

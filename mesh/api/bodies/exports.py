@@ -48,6 +48,19 @@ class PackageExportRequest:
 
 
 @dataclass(frozen=True, slots=True)
+class ShotPackageRequest:
+    """A package that belongs to a job, and that the node writes to a folder of its machine."""
+
+    options: tuple[str, ...]
+    """Options of `mesh package` as NAME=VALUE, such as `dcp=/work/film` and `title=Sunrise`. Paths are absolute."""
+    look: Look = Look()  # noqa: RUF009 - frozen
+    within: str = ""
+    """As in `Destination`."""
+    ticket: str = ""
+    """As in `JobTerms`."""
+
+
+@dataclass(frozen=True, slots=True)
 class BakeExportRequest:
     project: str
     """The ID of an upload. It is deleted once the request is accepted."""

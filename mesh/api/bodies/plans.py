@@ -32,6 +32,7 @@ class StepKind(StrEnum):
     BAKE = "bake"
     RENDER = "render"
     MOVIE = "movie"
+    PACKAGE = "package"
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,4 +60,4 @@ class PlanSummary:
     steps: tuple[PlanStep, ...]
     notes: tuple[PlanNote, ...]
     jobs: tuple[JobStatus, ...] = ()
-    """The render and movie jobs that were submitted, in the order of the steps. A dry run has none."""
+    """The render, movie and package jobs that were submitted, in the order of the steps. A dry run has none."""

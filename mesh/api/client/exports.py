@@ -15,8 +15,11 @@ from mesh.api.bodies.exports import (
     ExportList,
     ExportState,
     PackageExportRequest,
+    ShotPackageRequest,
 )
+from mesh.api.client.base import job_path
 from mesh.api.client.previews import PreviewClient
+from mesh.model.status import JobStatus
 
 _POLL_SECONDS = 0.25
 
@@ -27,6 +30,10 @@ class ExportClient(PreviewClient):
 
     def export_package(self, request: PackageExportRequest) -> Export:
         return self._post(Export, "/v1/packages", request)
+
+    def attach_package(self, job: str, request: ShotPackageRequest) -> JobStatus:
+        """Have the node write a package of a job's frames to a folder. Returns the job that encodes it."""
+        return self._post(JobStatus, f"{job_path(job)}/package", request)
 
     def export_bake(self, request: BakeExportRequest) -> Export:
         return self._post(Export, "/v1/bakes", request)

@@ -1,10 +1,11 @@
 """Follows jobs until they end, and reports their progress.
 
-waiting        the second half of a command that submits: its jobs, then their movies
+waiting        the second half of a command that submits: its jobs, then their movies and packages
 follow         writes the frames of several jobs at once
 interrupting   the question after Ctrl-C
 following      one job that is followed, and the advice for fetching its frames later
 movies         waits for a movie
+packages       waits for a package
 stuck          finds jobs that can no longer start, and those that were resubmitted
 reports        progress as a live view, as lines or as JSON
 remarks        notes on frames that look wrong or are late

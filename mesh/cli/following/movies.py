@@ -8,8 +8,7 @@ from dataclasses import replace
 import click
 
 from mesh.api.bodies.movies import MovieJobs
-from mesh.cli.following.stuck import newest, stopped_by
-from mesh.cli.shared.printed import steering_command
+from mesh.cli.following.stuck import newest, why_stopped
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState
@@ -66,15 +65,9 @@ def _why_not(client: Client, source: str | None, segments: JobStatus, movie: Job
         )
     if movie.delivery is DeliveryState.DELIVERED:
         return f"The movie {movie.destination} is outdated: {movie.outdated}"
-    jobs = [segments, movie]
-    if source and segments.state is not JobState.DONE:
-        frames = newest(client, source)
-        jobs.insert(0, stopped_by(client, frames) or frames)
-    for job in jobs:
-        if job.state in (JobState.FAILED, JobState.CANCELLED):
-            retry = f" Try again with: {steering_command('retry', job)}" * (job.state is JobState.FAILED)
-            return f"The movie was not made: {job.name} is {job.state.value}. {' '.join(job.failures[:1])}{retry}".strip()
-    return ""
+    shot = newest(client, source) if source and segments.state is not JobState.DONE else None
+    reason = why_stopped(client, shot, segments, movie)
+    return reason and f"The movie was not made: {reason}"
 
 
 def _report(state: str, text: str, jobs: MovieJobs, output: str, *, as_json: bool) -> None:

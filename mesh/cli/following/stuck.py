@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from mesh.api.errors import RefusedByNode
+from mesh.cli.shared.printed import steering_command
 from mesh.control.client import Client
 from mesh.model.status import ENDED, JobState, JobStatus
 
@@ -40,3 +41,12 @@ def newest(client: Client, job: str) -> JobStatus:
         if status.successor and status.state is not JobState.DONE
         else status
     )
+
+
+def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> str:
+    """Describe the first job that has failed or was cancelled, among a shot, what it waits for, and `parts`."""
+    for job in (*([stopped_by(client, shot) or shot] if shot else ()), *parts):
+        if job.state in (JobState.FAILED, JobState.CANCELLED):
+            retry = f" Try again with: {steering_command('retry', job)}" * (job.state is JobState.FAILED)
+            return f"{job.name} is {job.state.value}. {' '.join(job.failures[:1])}{retry}".strip()
+    return ""

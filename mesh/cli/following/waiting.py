@@ -10,12 +10,13 @@ import click
 from mesh.api.bodies.core import SubmitReceipt
 from mesh.api.bodies.movies import MovieJobs
 from mesh.cli.following.movies import wait_for_movie
+from mesh.cli.following.packages import wait_for_package
 from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode
 from mesh.jobs.results.outputs import Format, OutputPattern
-from mesh.model.ids import short
+from mesh.model.ids import JobId, short
 from mesh.model.look import Look
 
 
@@ -34,12 +35,13 @@ class Awaited:
     encodes: bool = False
     """Whether the results are pixels that the command encodes, and not finished files."""
     movie: MovieJobs | None = None
+    package: JobId | None = None
 
 
 def wait_for_jobs(
     client: Client, jobs: Sequence[Awaited], *, as_json: bool, own_node: bool, in_farm: bool
 ) -> ExitCode:
-    """Write the frames of `jobs`, and wait for their movies. `own_node` means that the node stops with this command, and
+    """Write the frames of `jobs`, and wait for their movies and packages. `own_node` means that the node stops with this command, and
     `in_farm` that it is connected to other machines."""
     from mesh.cli.following.follow import follow
     from mesh.cli.following.following import Following
@@ -49,6 +51,7 @@ def wait_for_jobs(
         return ExitCode.DONE
     awaited = [one.receipt.job.hex() for one in jobs]
     awaited += [job.hex() for one in jobs if one.movie for job in (one.movie.segments, one.movie.movie)]
+    awaited += [one.package.hex() for one in jobs if one.package]
     reports = choose_reports(as_json, [(one.name, str(one.pattern), len(one.frames)) for one in jobs])
     code = follow(
         *(
@@ -72,9 +75,16 @@ def wait_for_jobs(
             for one, report in zip(jobs, reports, strict=True)
         )
     )
-    for one in jobs:  # the node writes the movies, each as soon as it is encoded
+    return wait_for_parts(client, jobs, code, as_json=as_json)
+
+
+def wait_for_parts(client: Client, jobs: Sequence[Awaited], code: ExitCode, *, as_json: bool) -> ExitCode:
+    """Wait until the node has written the movies and packages. `code` is the exit code so far."""
+    for one in jobs:
         if one.movie is not None and code is not ExitCode.INTERRUPTED:
             code = max(code, wait_for_movie(client, one.movie, one.receipt.job.hex(), as_json=as_json))
+        if one.package is not None and code is not ExitCode.INTERRUPTED:
+            code = max(code, wait_for_package(client, one.package.hex(), as_json=as_json))
     return code
 
 

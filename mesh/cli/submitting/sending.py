@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 import click
 
-from mesh.api.bodies.movies import MovieJobs
 from mesh.cli.following.delivering import where_frames_go
-from mesh.cli.following.movies import report_submitted, wait_for_movie
-from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs
+from mesh.cli.following.movies import report_submitted
+from mesh.cli.following.packages import report_package_submitted
+from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs, wait_for_parts
 from mesh.cli.jobs.collect import nothing_to_write
 from mesh.cli.shared.printed import collect_command
 from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
@@ -22,7 +22,7 @@ from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.planner import Planner
-from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, late_movie
+from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, with_late_parts
 from mesh.model.ids import short
 from mesh.system import commands
 
@@ -53,6 +53,13 @@ class NodeCannotDeliver(MeshError):
 
 class MovieNotSubmitted(MeshError):
     """The frames are written, but the node could not submit their movie. Make it with: mesh encode {job} -o {file}"""
+
+    exit_code = ExitCode.FRAMES_FAILED
+
+
+class PackageNotSubmitted(MeshError):
+    """The frames are written, but the node could not submit their package. `mesh status` shows the reason. Make the package
+    with: mesh package {job} {output}"""
 
     exit_code = ExitCode.FRAMES_FAILED
 
@@ -106,22 +113,24 @@ def _finish(client: Client, jobs: Sequence[SubmittedJob], *, temporary: bool, fa
     code = wait_for_jobs(
         client, [_awaited(one) for one in followed], as_json=as_json, own_node=temporary, in_farm=farm
     )
-    for one in followed:
-        if one.planned.scene.is_late and code is ExitCode.DONE and (movie := _late_movie(client, one)):
-            code = wait_for_movie(client, movie, one.receipt.job.hex(), as_json=as_json)
+    if code is ExitCode.DONE:
+        late = [with_late_parts(client, one) for one in followed if one.planned.scene.is_late]
+        code = wait_for_parts(client, [_awaited(one) for one in late], code, as_json=as_json)
+        for one in late:
+            _check_parts_exist(one)
     if farm and not all([hand_over(client, one.receipt.job.hex()) for one in followed]):  # noqa: C419 - each must run
         click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
     return code
 
 
-def _late_movie(client: Client, job: SubmittedJob) -> MovieJobs | None:
-    """Raises MovieNotSubmitted."""
-    found = late_movie(client, job.receipt.job, job.planned.spec.ticket)
-    if found is None and job.planned.movie is not None:
-        raise MovieNotSubmitted(
-            file=commands.quote(str(job.planned.movie.output)), job=short(job.receipt.job)
-        )
-    return found
+def _check_parts_exist(job: SubmittedJob) -> None:
+    """Raises MovieNotSubmitted and PackageNotSubmitted."""
+    planned, name = job.planned, short(job.receipt.job)
+    if job.movie is None and planned.movie is not None:
+        raise MovieNotSubmitted(file=commands.quote(str(planned.movie.output)), job=name)
+    if job.package is None and planned.package is not None:
+        flag = "--imf" if planned.spec.dcp is None else "--dcp"
+        raise PackageNotSubmitted(output=commands.join((flag, str(planned.package.output))), job=name)
 
 
 def _join_farm(client: Client, jobs: Sequence[PlannedJob]) -> None:
@@ -147,6 +156,7 @@ def _awaited(job: SubmittedJob) -> Awaited:
         scene.existing,
         encodes=not scene.files,
         movie=job.movie,
+        package=job.package,
     )
 
 
@@ -181,3 +191,5 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
         click.echo(f"{planned.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
     if job.movie is not None and planned.movie is not None and planned.movie.deliver:
         report_submitted(client, job.movie, as_json=spec.as_json)
+    if job.package is not None:
+        report_package_submitted(client, job.package.hex(), as_json=spec.as_json)

@@ -8,6 +8,7 @@ targets        one entry for each job: the files, and the scenes chosen within t
 checking_out   checks the scenes out of Git or Subversion
 archived       plans a job from an archive
 movies         the movie that the spec or the scene asks for
+packages       the DCP or IMF package that the spec asks for
 clashes        jobs that write the same files, or read what another is about to write
 job_files      plans the entries of job files, in the order of their dependencies
 submitting     uploads and submits a plan, whole or not at all

@@ -14,6 +14,7 @@ from mesh.jobs.results.outputs import OutputPattern
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
 from mesh.model.status import JobState, JobStatus
+from mesh.packages.errors import BadPackageRequest
 
 
 class SameFileNames(MeshError):
@@ -39,6 +40,11 @@ def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
     movies = [job.movie.output for job in jobs if job.movie is not None and job.movie.deliver]
     if len(set(map(_folded, movies))) < len(movies):
         mistakes.add(BadMovie(file=movies[0], reason="several jobs would write it. Submit them one by one"))
+    packages = [job.package.output for job in jobs if job.package is not None]
+    if len(set(map(_folded, packages))) < len(packages):
+        mistakes.add(
+            BadPackageRequest(reason="several jobs would write it to one folder. Submit them one by one")
+        )
 
 
 def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:

@@ -15,7 +15,7 @@ from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, NoEncoder, check_mov
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.outputs import parse_output
-from mesh.jobs.spec.job_spec import BadSpec, JobSpec
+from mesh.jobs.spec.job_spec import SHARED, BadSpec, JobSpec
 from mesh.jobs.submission import Prepared
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
 from mesh.media.settings import parse_rate
@@ -38,7 +38,9 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
     spec, prepared = job.spec, job.scene.prepared
     if spec.movie is not None:
         job = _named_movie(job, spec.movie, caller)
-    elif spec.preset or spec.fps or spec.sound or spec.burn_in:
+    elif (
+        spec.preset or spec.burn_in or (not spec.has_package and any(getattr(spec, name) for name in SHARED))
+    ):
         raise BadSpec(reason="--preset, --fps, --sound and --burn-in need --movie FILE.")
     elif prepared is not None and not spec.unlisted:
         try:
@@ -52,6 +54,15 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
     return replace(
         job, movie=replace(job.movie, within=str(caller.writable or ""), is_sound_checked=True), notes=notes
     )
+
+
+def planned_source(job: PlannedJob, prepared: Prepared) -> FrameSource:
+    """Describe the frames that the job is going to render."""
+    local = {file.tree_path: file.local for file in prepared.files}
+    playback = prepared.engine.playback(
+        prepared.plan.options, lambda name: local[name].read_bytes() if name in local else None
+    )
+    return FrameSource(job.name, job.frames, prepared.plan.picture, playback.rate)
 
 
 def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
@@ -70,11 +81,7 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
         source = FrameSource(job.name, job.frames, Picture(*(job.spec.resolution or _ANY_SIZE)), rate)
         checked = replace(wish, is_sound_checked=wish.rate is None)
     else:
-        local = {file.tree_path: file.local for file in prepared.files}
-        playback = prepared.engine.playback(
-            prepared.plan.options, lambda name: local[name].read_bytes() if name in local else None
-        )
-        source, checked = FrameSource(job.name, job.frames, prepared.plan.picture, playback.rate), wish
+        source, checked = planned_source(job, prepared), wish
     try:
         check_movie(source, checked, caller.check_sound)
     except NoEncoder as error:

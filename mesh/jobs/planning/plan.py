@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.api.bodies.plans import NoteKind, PlanNote, PlanStep, StepKind
 from mesh.api.terms import JobTerms
 from mesh.engines.contract import Engine
@@ -21,6 +22,7 @@ from mesh.jobs.submission import JobWish, Prepared
 from mesh.model.delivery import Destination
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
+from mesh.model.kinds import PACKAGE_ENGINE
 from mesh.model.look import Look
 
 
@@ -67,9 +69,17 @@ class InspectedScene:
         return self.prepared.plan.beside if self.prepared else ()
 
 
+@dataclass(frozen=True, slots=True)
+class PlannedPackage:
+    request: ShotPackageRequest
+    output: Path
+    frames: str
+    """Empty means all frames."""
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class PlannedJob:
-    """A render job with its movie, and where their results go."""
+    """A render job with its movie and its package, and where their results go."""
 
     scene: InspectedScene
     pattern: OutputPattern
@@ -84,6 +94,7 @@ class PlannedJob:
     """The jobs of the same request that it waits for."""
     submitted_as: JobId | None = None
     """It is on the farm already, and is listed only for the jobs that come after it."""
+    package: PlannedPackage | None = None
 
     @property
     def spec(self) -> JobSpec:
@@ -143,3 +154,6 @@ def _steps(job: PlannedJob, place: int, needs: tuple[int, ...]) -> Iterator[Plan
     if job.movie is not None:
         written = os.path.abspath(job.movie.output) if job.movie.deliver else ""
         yield PlanStep(StepKind.MOVIE, job.movie.output.name, MOVIE_ENGINE, frames, written, (place,))
+    if (package := job.package) is not None:
+        name, output = package.output.name, str(package.output)
+        yield PlanStep(StepKind.PACKAGE, name, PACKAGE_ENGINE, package.frames or frames, output, (place,))

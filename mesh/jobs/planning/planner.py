@@ -21,6 +21,7 @@ from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import check_reads_current
 from mesh.jobs.planning.movies import plan_movie
+from mesh.jobs.planning.packages import check_planned_package, with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
 from mesh.jobs.planning.targets import SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
@@ -152,8 +153,7 @@ class Planner:
         notes = []
         if spec.new_version:
             version = self._version(scene, output)
-            output = in_version(output, version)
-            spec = replace(spec, movie=spec.movie and in_version(spec.movie, version))
+            output, spec = in_version(output, version), spec_in_version(spec, version)
             scene = replace(scene, spec=spec)
             text = f"this version's folder is {os.path.dirname(output)}"
             notes.append(
@@ -186,7 +186,9 @@ class Planner:
                 within=str(self.caller.writable or ""),
             )
         job = PlannedJob(scene, pattern, frames, output, destination, notes=(*notes, *scene_notes(scene)))
-        return plan_movie(job, self.caller, self._scratch_folder)
+        job = with_package(plan_movie(job, self.caller, self._scratch_folder), self.caller)
+        check_planned_package(job)
+        return job
 
     def _pattern(self, scene: InspectedScene, output: str | None) -> OutputPattern:
         pattern = parse_output(output, scene.name, scene.spec.formats, len(scene.frames), scene.files)
@@ -245,6 +247,14 @@ class Planner:
 
     def _scratch_folder(self) -> Path:
         return Path(self._resources.enter_context(TemporaryDirectory(prefix="mesh-plan-")))
+
+
+def spec_in_version(spec: JobSpec, version: str) -> JobSpec:
+    """Return the spec of one version, with its movie and its package in version folders."""
+    dcp, imf = (one and str(Path(one).parent / version / Path(one).name) for one in (spec.dcp, spec.imf))
+    return replace(
+        spec, new_version=False, movie=spec.movie and in_version(spec.movie, version), dcp=dcp, imf=imf
+    )
 
 
 def _read_options(

@@ -17,15 +17,16 @@ from mesh.jobs.files.sending import Progress
 from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.movie.submitting import submit_movie
 from mesh.jobs.kinds.movie.wish import MovieWish
-from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.plan import PlannedJob, PlannedPackage
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request, submit, submitter
 from mesh.model.ids import JobId
+from mesh.model.kinds import Kind
 
 
 class NodeIsOlder(MeshError):
-    """The node on this machine still runs release {release}, which cannot make the movie of a job that waits for its files. Restart the node."""
+    """The node on this machine still runs release {release}, which cannot make {what}. Restart the node."""
 
     kind = "NodeIsOlder"
 
@@ -37,6 +38,12 @@ class SubmittedJob:
     movie: MovieJobs | None = None
     notes: tuple[PlanNote, ...] = ()
     """What has come up while it was submitted."""
+    package: JobId | None = None
+
+    @property
+    def shown(self) -> list[JobId]:
+        """The render, the movie and the package, as far as they exist."""
+        return list(filter(None, (self.receipt.job, self.movie and self.movie.movie, self.package)))
 
 
 @dataclass(slots=True)
@@ -58,6 +65,7 @@ class PlanSubmission:
         ids = {job: job.submitted_as for job in plan if job.submitted_as is not None}
         new = [job for job in plan if job.frames and job not in ids]
         for job in new:
+            self._check_release(job)
             if job.scene.prepared is not None:
                 job.scene.prepared.check_unchanged()
         try:
@@ -68,6 +76,12 @@ class PlanSubmission:
             raise
         return self.jobs
 
+    def _check_release(self, job: PlannedJob) -> None:
+        needs_node = job.package is not None or (job.movie is not None and job.scene.is_late)
+        if needs_node and (release := self.client.program().version) != __version__:
+            what = "a job's package" if job.package else "the movie of a job that waits for its files"
+            raise NodeIsOlder(release=release, what=what)
+
     def _submit(self, job: PlannedJob, after: Sequence[str]) -> JobId:
         scene, warnings = job.scene, list[str]()
         own = scene.prepared or scene.wish
@@ -77,9 +91,7 @@ class PlanSubmission:
         )
         if scene.prepared is None:
             assert scene.wish is not None
-            if job.movie is not None and (release := self.client.program().version) != __version__:
-                raise NodeIsOlder(release=release)
-            spec = replace(job.spec, output=job.output or DEFAULT_FOLDER, new_version=False)
+            spec = replace(job.spec, output=job.output or DEFAULT_FOLDER)
             if job.movie is None:  # this machine cannot encode it, as a note has said
                 spec = spec.without_movie()
             wish = replace(scene.wish, terms=terms, wish=replace(scene.wish.wish, frames=job.frames))
@@ -99,6 +111,10 @@ class PlanSubmission:
             )
         notes = tuple(PlanNote(NoteKind.BUILD, text, job.name) for text in warnings)
         self.jobs.append(SubmittedJob(job, receipt, notes=notes))
+        if job.package is not None:
+            self.jobs[-1] = replace(
+                self.jobs[-1], package=attach_package(self.client, receipt.job, job.package, terms.ticket)
+            )
         if job.movie is not None:
             self.jobs[-1] = replace(
                 self.jobs[-1], movie=attach_movie(self.client, receipt.job, job.movie, terms.ticket)
@@ -112,7 +128,7 @@ class PlanSubmission:
         """If the node cannot be reached, the jobs stay in `jobs`."""
         made: list[JobId] = []
         for one in self.jobs:
-            made += [one.receipt.job, *((one.movie.segments, one.movie.movie) if one.movie else ())]
+            made += [*one.shown, *([one.movie.segments] if one.movie else ())]
         if made:
             with suppress(MeshError):
                 self.client.delete_jobs(*(job.hex() for job in made))
@@ -130,10 +146,21 @@ def movie_ticket(ticket: str) -> str:
     return f"{ticket}/movie"
 
 
-def late_movie(client: ApiClient, provisional: JobId, ticket: str) -> MovieJobs | None:
-    """Return the movie that the node has attached to a job that waited for its files, and has started."""
-    wanted = movie_ticket(ticket or provisional.hex())
-    found = {
-        job.unlisted: JobId(bytes.fromhex(job.job)) for job in reversed(client.jobs()) if job.ticket == wanted
-    }
-    return MovieJobs(segments=found[True], movie=found[False]) if len(found) == 2 else None
+def attach_package(client: ApiClient, job: JobId, package: PlannedPackage, ticket: str = "") -> JobId:
+    """Have the node submit a job's package, unless it has done so before. `ticket` is that of the job."""
+    request = replace(package.request, ticket=ticket and package_ticket(ticket))
+    return JobId(bytes.fromhex(client.attach_package(job.hex(), request).job))
+
+
+def package_ticket(ticket: str) -> str:
+    return f"{ticket}/package"
+
+
+def with_late_parts(client: ApiClient, job: SubmittedJob) -> SubmittedJob:
+    """Add the movie and the package that the node has attached to a job that waited for its files, and has started."""
+    started = client.job(job.receipt.job.hex()).status.job
+    parts = {(one.part_of, one.kind): JobId(bytes.fromhex(one.job)) for one in client.jobs()}
+    movie = parts.get((started, Kind.MOVIE))
+    segments = movie and parts.get((movie.hex(), Kind.SEGMENTS))
+    found = MovieJobs(segments, movie) if movie and segments else None
+    return replace(job, movie=found, package=parts.get((started, Kind.PACKAGE)))

@@ -31,5 +31,5 @@ def plan_and_submit(client: ApiClient, spec: JobSpec, caller: Caller, submitted_
         submitted = PlanSubmission(client, submitted_by or submitter()).submit(jobs)
         planner.keep_folders()
     notes += (note for one in submitted for note in one.notes)
-    ids = (job for one in submitted for job in (one.receipt.job, *([one.movie.movie] if one.movie else ())))
+    ids = (job for one in submitted for job in one.shown)
     return PlanSummary(steps_of(jobs), tuple(notes), tuple(client.job(job.hex()).status for job in ids))

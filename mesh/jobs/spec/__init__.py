@@ -6,5 +6,6 @@ values            the kinds of value, and how they are read from text
 options           the keys of a request for one engine, and specs from JSON
 parts             the terms, the look and the other records that the fields amount to
 package_options   the options of `mesh package`, which a spec takes too
+package_values    reads those options from a spec
 permissions       what a spec from a watched folder or an upload needs permission for
 """

@@ -6,7 +6,7 @@ CONTRIBUTING.md shows how to add one.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 
 from mesh.api.convert import Json
@@ -26,6 +26,8 @@ from mesh.model.provenance import SourceRevision
 NONE, READ, WRITE, OUTSIDE = Permission.NONE, Permission.READ, Permission.WRITE, Permission.OUTSIDE
 GUESS = "."
 """In place of a URL, it stands for the repository of the working copy that contains the scene."""
+SHARED = ("fps", "sound")
+"""The fields that apply to a movie and to a package. `mesh package` has options of the same names."""
 
 
 class BadSpec(MeshError):
@@ -159,6 +161,30 @@ class JobSpec:
         metavar="FILE",
     )
     burn_in: bool = key(False, "Show frame numbers in the movie.", NONE)
+
+    dcp: str | None = key(
+        None,
+        "Also make a cinema package (SMPTE DCP) of the frames, in this folder. This machine's node writes it, also with --detach.",
+        WRITE,
+        path=PathBase.CURRENT,
+        metavar="DIR",
+        section="Package",
+    )
+    imf: str | None = key(
+        None,
+        "Like --dcp, for a broadcast package (IMF Application 2E).",
+        WRITE,
+        path=PathBase.CURRENT,
+        metavar="DIR",
+    )
+    package: tuple[str, ...] = key(
+        (),
+        "An option of `mesh package`, such as title=Sunrise or lossless. Can be repeated. --fps and --sound apply to the package too.",
+        NONE,
+        metavar="NAME=VALUE",
+        repeats=True,
+    )
+    """The options that name files need `Permission.OUTSIDE`, because the node opens them later, and not in a sandbox."""
 
     progressive: bool = key(
         False,
@@ -325,7 +351,19 @@ class JobSpec:
     ticket: str = key("", permission=NONE)
 
     def without_movie(self) -> JobSpec:
-        return replace(self, movie=None, preset=None, fps=None, sound=None, burn_in=False)
+        return replace(self, movie=None, preset=None, burn_in=False)._without_unused()
+
+    def without_package(self) -> JobSpec:
+        return replace(self, dcp=None, imf=None, package=())._without_unused()
+
+    def _without_unused(self) -> JobSpec:
+        if self.movie is not None or self.has_package:
+            return self
+        return replace(self, **{one.name: one.default for one in fields(self) if one.name in SHARED})  # type: ignore[arg-type]
+
+    @property
+    def has_package(self) -> bool:
+        return (self.dcp, self.imf) != (None, None)
 
     @property
     def detaches(self) -> bool:

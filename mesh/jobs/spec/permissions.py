@@ -48,6 +48,11 @@ def permission_needs(
         is_no_path = is_built_in_config(name, value) or (name == "movie" and spec.keep_movie)
         if value != one.default and name not in ("folder", "options") and not is_no_path:
             yield from _needs_of_field(spec, one, value, root, place)
+    if spec.has_package:
+        from mesh.jobs.spec.package_values import names_files
+
+        if names_files(spec):
+            yield PermissionNeed("package", Permission.OUTSIDE, "add sound or other files to a package")
 
 
 def _needs_of_field(spec: JobSpec, one: Key, value: Any, root: Path, place: str) -> Iterator[PermissionNeed]:

@@ -11,6 +11,7 @@ from mesh.api.bodies.exports import (
     Export,
     ExportList,
     PackageExportRequest,
+    ShotPackageRequest,
 )
 from mesh.model.status import JobStatus
 from mesh.server.handlers import Call
@@ -27,6 +28,10 @@ async def export_archive(call: Call) -> Export:
 
 async def export_package(call: Call) -> Export:
     return await call.service.exports.package(_job(call), call.body)
+
+
+async def attach_package(call: Call) -> JobStatus:
+    return call.service.job(await call.service.packages.add(call.job(), call.body)).status
 
 
 async def export_bake(call: Call) -> Export:
@@ -75,6 +80,16 @@ EXPORT_ROUTES: tuple[Route, ...] = (
         Export,
         body=PackageExportRequest,
         web=Web.ARTIST,
+    ),
+    Route(
+        "attach_package",
+        "POST",
+        "/v1/jobs/{id}/package",
+        "Encode a DCP or IMF package of a job's frames, and keep it current in a folder of the node's machine.",
+        attach_package,
+        JobStatus,
+        body=ShotPackageRequest,
+        web=Web.NEVER,  # its options name files of that machine; an upload's spec has `dcp` and `imf`
     ),
     Route(
         "export_bake",

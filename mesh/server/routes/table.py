@@ -255,6 +255,7 @@ ROUTES: tuple[Route, ...] = (
     *STILL_ROUTES,
     *MOVIE_ROUTES,
     *DELIVERY_ROUTES,
+    *EXPORT_ROUTES,
     *MISSING_FILE_ROUTES,
     Route(
         "act",
@@ -298,7 +299,6 @@ ROUTES: tuple[Route, ...] = (
     ),
     *UPLOAD_ROUTES,
     *PROJECT_ROUTES,
-    *EXPORT_ROUTES,
     Route(
         "get_blob",
         "GET",

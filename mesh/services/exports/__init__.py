@@ -1,7 +1,10 @@
-"""Makes archives, packages and baked scenes as zip files for download (docs/design/web.md).
+"""Makes archives, packages and baked scenes for download (docs/design/web.md), and writes the packages of shots to folders.
 
-service    starts a child process for each export, watches it, and keeps its file until it expires
-worker     that process: it runs the code of `mesh archive`, `mesh package` or `mesh bake` against the node's API
-messages   what the two send each other
-errors     the messages for users
+service         runs a worker for each download, and keeps its file until it expires
+packages        the packages of shots: when each is written, and its state (docs/design/packages.md)
+launch          starts the worker process
+worker          that process: it runs the code of `mesh archive`, `mesh package` or `mesh bake` against the node's API
+package_tasks   the worker's tasks for the package of a shot
+messages        what the node and the worker send each other
+errors          the messages for users
 """

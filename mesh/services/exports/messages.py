@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import Path
 
 from mesh.api.bodies.core import Refusal
-from mesh.api.bodies.exports import PackageExportRequest
+from mesh.api.bodies.exports import PackageExportRequest, ShotPackageRequest
+from mesh.model.ids import JobId
+from mesh.services.delivery.place import Place
 from mesh.services.projects.messages import PlanTask
 
 RESULT = "export.zip"
@@ -16,8 +19,36 @@ PROJECT = "files"
 
 
 @dataclass(frozen=True, slots=True)
+class NewPackage:
+    shot: str
+    request: ShotPackageRequest
+
+
+@dataclass(frozen=True, slots=True)
+class PackageRecord:
+    """What the node stores of a shot's package."""
+
+    job: JobId
+    """The first encoding job. It stays the owner of the folder."""
+    current: JobId
+    """That job, or its newest successor."""
+    request: ShotPackageRequest
+    place: Place
+    written_from: str = ""
+    """Identifies the results that the package was last written from."""
+    playlists: tuple[str, ...] = ()
+    """The UUIDs by which a package in the folder is recognised as this one."""
+    is_taken: bool = False
+    """The folder belongs to another package now."""
+
+    @property
+    def output(self) -> Path:
+        return Path(self.place.folder, self.place.stem)
+
+
+@dataclass(frozen=True, slots=True)
 class ExportTask:
-    """It is an archive unless `package` or `bake` is set."""
+    """It is an archive unless `package`, `bake` or one of the last two fields is set."""
 
     name: str
     jobs: tuple[str, ...]
@@ -27,6 +58,8 @@ class ExportTask:
     bake: PlanTask | None = None
     frames: tuple[tuple[int, ...], ...] = ()
     """Of each bake job."""
+    new_package: NewPackage | None = None
+    shot_package: PackageRecord | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,3 +71,8 @@ class ExportReport:
     encoding: str = ""
     """The ID of the job that encodes a package's frames."""
     refusals: tuple[Refusal, ...] = ()
+    record: PackageRecord | None = None
+    """The answer to `new_package`."""
+    playlist: str = ""
+    is_taken: bool = False
+    """These two are as in `PackageRecord`."""

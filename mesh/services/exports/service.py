@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import json
 import os
 import secrets
 import shutil
-import sys
 import time
 from collections.abc import AsyncGenerator, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
@@ -17,27 +15,23 @@ import trio
 
 from mesh.api.bodies.exports import BakeExportRequest, Export, ExportKind, ExportState, PackageExportRequest
 from mesh.api.client import ApiClient
-from mesh.api.convert import from_json, to_json
-from mesh.engines.sandbox.launch import node_environment
-from mesh.engines.support.exit_status import describe_exit
-from mesh.errors import MeshError, Mistakes
+from mesh.errors import MeshError
 from mesh.model import words
 from mesh.model.status import JobStatus
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.runtime import Node
 from mesh.services.exports.errors import ExportFailed, ExportNotReady, TooManyExports, UnknownExport
+from mesh.services.exports.launch import run_worker
 from mesh.services.exports.messages import PROJECT, RESULT, WORK, ExportReport, ExportTask
 from mesh.services.file_chunks import file_chunks
 from mesh.services.projects.service import UNPACKED_FACTOR, ProjectUploads, remove_folder, room_in
-from mesh.services.projects.tasks import rebuilt, without_folder
+from mesh.services.projects.tasks import without_folder
 from mesh.services.web.visitor import Visitor
-from mesh.system.child import Child
 
 MAX_EXPORTS = 16
 MAX_RUNNING = 4
 KEEP_SECONDS = 24 * 3600.0
 _DISK_POLL_SECONDS = 1.0
-_WORKER = (sys.executable, "-P", "-m", "mesh.services.exports.worker")
 
 
 @dataclass(slots=True)
@@ -150,32 +144,31 @@ class Exports:
 
     async def _make(self, entry: _Entry, task: ExportTask, project: Path | None) -> int:
         """Return the size of the finished file. Raises MeshError."""
-        node, work = self._node, entry.folder / WORK
-        environment = node_environment(node.paths, node.config.engines)
-        paths = [str(folder.absolute()) for folder in (node.paths.config, node.paths.home)]
-        given = {"task": to_json(task), "paths": paths, "environment": environment}
+        work = entry.folder / WORK
+
+        async def take(report: ExportReport) -> None:
+            notes = (*entry.status.notes, *(without_folder(note, str(work)) for note in report.notes))
+            entry.status = replace(entry.status, message=report.message, notes=notes)
+            entry.encoding, entry.is_accepted = report.encoding or entry.encoding, True
+            entry.answered.set()
+
         try:
             work.mkdir(parents=True)
             if project is not None:
                 await trio.Path(project).rename(work / PROJECT)
-            limit = _DiskLimit(entry, UNPACKED_FACTOR * node.config.web.max_upload)
-            send = json.dumps(given).encode() + b"\n"
-            with Child(_WORKER, send=send, keep_input_open=True, stderr=None, cwd=entry.folder) as child:
-                async with trio.open_nursery() as nursery:
-                    nursery.start_soon(limit.watch, nursery.cancel_scope)
-                    async for line in child.lines():
-                        _take_report(entry, from_json(ExportReport, json.loads(line)))
-                    await child.exited()
-                    nursery.cancel_scope.cancel()
-            status = await child.exited()
+            limit = _DiskLimit(entry, UNPACKED_FACTOR * self._node.config.web.max_upload)
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(limit.watch, nursery.cancel_scope)
+                try:
+                    await run_worker(
+                        self._node, task, entry.folder, take, lambda text: without_folder(text, str(work))
+                    )
+                except MeshError as refusal:
+                    entry.error = refusal
+                nursery.cancel_scope.cancel()
             await remove_folder(work)
             if error := entry.error or await limit.error():
                 raise error
-            if status != 0:
-                reason = (
-                    f"the process that makes it {describe_exit(status)}. The node's output may have details"
-                )
-                raise ExportFailed(name=task.name, reason=reason)
             entry.encoding = ""  # the worker has deleted it
             return (entry.folder / RESULT).stat().st_size
         except OSError as error:
@@ -253,23 +246,6 @@ class _DiskLimit:
             f"it needs more than {words.size(self._max_bytes)} on the node. Raise `max_upload` under [web] in mesh.toml, "
             f"or use `mesh {self._entry.status.kind}`"
         )
-
-
-def _take_report(entry: _Entry, report: ExportReport) -> None:
-    work = str(entry.folder / WORK)
-    if report.refusals:
-        mistakes = Mistakes()
-        for refusal in report.refusals:
-            mistakes.add(rebuilt(without_folder(refusal.error, work), refusal.kind, refusal.exit_code))
-        try:
-            mistakes.tell()
-        except MeshError as error:
-            entry.error = error
-        return
-    notes = (*entry.status.notes, *(without_folder(note, work) for note in report.notes))
-    entry.status = replace(entry.status, message=report.message, notes=notes)
-    entry.encoding, entry.is_accepted = report.encoding or entry.encoding, True
-    entry.answered.set()
 
 
 def _zip_name(stem: str, suffix: str) -> str:

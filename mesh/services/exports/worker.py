@@ -22,6 +22,7 @@ from mesh.api.bodies.exports import PackageExportRequest, PackageStandard
 from mesh.api.client import ApiClient
 from mesh.api.client.base import CHUNK
 from mesh.api.convert import from_json, to_json
+from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.errors import MeshError
 from mesh.jobs.inputs.archives.writing import write_archive
@@ -30,6 +31,7 @@ from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.kinds.package.making import build_package
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.kinds.package.sounds import SoundSource
+from mesh.jobs.results.ownership import Owners
 from mesh.jobs.spec.parts import check_look
 from mesh.media.settings import parse_rate
 from mesh.model import words
@@ -41,6 +43,7 @@ from mesh.packages.settings import DcpSettings, ImfSettings, PackageMetadata, Pl
 from mesh.packages.standards import SAMPLE_RATE
 from mesh.services.exports.errors import ExportFailed
 from mesh.services.exports.messages import PROJECT, RESULT, WORK, ExportReport, ExportTask
+from mesh.services.exports.package_tasks import submit_package, write_package
 from mesh.services.projects.messages import RESULT_FILE, SoundTask, WorkerAnswer, WorkerTask
 from mesh.services.projects.tasks import run_task
 from mesh.system import resources
@@ -56,7 +59,10 @@ class _Exporter:
         self._last: ExportReport | None = None
 
     def report(self, message: str, *notes: str, encoding: str = "") -> None:
-        if (report := ExportReport(message, notes, encoding)) != self._last:
+        self.send(ExportReport(message, notes, encoding))
+
+    def send(self, report: ExportReport) -> None:
+        if report != self._last:
             self._last = report
             _send(report)
 
@@ -184,11 +190,19 @@ def _send(report: ExportReport) -> None:
     sys.stdout.flush()
 
 
+def _owners(paths: Paths) -> Owners:
+    return Owners(paths.owners, load_config(paths.config_file).paths)
+
+
 def _export(task: ExportTask, paths: Paths, environment: dict[str, str]) -> None:
     with ApiClient.connect(paths) as client:
         exporter = _Exporter(client, task, environment)
         try:
-            if task.package is not None:
+            if task.new_package is not None:
+                exporter.send(ExportReport(record=submit_package(client, _owners(paths), task.new_package)))
+            elif task.shot_package is not None:
+                write_package(client, _owners(paths), task.shot_package, exporter.send)
+            elif task.package is not None:
                 exporter.package(task.package)
             elif task.bake is not None:
                 exporter.bake()

@@ -144,9 +144,14 @@ class NodeJobOperations:
         status = self._service.job(view.job).status
         count = status.frames_done - status.frames_delivered
         is_replaced = status.successor or status.delivery is DeliveryState.REPLACED
-        if count <= 0 or is_replaced or rules_of(view.manifest).is_intermediate:
+        is_package = status.kind is Kind.PACKAGE and bool(status.part_of)
+        if count <= 0 or is_replaced or (rules_of(view.manifest).is_intermediate and not is_package):
             return ""
-        what = label(view) if status.movie else f"{plural(count, 'rendered frame')} of {label(view)}"
+        what = (
+            label(view)
+            if status.movie or is_package
+            else f"{plural(count, 'rendered frame')} of {label(view)}"
+        )
         machine = self._node.directory.node_name(view.submitter)
         return f"{what} had not been written on {machine}, and can no longer be collected."
 

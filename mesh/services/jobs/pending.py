@@ -11,7 +11,7 @@ import os
 import tempfile
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -26,9 +26,9 @@ from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.errors import MeshError
 from mesh.jobs.files.sending import StoredScene
-from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.clashes import ReadsOldFrames, not_yet_written
-from mesh.jobs.planning.submitting import attach_movie
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.submitting import attach_movie, attach_package
 from mesh.jobs.submission import JobWish, Prepared
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import format_frames
@@ -221,7 +221,7 @@ class PendingJobs:
                 raise JobHasEnded(name=name, state=JobState.CANCELLED, action="cancel")
             record = self._records[job]
             await self._keep(replace(record, started=record.submitted, ended_ms=_now_ms()))
-            if record.submitted is not None:  # only its movie was still to be submitted
+            if record.submitted is not None:  # only its movie or package was still to be submitted
                 return record.submitted
         self._waiting.pop(job, None)
         self._host.say("job-cancelled", f"{name} was cancelled before it started", job)
@@ -322,7 +322,7 @@ class PendingJobs:
             if other := not_yet_written(self._earlier(request)):  # it is being rendered again
                 return f"{other.name} is done"
             notes = (*(note.text for note in planned.notes), *prepared.warnings_of(build))
-            await self._start(job, prepared.request(stored, build, request.submitter), planned.movie, notes)
+            await self._start(job, prepared.request(stored, build, request.submitter), planned, notes)
         return ""
 
     def _earlier(self, request: PendingRequest) -> list[JobStatus]:
@@ -331,23 +331,18 @@ class PendingJobs:
         return [(one.successor and self._host.status(one.successor)) or one for one in named]
 
     async def _start(
-        self, job: JobId, request: SubmitRequest, movie: MovieWish | None, notes: Sequence[str]
+        self, job: JobId, request: SubmitRequest, planned: PlannedJob, notes: Sequence[str]
     ) -> None:
-        """The provisional ID leads to the new job only once that has its movie, also if the node is restarted between the two."""
+        """The provisional ID leads to the new job only once that has its movie and package, also if the node is restarted in between."""
         async with self._changing:  # a request to cancel or delete it waits, and then reaches the new job
             if not self._waits(job):
                 return
             record = self._records[job]
             started = record.submitted or await self._host.submit(request, record.submitted_ms)
-            if movie is not None:
+            if planned.movie is not None or planned.package is not None:
                 await self._keep_now(replace(record, submitted=started))
-                attach = partial(_attach, self._host.paths, started, movie, request.terms.ticket or job.hex())
-                try:
-                    await trio.to_thread.run_sync(attach, limiter=trio.CapacityLimiter(1))
-                except (NodeGone, NoNode):  # it is starting or stopping, so this is tried again
-                    raise
-                except MeshError as error:
-                    notes = (*notes, f"its movie is not made. {error}")
+                attach = partial(_attach, self._host.paths, started, planned, request.terms.ticket)
+                notes = (*notes, *await trio.to_thread.run_sync(attach, limiter=trio.CapacityLimiter(1)))
             await self._keep_now(replace(record, started=started, ended_ms=_now_ms()))
         self._waiting.pop(job, None)
         self._host.say(
@@ -383,9 +378,27 @@ def _now_ms() -> int:
     return time.time_ns() // 1_000_000
 
 
-def _attach(paths: Paths, job: JobId, movie: MovieWish, ticket: str) -> None:
+def _attach(paths: Paths, job: JobId, planned: PlannedJob, ticket: str) -> list[str]:
+    """Submit the job's package and movie, and return a note for each that is refused."""
+    notes: list[str] = []
+
+    @contextmanager
+    def noting(part: str) -> Iterator[None]:
+        try:
+            yield
+        except (NodeGone, NoNode):  # it is starting or stopping, so this is tried again
+            raise
+        except MeshError as error:
+            notes.append(f"its {part} is not made. {error}")
+
     with ApiClient.connect(paths) as client:
-        attach_movie(client, job, movie, ticket)
+        if planned.package is not None:
+            with noting("package"):
+                attach_package(client, job, planned.package, ticket)
+        if planned.movie is not None:
+            with noting("movie"):
+                attach_movie(client, job, planned.movie, ticket)
+    return notes
 
 
 def _names(job: JobWish) -> SceneNames:

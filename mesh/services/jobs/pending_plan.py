@@ -20,6 +20,7 @@ from mesh.engines.sandbox.launch import node_environment
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import check_reads_current
 from mesh.jobs.planning.movies import plan_movie
+from mesh.jobs.planning.packages import with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import parse_output
@@ -90,6 +91,5 @@ def plan_arrived(
         scene, pattern, scene.frames, spec.output, request.terms.destination, notes=scene_notes(scene)
     )
     check_sound = partial(check_sound_in_child, node_environment(paths, config.engines))
-    return plan_movie(
-        job, Caller(paths, lambda _spec: nullcontext(), check_sound=check_sound), scratch_folder
-    )
+    caller = Caller(paths, lambda _spec: nullcontext(), check_sound=check_sound)
+    return with_package(plan_movie(job, caller, scratch_folder), caller)

@@ -8,6 +8,7 @@ from dataclasses import replace
 from mesh.api.bodies.core import JobPlan, SubmitRequest
 from mesh.api.bodies.jobs import ResubmitRequest
 from mesh.api.terms import JobTerms
+from mesh.engines.jpeg2000_options import Jpeg2000Options, group_size
 from mesh.engines.movie_options import MovieOptions
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
@@ -73,7 +74,7 @@ def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:
 
 
 def reading(request: SubmitRequest, old: Manifest, source: JobView, *, is_whole: bool) -> SubmitRequest:
-    """Make the successor of `old` read another job. A movie that showed its whole shot grows with it.
+    """Make the successor of `old` read another job. A movie or package that had its whole shot grows with it.
 
     Raises FramesNotReplaced.
     """
@@ -87,8 +88,14 @@ def reading(request: SubmitRequest, old: Manifest, source: JobView, *, is_whole:
         )
     inputs = replace(old.inputs, job=source.job, picture=source.manifest.picture)
     has_gaps = len(frames) != frames[-1] - frames[0] + 1
-    if kind_of(old) is not Kind.SEGMENTS or has_gaps or not is_whole:
+    if has_gaps or not is_whole:
         return replace(request, inputs=inputs)
+    if kind_of(old) is Kind.PACKAGE:
+        inputs = replace(inputs, frames=frames, group=group_size(len(frames)))
+        encoding = replace(
+            unpack(Jpeg2000Options, request.options, request.engine), count=len(frames), group=inputs.group
+        )
+        return replace(request, frames=tuple(inputs.units), options=pack(encoding), inputs=inputs)
     inputs = replace(inputs, frames=frames, group=max(inputs.group, -(-len(frames) // MAX_PIECES)))
     options = unpack(MovieOptions, request.options, request.engine)
     options = replace(options, first=frames[0], count=len(frames), segment=inputs.group)

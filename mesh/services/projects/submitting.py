@@ -108,10 +108,10 @@ class UploadSubmission:
             raise BadRequest(
                 reason="an upload is complete, so it takes neither `folder` nor `wait_for_files`"
             )
-        if (spec.deliver or spec.new_version) and spec.output is None:
-            raise BadRequest(
-                reason="`deliver` and `new_version` need `output`, an absolute path on the node's machine"
-            )
+        for name, key in FIELDS.items():
+            uses_output = key.permission is Permission.WRITE and key.is_switch and not spec.scene_output
+            if uses_output and getattr(spec, name) and spec.output is None:
+                raise BadRequest(reason=f"`{name}` needs `output`, an absolute path on the node's machine")
         folder, inputs = (self._files / spec.files[0]).parent, dict[str, Any]()
         for name, key in FIELDS.items():
             path = getattr(spec, name)

@@ -11,7 +11,7 @@ from mesh.api.client import ApiClient
 from mesh.api.terms import JobChange
 from mesh.engines.file_map import is_temporary
 from mesh.jobs.inputs.job_files.reading import JobEntry
-from mesh.jobs.planning.submitting import movie_ticket
+from mesh.jobs.planning.submitting import movie_ticket, package_ticket
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import Prepared
 from mesh.model.delivery import DeliveryState
@@ -37,6 +37,8 @@ class JobIdentity:
     """The job that renders this request and this version of the scene, if there is one."""
     may_lack_movie: bool = False
     """The node that submitted the job died before it had written the status, and maybe before it submitted the movie."""
+    has_package: bool = False
+    """If it `may_lack_movie`, whether its package was submitted, which happens first."""
 
 
 class FileHistory:
@@ -74,7 +76,13 @@ class FileHistory:
         ):
             return JobIdentity(ticket, request, keys, scene, None)
         return JobIdentity(
-            ticket, request, keys, scene, WatchedJob.of(unlisted), movie_ticket(ticket) not in found
+            ticket,
+            request,
+            keys,
+            scene,
+            WatchedJob.of(unlisted),
+            movie_ticket(ticket) not in found,
+            package_ticket(ticket) in found,
         )
 
     def apply_changes(self, identity: JobIdentity, spec: JobSpec) -> None:
@@ -91,19 +99,19 @@ class FileHistory:
             self._client.act(job.job, JobAction.PAUSE if spec.paused else JobAction.RESUME)
 
     def jobs_of(self, identities: Sequence[JobIdentity]) -> list[WatchedJob]:
-        """Return these render jobs and their movies as they are now."""
+        """Return these render jobs and their movies and packages as they are now."""
         now = {job.job: job for job in self._client.status().jobs}
         found = {ticket: WatchedJob.of(job) for ticket, job in _by_ticket(now.values()).items()}
         kept = {one.ticket for one in identities if one.submitted}
         found |= {
             job.ticket: job.with_progress(now)
             for job in self._listed
-            if job.ticket.removesuffix("/movie") in kept
+            if job.ticket.removesuffix("/movie").removesuffix("/package") in kept
         }
         return [
             replace(found[ticket], request=one.request, keys=one.keys, scene=one.scene)
             for one in identities
-            for ticket in (one.ticket, movie_ticket(one.ticket))
+            for ticket in (one.ticket, movie_ticket(one.ticket), package_ticket(one.ticket))
             if ticket in found
         ]
 

@@ -21,10 +21,9 @@ from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import not_yet_written
 from mesh.jobs.planning.job_files import plan_entries
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
-from mesh.jobs.planning.planner import Planner
-from mesh.jobs.planning.submitting import PlanSubmission, attach_movie
+from mesh.jobs.planning.planner import Planner, spec_in_version
+from mesh.jobs.planning.submitting import PlanSubmission, attach_movie, attach_package
 from mesh.jobs.results.outputs import parse_output
-from mesh.jobs.results.versions import in_version
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.model.ids import JobId
 from mesh.services.watching.history import FileHistory, JobIdentity
@@ -167,11 +166,9 @@ class WatchedSubmission:
         )
         if job_id is not None and identity.may_lack_movie:
             delivery, spec = self._client.delivery(job_id.hex()), scene.spec
-            if spec.new_version and spec.movie:
-                spec = replace(spec, movie=in_version(spec.movie, Path(delivery.folder).name))
-            spec = replace(
-                spec, deliver=False, detach=True, new_version=False, destination=delivery.destination
-            )
+            spec = spec.without_package() if identity.has_package else spec
+            spec = spec_in_version(spec, Path(delivery.folder).name) if spec.new_version else spec
+            spec = replace(spec, deliver=False, detach=True, destination=delivery.destination)
             job = self._planner.place(replace(scene, spec=spec), mistakes)
             return job and replace(job, frames=(), submitted_as=job_id, notes=())
         pattern = parse_output(
@@ -191,6 +188,8 @@ class WatchedSubmission:
             identity = self._identities[job.spec.ticket]
             if job.submitted_as is not None:
                 self._history.apply_changes(identity, job.spec)
+                if job.package is not None:
+                    attach_package(self._client, job.submitted_as, job.package, identity.ticket)
                 if job.movie is not None:
                     attach_movie(self._client, job.submitted_as, job.movie, identity.ticket)
             elif not job.frames and identity.submitted is None:

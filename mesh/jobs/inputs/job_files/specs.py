@@ -75,6 +75,16 @@ def entry_spec(
     spec = with_values(JobSpec(files, str(entry.folder.absolute())), (*given, *overrides))
     if spec.output is None and not spec.scene_output and entry.folder != Path():
         spec = replace(spec, output=os.path.join(entry.folder, DEFAULT_FOLDER))
+    if (
+        spec.has_package
+        and spec.overwrite
+        and replaced & {"frames", "output"}
+        and not replaced & {"dcp", "imf"}
+    ):
+        note(
+            f"{spec.dcp or spec.imf} is left as it is, because the command replaces the job file's frames or output"
+        )
+        spec = spec.without_package()
     return spec if "movie" in replaced else _sparing_the_movie(spec, replaced, note)
 
 

@@ -12,10 +12,10 @@ from mesh.api.client import ApiClient
 from mesh.engines.jpeg2000_options import (
     ENGINE,
     FINGERPRINTS_FILE,
-    MAX_GROUP,
     READS_MOVIES,
     Jpeg2000Options,
     MovieExcerpt,
+    group_size,
 )
 from mesh.engines.options import pack
 from mesh.engines.registry import engine
@@ -26,9 +26,6 @@ from mesh.jobs.submission import find_build, submitter
 from mesh.model.inputs import Inputs
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
-
-_MIN_UNITS = 500
-"""A film is cut into at least this many units if it can be, so that it occupies a large farm."""
 
 
 def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
@@ -41,7 +38,7 @@ def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
     return Jpeg2000Options(
         checked.plan.format,
         count,
-        group=min(MAX_GROUP, max(1, count // _MIN_UNITS)),
+        group=group_size(count),
         view=source.view,
         look=checked.request.look,
         extension=source.picture.files[0][1:] if source.files and not movie else "",

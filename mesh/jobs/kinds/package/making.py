@@ -39,6 +39,8 @@ class PackageProgress:
     """The ID of the job that encodes the frames, once there is one."""
     written: int = 0
     """While encoding, the frames that are already in the package."""
+    playlist: str = ""
+    """While verifying, the UUID of the composition playlist."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +76,16 @@ def build_package(
         )
 
     def verifying(done: int, total: int) -> None:
-        progress(PackageProgress("verifying", done, total, f"verifying, {100 * done // max(total, 1)}%", job))
+        progress(
+            PackageProgress(
+                "verifying",
+                done,
+                total,
+                f"verifying, {100 * done // max(total, 1)}%",
+                job,
+                playlist=str(written.playlist),
+            )
+        )
 
     with staging(request.output) as stage:
         stage.clear()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -87,7 +87,7 @@ def staging(output: Path) -> Iterator[Staging]:
     """Reserve the hidden folder beside `output`, and delete it at the end. Disk errors become PackageNotWritten."""
     with _disk_errors(output):
         target = Path(os.path.realpath(output))
-        root = target.with_name(f".{target.name}.part")
+        root = _root(target)
         root.mkdir(parents=True, exist_ok=True)
         with open(locks.open_lock(root / "lock"), "rb") as lock:
             if not locks.try_acquire(lock.fileno()):
@@ -98,6 +98,17 @@ def staging(output: Path) -> Iterator[Staging]:
                 yield Staging(root, target)
             finally:
                 shutil.rmtree(root, ignore_errors=True)
+
+
+def discard_staging(output: Path) -> None:
+    """Delete what a killed process has left beside `output`, unless another is writing there now."""
+    if _root(output).exists():
+        with suppress(MeshError), staging(output):
+            pass
+
+
+def _root(target: Path) -> Path:
+    return target.with_name(f".{target.name}.part")
 
 
 @contextmanager

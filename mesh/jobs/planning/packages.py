@@ -1,0 +1,56 @@
+"""Plans the DCP or IMF package that a spec asks for. The node submits its job and writes it (`mesh/services/exports`)."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.movies import planned_source
+from mesh.jobs.planning.plan import PlannedJob, PlannedPackage
+from mesh.jobs.results.destination import check_within
+from mesh.jobs.spec.job_spec import BadSpec
+from mesh.packages.errors import BadPackageRequest
+
+
+def with_package(job: PlannedJob, caller: Caller) -> PlannedJob:
+    """Return the job with its package, if it has one. No file is opened. Raises BadSpec and BadFrameRate."""
+    spec = job.spec
+    if not spec.has_package:
+        if spec.package:
+            raise BadSpec(reason="--package needs --dcp DIR or --imf DIR.")
+        return job
+    from mesh.jobs.spec.package_values import options_of, request_of
+
+    request = ShotPackageRequest(options_of(spec), job.scene.look, str(caller.writable or ""))
+    read = request_of(job.name, request)
+    return replace(job, package=PlannedPackage(request, read.output, read.frames))
+
+
+def check_planned_package(job: PlannedJob) -> None:
+    """Raise every validation error. If the scene does not exist yet, the node checks the rest when it does."""
+    if job.package is None:
+        return
+    from mesh.jobs.kinds.package.checking import check_package
+    from mesh.jobs.kinds.package.staging import check_output
+    from mesh.jobs.spec.package_values import request_of
+
+    request = request_of(job.name, job.package.request)
+    if job.package.request.within:
+        check_within(request.output, job.package.request.within)
+    if job.frames != job.scene.frames:
+        raise BadPackageRequest(
+            reason="--skip-existing leaves out some of its frames. Render without it, or run `mesh package` on the folder"
+        )
+    others = (job.pattern.folder, *([job.movie.output] if job.movie else ()))
+    if any(Path(os.path.realpath(one)).is_relative_to(os.path.realpath(request.output)) for one in others):
+        raise BadPackageRequest(
+            reason=f"{request.output} would also hold the job's other files. Choose another folder"
+        )
+    if job.scene.prepared is None:
+        check_output(request)
+        request.metadata.check(is_imf=request.is_imf)
+    else:
+        check_package(request, None, planned=planned_source(job, job.scene.prepared))

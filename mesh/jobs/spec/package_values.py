@@ -1,0 +1,85 @@
+"""Reads the options of a spec's package, which are written as NAME=VALUE. `package_options` declares them."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.config.unknown_keys import similar
+from mesh.errors import Mistakes
+from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.jobs.spec.job_spec import SHARED, BadSpec, JobSpec
+from mesh.jobs.spec.keys import Key
+from mesh.jobs.spec.package_options import KEYS, read_request
+from mesh.jobs.spec.values import AnyCase, WholeNumber, on_this_machine
+
+_BY_FLAG = {flag: key for key in KEYS for flag in (key.flag, *key.aliases)}
+_OF_THE_SPEC = ("dcp", "imf", "overwrite", "json")
+_SWITCH = AnyCase(("true", "false"))
+
+
+def options_of(spec: JobSpec) -> tuple[str, ...]:
+    """Return all options of the spec's package, with absolute paths. Raises BadSpec."""
+    return tuple(f"{key.flag}={text}" for key, text in _given(spec))
+
+
+def names_files(spec: JobSpec) -> bool:
+    """Whether the spec's package is made from any files besides the frames. Raises BadSpec."""
+    return any(key.path and key.flag not in _OF_THE_SPEC for key, _ in _given(spec))
+
+
+def request_of(source: str, request: ShotPackageRequest) -> PackageRequest:
+    """Raises BadSpec for every invalid option, and BadFrameRate."""
+    values, mistakes = dict[str, Any](), Mistakes()
+    for key, text in _pairs(request.options):
+        read = WholeNumber(0) if key.read is int else key.read
+        try:
+            value = _SWITCH(text) == "true" if key.is_switch else read(text)
+        except ValueError as error:
+            mistakes.add(BadSpec(reason=f"--package {key.flag}: {error}."))
+        else:
+            values[key.name] = (*values.get(key.name, ()), value) if key.repeats else value
+    mistakes.tell()
+    return read_request(source, values, request.look)
+
+
+def _given(spec: JobSpec) -> Iterator[tuple[Key, str]]:
+    own = _pairs(spec.package)
+    for key, text in own:
+        if key.flag in _OF_THE_SPEC:
+            raise BadSpec(reason=f"--package does not take {key.flag}. Use --{key.flag} itself.")
+        yield key, _path(spec, key, text) if key.path else text
+    for name in ("dcp", "imf", "overwrite", *SHARED):
+        key, value = _BY_FLAG[name.replace("_", "-")], getattr(spec, name)
+        if value not in (None, False) and all(key is not other for other, _ in own):
+            for one in value if isinstance(value, tuple) else (value,):
+                yield key, os.path.abspath(one) if key.path else str(one)
+
+
+def _path(spec: JobSpec, key: Key, text: str) -> str:
+    try:
+        path = os.path.expanduser(on_this_machine(text))
+    except ValueError as error:
+        raise BadSpec(reason=f"--package {key.flag}: {error}.") from None
+    if spec.checks_out and not os.path.isabs(path):
+        raise BadSpec(
+            reason=f"--package {key.flag} needs an absolute path, because the checkout is not kept."
+        )
+    return os.path.abspath(os.path.join(spec.folder, path))
+
+
+def _pairs(options: Iterable[str]) -> list[tuple[Key, str]]:
+    pairs = []
+    for option in options:
+        name, equals, text = option.partition("=")
+        key = _BY_FLAG.get(flag := name.strip().removeprefix("--").replace("_", "-"))
+        if key is None:
+            close = similar(flag, _BY_FLAG)
+            hint = f"Did you mean {' or '.join(close)}?" if close else "`mesh package --help` lists them."
+            raise BadSpec(reason=f"--package: there is no option {flag[:64]!r}. {hint}")
+        if "\0" in text or not (text or (key.is_switch and not equals)):
+            raise BadSpec(reason=f"--package {flag} needs a value, as in {flag}={key.metavar or 'VALUE'}.")
+        pairs.append((key, text or "true"))
+    return pairs
