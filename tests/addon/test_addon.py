@@ -138,6 +138,12 @@ def test_a_rendered_job_has_a_check_mark_only_once_it_is_delivered(
     assert (job_icon(job), delivery_words(job)) == (icon, words)
 
 
+def test_a_job_whose_files_were_replaced_or_that_was_resubmitted_has_no_check_mark() -> None:
+    job = to_json(job_status(done=24, delivery="delivered", frames_delivered=24))
+    assert job_icon(job | {"overwritten": "3"}) == job_icon(job | {"successor": "ab"}) == "RENDER_RESULT"
+    assert delivery_words(job | {"overwritten": "3"}) == "24 of 24 delivered, replaced by a newer job"
+
+
 def test_an_outdated_job_has_no_check_mark() -> None:
     job = to_json(job_status(done=24, delivery="delivered", outdated="bg was rendered again"))
     assert (job_icon(job), ended_words(job, 0).endswith(", outdated")) == ("ERROR", True)

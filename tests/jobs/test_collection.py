@@ -18,7 +18,7 @@ from mesh.engines.builtin.settings import RenderSettings
 from mesh.engines.output.writer_client import PayloadUseless
 from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.jobs.results import collection
-from mesh.jobs.results.collection import Collector, FrameWritten, Looked, PayloadsLost, Update, Writing, cover
+from mesh.jobs.results.collection import Collector, FrameWritten, Looked, Update, Writing
 from mesh.jobs.results.outputs import (
     BadOutput,
     Format,
@@ -29,6 +29,7 @@ from mesh.jobs.results.outputs import (
     parse_output,
     work_folder,
 )
+from mesh.jobs.results.reader import PayloadsLost, cover
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
 from mesh.node.errors import BlobWaitsForHours

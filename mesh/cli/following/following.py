@@ -14,10 +14,10 @@ from mesh.control.client import Client
 from mesh.engines.output.writer_client import NameTaken, WriterDied
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.results.collection import PayloadsLost
 from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import FolderLost, Format, OutputDiskFull, OutputPattern
 from mesh.jobs.results.ownership import DestinationBusy
+from mesh.jobs.results.reader import PayloadsLost
 from mesh.model.delivery import Destination
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import short

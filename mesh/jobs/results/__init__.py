@@ -2,6 +2,7 @@
 
 client_delivery  a client's delivery: claims the file names, collects, and reports to the node
 collection       follows a job, and writes each frame once all of it is there
+reader           tracks which of a job's results are current
 ownership        which job owns an output file, and who may take it over
 claims           the numbered record of claims on the names in one folder
 outputs          `-o` patterns, and the files that exist already

@@ -19,16 +19,14 @@ from mesh.api.errors import DownloadBroken, RefusedByNode
 from mesh.engines.output.writer_client import PayloadUseless
 from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.results.download import downloaded
 from mesh.jobs.results.outputs import OutputPattern, disk_error
 from mesh.jobs.results.outstanding import Outstanding
 from mesh.jobs.results.ownership import FileTaken, Owners
 from mesh.jobs.results.polling import MAX_PAUSE, MIN_PAUSE, Pause, Poller
-from mesh.model import units
+from mesh.jobs.results.reader import PATIENCE_SECONDS, PayloadsLost, ResultReader
 from mesh.model.frames import FrameSet, format_frames, parse_frames
 from mesh.model.ids import Digest
 from mesh.model.look import Look, Remark
-from mesh.model.rerenders import Rerender, Rerenders
 from mesh.model.status import ENDED, JobStatus, MeshStatus
 from mesh.model.traits import Picture
 
@@ -42,12 +40,6 @@ class Writer(Protocol):
     """What turns payload files into frames: `mesh.engines.output.writer_client.WriterClient`, or a test's fake."""
 
     def write(self, request: WriteFrame) -> Written: ...
-
-
-class PayloadsLost(MeshError):
-    """{count} of {name} could not be fetched for {seconds:.0f} s. {reason}"""
-
-    kind = "PayloadsLost"
 
 
 class NoneOfItsFrames(MeshError):
@@ -103,16 +95,6 @@ def select_frames(name: str, frames: Sequence[int], text: str) -> FrameSet:
     return chosen
 
 
-def cover(entries: Sequence[ResultEntry], count: int) -> tuple[ResultEntry, ...] | None:
-    """Few of one frame's results that together hold buckets 0 to `count`, or the newest that is the finished frame by
-    itself; None where some are lacking."""
-    finished = [entry for entry in entries if entry.finished]
-    if finished:
-        return (finished[-1],)
-    found = units.cover([(entry.start, entry.stop) for entry in entries], count)
-    return None if found is None else tuple(entries[index] for index in found)
-
-
 @dataclass(slots=True)
 class Collector:
     """Collects `frames` of one job into `pattern`; `work` is a folder for payloads on their way."""
@@ -125,7 +107,7 @@ class Collector:
     pattern: OutputPattern
     work: Path
     look: Look = field(default_factory=Look)
-    patience: float = 60.0
+    patience: float = PATIENCE_SECONDS
     """Seconds to wait, once the job has ended, for payloads that nobody has at the moment."""
     existing: Existing = Existing.REFUSE
     until_job_ends: bool = True
@@ -138,27 +120,23 @@ class Collector:
     """The rendered frames that are not written, because another job owns their files."""
     name: str = ""
     """The job's, once the node has told it."""
-    written: int = 0
-    _cursor: int = 0
-    _missing: set[int] = field(init=False)
-    _entries: dict[int, list[ResultEntry]] = field(default_factory=dict)
-    _ready: dict[int, tuple[ResultEntry, ...]] = field(default_factory=dict)
-    _lost: frozenset[Digest] = frozenset()
-    """What no node has at the moment."""
-    _used: dict[int, frozenset[Digest]] = field(default_factory=dict)
-    """What each frame on disk was made of."""
-    outstanding: Outstanding = field(default_factory=Outstanding)
+    _results: ResultReader = field(init=False)
     _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
     """Of what frames cannot be made: it is not tried again."""
-    _rerenders: tuple[Rerender, ...] = ()
-    _epochs: dict[int, int] = field(default_factory=dict)
-    """The epoch of each frame on disk."""
     _picture: Picture | None = None
     _own: dict[int, list[str]] = field(default_factory=dict)
     """The files that were written of each frame. Where it is found false they make way, whatever else is kept."""
 
     def __post_init__(self) -> None:
-        self._missing = set(self.frames)
+        self._results = ResultReader(self.client, self.job, self.frames)
+
+    @property
+    def written(self) -> int:
+        return len(self._results.used)
+
+    @property
+    def outstanding(self) -> Outstanding:
+        return self._results.outstanding
 
     @property
     def frames_written(self) -> tuple[int, ...]:
@@ -167,16 +145,16 @@ class Collector:
     @property
     def frames_current(self) -> Iterable[int]:
         """The written frames, without those that have to be written again."""
-        return self._used.keys()
+        return self._results.used.keys()
 
     @property
     def frames_kept(self) -> Iterable[int]:
         """Those of `frames_current` whose files were all there already."""
-        return [frame for frame in self._used if not self._own[frame]]
+        return [frame for frame in self._results.used if not self._own[frame]]
 
     @property
     def frames_missing(self) -> Iterable[int]:
-        return self._missing
+        return self._results.missing
 
     def run(self) -> Iterator[Update]:
         """Until the job has ended and what there is of it is written; run again after an interruption, it
@@ -187,11 +165,7 @@ class Collector:
 
     def steps(self, poller: Poller) -> Iterator[Update | Pause]:
         """As `run`, but the caller does the waiting, and can serve other jobs at each Pause."""
-        self._entries.clear()
-        self._ready.clear()
-        self._lost = frozenset()
-        self.outstanding = Outstanding()
-        self._cursor = 0
+        self._results.rewind()
         fruitful = time.monotonic()
         while True:
             page = self.poll()
@@ -205,8 +179,8 @@ class Collector:
             if page.entries:
                 yield Pause(0.0)
                 continue
-            if (ended and self._ready.keys() <= self.ceded) or (
-                self._missing <= self.ceded and not self.until_job_ends
+            if (ended and self._results.ready.keys() <= self.ceded) or (
+                self._results.missing <= self.ceded and not self.until_job_ends
             ):
                 yield Looked(page.status, self.client.status(), self.written)
                 return
@@ -216,15 +190,14 @@ class Collector:
 
     def poll(self) -> ResultPage:
         """Reads the next page of results. It has no entries once all are known."""
-        page = self.client.results(self.job, self._cursor)
-        self._cursor = page.cursor
-        self._remember(page)
+        page = self._results.poll()
+        self.name, self.job, self._picture = page.status.name, page.status.job, page.picture
         return page
 
     def turns(self) -> Iterator[int]:
         """The rendered frames that are worth an attempt now, in order."""
-        for frame in self.outstanding.turns(self._ready):
-            if frame not in self.ceded and self._useless.get(frame) != _made_of(self._ready[frame]):
+        for frame in self.outstanding.turns(self._results.ready):
+            if frame not in self.ceded and self._useless.get(frame) != _made_of(self._results.ready[frame]):
                 yield frame
 
     def attempt(self, frame: int, existing: Existing) -> FrameWritten | None:
@@ -238,7 +211,7 @@ class Collector:
         except (DownloadBroken, RefusedByNode) as error:
             self.outstanding.note(frame, error)
         except PayloadUseless as error:
-            self._useless[frame] = _made_of(self._ready[frame])
+            self._useless[frame] = _made_of(self._results.ready[frame])
             self.outstanding.note(frame, error)
         return None
 
@@ -246,68 +219,17 @@ class Collector:
         self, frame: int, pixels: Digest | None, files: tuple[tuple[str, str], ...]
     ) -> FrameWritten | None:
         """Count a frame whose `files` another node has written, if it made them from the frame's current result."""
-        if _made_of(self._ready[frame]) != {pixels}:
+        if _made_of(self._results.ready[frame]) != {pixels}:
             return None
         return self._count_written(frame, Written(files))
-
-    def _remember(self, page: ResultPage) -> None:
-        """Note results, and which frames they complete."""
-        self.name, self.job = page.status.name, page.status.job
-        self._picture = page.picture
-        if page.false:
-            self._forget(frozenset(page.false))
-        if page.rerenders != self._rerenders:
-            self._rerenders = page.rerenders
-            self._forget_replaced(Rerenders(page.rerenders))
-        count = page.status.buckets_total // max(1, page.status.frames_total)
-        changed: dict[int, None] = {}
-        lost = frozenset(page.lost)
-        if lost != self._lost:
-            self._lost = lost
-            changed.update(dict.fromkeys(self._entries))
-        for entry in page.entries:
-            if entry.frame in self._missing:
-                self._entries.setdefault(entry.frame, []).append(entry)
-                changed[entry.frame] = None
-        for frame in changed:
-            whole = cover([entry for entry in self._entries[frame] if entry.pixels not in self._lost], count)
-            if whole is not None:
-                self._ready[frame] = whole
-            else:
-                self._ready.pop(frame, None)
-                self.outstanding.forget(frame)
-
-    def _forget(self, false: frozenset[Digest]) -> None:
-        """Payloads were found false: frames made of them are missing again, and replaced when they come."""
-        for frame, used in list(self._used.items()):
-            if used & false:
-                del self._used[frame]
-                self._missing.add(frame)
-                self.written -= 1
-        for frame in [*self._entries]:
-            entries = [entry for entry in self._entries[frame] if entry.pixels not in false]
-            if len(entries) != len(self._entries[frame]):
-                self._entries[frame] = entries
-                self._ready.pop(frame, None)
-
-    def _forget_replaced(self, rerenders: Rerenders) -> None:
-        """Frames that are being rendered again are missing again, and their files are replaced when they come."""
-        for frame in [frame for frame in self._used if self._epochs[frame] < rerenders.epoch(frame)]:
-            del self._used[frame]
-            self._missing.add(frame)
-            self.written -= 1
-        for frame, entries in self._entries.items():
-            current = [entry for entry in entries if entry.epoch >= rerenders.epoch(frame)]
-            if len(current) != len(entries):
-                self._entries[frame] = current
-                self._ready.pop(frame, None)
-                self.outstanding.forget(frame)
 
     def _write_ready(self) -> Iterator[Update]:
         """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
         began = time.monotonic()
         try:
-            self.ceded = self.owners.of(self.job, self.pattern, self._ready).taken if self.owners else set()
+            self.ceded = (
+                self.owners.of(self.job, self.pattern, self._results.ready).taken if self.owners else set()
+            )
         except OSError as error:
             raise disk_error(error, self.pattern.folder) from error
         for frame in self.ceded:
@@ -315,7 +237,7 @@ class Collector:
         for frame in self.turns():
             if self.outstanding.expected and time.monotonic() - began > MAX_PAUSE:
                 return
-            size = sum(entry.size for entry in self._ready[frame])
+            size = sum(entry.size for entry in self._results.ready[frame])
             if size >= _LARGE and frame not in self.outstanding.coming | self.outstanding.off_hours:
                 yield Writing(frame, size)
             if written := self.attempt(frame, self.existing):
@@ -324,11 +246,10 @@ class Collector:
     def _write(self, frame: int, existing: Existing) -> FrameWritten:
         """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
         payload cannot be had for now, PayloadUseless where they are no frame, and FileTaken."""
-        entries = self._ready[frame]
         assert self._picture is not None, "a job that has results has begun"
         try:
             with (
-                downloaded(self.client, self.job, self._picture, entries, self.work) as payloads,
+                self._results.payloads(frame, self.work) as payloads,
                 self.owners.writing(self.job, self.pattern, frame) if self.owners else nullcontext(),
             ):
                 for false in self._own.pop(frame, ()):
@@ -339,17 +260,11 @@ class Collector:
         return self._count_written(frame, written)
 
     def _count_written(self, frame: int, written: Written) -> FrameWritten:
-        entries = self._ready[frame]
+        entries, known = self._results.ready[frame], self._results.use(frame)
         # A finished frame is one result, of the node that took the last step over the pieces of all.
-        pieces = [one for one in self._entries[frame] if entries[0].finished and not one.finished]
+        pieces = [one for one in known if entries[0].finished and not one.finished]
         nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
-        del self._ready[frame], self._entries[frame]
-        self.outstanding.forget(frame)
-        self._missing.discard(frame)
-        self._used[frame] = _made_of(entries)
-        self._epochs[frame] = min(entry.epoch for entry in entries)
         self._own[frame] = [file for file, _ in written.files if file not in written.kept]
-        self.written += 1
         return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)
 
     def _request(
@@ -369,7 +284,7 @@ class Collector:
         )
 
     def _give_up(self, job: JobStatus) -> PayloadsLost:
-        count = "A frame" if len(self._ready) == 1 else f"{len(self._ready)} frames"
+        count = "A frame" if len(self._results.ready) == 1 else f"{len(self._results.ready)} frames"
         reason = next(iter(self.outstanding.held.values()))
         return PayloadsLost(count=count, name=job.name, seconds=self.patience, reason=reason)
 

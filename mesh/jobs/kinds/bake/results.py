@@ -7,14 +7,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
-from mesh.api.bodies.core import ResultEntry
 from mesh.api.client import ApiClient
 from mesh.engines.bakes import BAKE_PICTURE, CACHE_FILE
-from mesh.engines.payloads.inputs import BadInput, StoredFrame
+from mesh.engines.payloads.inputs import StoredFrame
 from mesh.errors import MeshError
 from mesh.jobs.kinds.bake.submitting import baking_of
+from mesh.jobs.results.reader import ResultReader
 from mesh.jobs.submission import Prepared
-from mesh.model.ids import Digest, JobId, short
+from mesh.model.ids import JobId, short
 
 
 class BakeUnusable(MeshError):
@@ -61,23 +61,9 @@ def as_submitted(client: ApiClient, prepared: Prepared, job: JobId) -> Iterator[
 
 def frame_files(client: ApiClient, job: JobId, frames: Sequence[int], work: Path) -> Iterator[Path]:
     """Yield each frame's file, which is deleted when the next one is requested, unless the caller has moved it."""
-    results, payload = _current_results(client, job), work / "payload"
     (work / "work").mkdir()
-    for frame in frames:
-        if frame not in results:
-            raise BadInput(frame=frame, job=short(job), reason="no node has it")
-        with payload.open("wb") as target:
-            target.writelines(client.get_blob(results[frame], job.hex()))
+    results = ResultReader(client, job.hex(), frames)
+    for frame, payload in zip(frames, results.in_order(frames, work), strict=True):
         file = StoredFrame(job, BAKE_PICTURE, frame, [payload]).file(CACHE_FILE)
         yield file
         file.unlink(missing_ok=True)
-
-
-def _current_results(client: ApiClient, job: JobId) -> dict[int, Digest]:
-    entries: list[ResultEntry] = []
-    cursor = 0
-    while (page := client.results(job.hex(), cursor)).entries:
-        entries += page.entries
-        cursor = page.cursor
-    usable = (one for one in entries if one.pixels not in (*page.false, *page.lost))
-    return {one.frame: one.pixels for one in sorted(usable, key=lambda one: one.epoch)}

@@ -13,8 +13,9 @@ from mesh.api.errors import RefusedByNode
 from mesh.errors import MeshError
 from mesh.jobs.kinds.package.checking import CheckedPackage
 from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
-from mesh.jobs.kinds.package.results import FramesReplaced, OrderedFrames
+from mesh.jobs.kinds.package.results import OrderedFrames
 from mesh.jobs.kinds.package.staging import Staging, check_output, staging
+from mesh.jobs.results.reader import FramesReplaced
 from mesh.model.status import JobStatus
 from mesh.model.transfer import TransferStatus
 from mesh.model.words import duration
