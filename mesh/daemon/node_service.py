@@ -111,6 +111,7 @@ class NodeService:
                 node.config,
                 node.paths,
                 lambda text: self.job(self.find_job(text, reading=True)).status,
+                lambda job: self.deliveries.detail(job, 0),
             ),
         )
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)

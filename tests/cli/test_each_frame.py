@@ -10,7 +10,7 @@ import pytest
 from mesh.api.bodies.core import SubmitRequest
 from mesh.cli.following.follow import follow
 from mesh.cli.following.following import FolderGone, Following, NoRoomForFrames
-from mesh.cli.following.reports import LineReport
+from mesh.cli.following.line_report import LineReport
 from mesh.cli.jobs.actions import frame_rows
 from mesh.config.paths import Paths
 from mesh.control.client import Client

@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from mesh.api.bodies.core import AttemptEntry
-from mesh.cli.following.reports import Closing, LineReport
+from mesh.cli.following.line_report import LineReport
+from mesh.cli.following.report import Closing
 from mesh.cli.jobs.logs import _alike
 from mesh.jobs.results.collection import Looked
 from mesh.model.frames import frames_in_words

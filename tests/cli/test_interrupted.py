@@ -14,7 +14,7 @@ import pytest
 from mesh.api.errors import NodeGone
 from mesh.cli.following.follow import follow
 from mesh.cli.following.following import Following
-from mesh.cli.following.reports import LineReport
+from mesh.cli.following.line_report import LineReport
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterDied

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.cli.following.reports import EventFilter
+from mesh.cli.following.report import EventFilter
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode

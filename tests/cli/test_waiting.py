@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from mesh.cli.following.reports import LineReport
+from mesh.cli.following.line_report import LineReport
 from mesh.cli.shared import common
 from mesh.cli.shared.common import telling
 from mesh.errors import ExitCode

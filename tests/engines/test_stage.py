@@ -9,7 +9,7 @@ import pytest
 from rich.console import Console
 
 from mesh.cli.farm.members import _doing
-from mesh.cli.following.reports import _progress_line
+from mesh.cli.following.line_report import _progress_line
 from mesh.config.load import load_config
 from mesh.engines.builtin import compile_lock
 from mesh.engines.contract import Build

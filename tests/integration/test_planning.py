@@ -17,11 +17,22 @@ import pytest
 from PIL import Image
 
 from mesh.api.bodies.core import JobAction
+from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.blocks.errors import DiskFull
+from mesh.cli.following.following import Following
+from mesh.cli.following.interrupting import continues
+from mesh.cli.following.line_report import LineReport
+from mesh.cli.rendering.package import package as package_command
 from mesh.config.watch import WatchConfig
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.package.staging import staging
 from mesh.jobs.planning import submitting
+from mesh.jobs.results.client_delivery import ClientDelivery
+from mesh.jobs.results.collection import Collector
+from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.package_options import read_request
+from mesh.jobs.spec.package_values import command_words, options_of, request_of
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState
 from mesh.services.watching.request import WatchRequest
@@ -38,6 +49,7 @@ SCRIPT = "import os, shutil, sys; s, o = sys.argv[1:]; shutil.copy(os.path.join(
 KEYS = {"engine": "command", "resolution": [32, 16]}
 TOML = 'engine = "command"\ntemplate = "copy"\nresolution = "32x16"\n'
 WORDS = ("--engine", "command", "--template", "copy", "--resolution", "32x16")
+BG_SPEC = {**KEYS, "files": ["bg.txt"], "extra": ["colour.png"], "options": {"template": "copy"}}
 RED, GREEN = (255, 0, 0), (0, 255, 0)
 
 
@@ -220,6 +232,54 @@ def test_a_command_that_waits_for_files_also_waits_for_the_movie(node, client):
     words = ("bg.txt", *WORDS, "--with", "colour.png", "--wait-for-files", "--movie", "bg.mp4", "--fps", "24")
     done = mesh_command(node.home, "submit", *words)
     assert (done.returncode, Path("bg.mp4").exists()) == (0, True), done.stderr
+    assert "frames go to renders/bg.####.*\n" in done.stdout
+    assert "1 frame written to renders/bg.####.png," in done.stdout
+
+
+def test_a_movie_that_the_node_cannot_submit_later_is_made_by_the_proposed_command(node, client):
+    words = (
+        "late.txt",
+        *WORDS,
+        "--with",
+        "colour.png",
+        "--wait-for-files",
+        "--movie",
+        "bg.mp4",
+        "--fps",
+        "24",
+    )
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(mesh_command, node.home, "submit", *words)
+        wait_for(client, lambda mesh: mesh.jobs)
+        rival, _ = client.submit_spec(BG_SPEC | {"movie": "bg.mp4", "fps": "24", "paused": True}).jobs
+        shutil.copy("bg.txt", "late.txt")
+    ended = waiting.result()
+    assert ended.returncode == ExitCode.FRAMES_FAILED, ended.stderr
+    client.delete_jobs(rival.job)
+    assert [job.name for job in client.jobs()] == ["late"]
+    done = mesh_command(node.home, *ended.stderr.rpartition("Make it with: mesh ")[2].split())
+    assert (done.returncode, Path("bg.mp4").exists()) == (0, True), done.stderr
+
+
+def test_ctrl_c_after_a_resubmission_acts_on_the_new_job(client, monkeypatch, capsys):
+    (old,) = client.submit_spec(BG_SPEC | {"deliver": True, "output": "plate", "tags": ["absent"]}).jobs
+    pattern = parse_output("plate", "bg", (), 1, ("*.png",))
+    following = Following(client, old.job, (1,), pattern, LineReport("plate", 1), "plate")
+    delivery = ClientDelivery(Collector(client, None, old.job, (1,), pattern, Path()), following.destination)
+    new = client.resubmit(old.job).status
+    answers = iter("wdc")
+    monkeypatch.setattr("mesh.cli.following.interrupting._can_ask", lambda: True)
+    monkeypatch.setattr("click.prompt", lambda *_, **__: next(answers))
+
+    assert not continues(following, delivery)
+    said = capsys.readouterr().out
+    assert (f"{new.short} keeps running; this machine's node writes" in said, "mesh collect" in said) == (
+        True,
+        False,
+    )
+    assert client.job(new.job).status.delivery is DeliveryState.PENDING
+    assert not continues(following, delivery)
+    assert client.job(new.job).status.state is JobState.CANCELLED
 
 
 def test_a_command_ends_if_the_job_that_its_scene_waits_for_is_cancelled(node, client):
@@ -252,7 +312,7 @@ def test_a_request_that_fails_halfway_leaves_no_job(client, monkeypatch):
 
 
 def test_an_upload_takes_a_spec_with_a_movie_and_sound_and_no_permission_that_the_owner_withholds(
-    client, tmp_path
+    node, client, tmp_path
 ):
     for name, seconds in (("mix.wav", 1), ("long.wav", 3)):
         with wave.open(name, "wb") as sound:
@@ -275,6 +335,7 @@ def test_an_upload_takes_a_spec_with_a_movie_and_sound_and_no_permission_that_th
         ({"movie": str(tmp_path / "a.mp4")}, "NotAllowedOnWeb"),
         ({**movie, "sound": str(tmp_path / "mix.wav")}, "BadProject"),
         ({**movie, "sound": "long.wav"}, "WrongSoundLength"),
+        ({"imf": str(tmp_path / "film"), "fps": "24"}, "NotAllowedOnWeb"),
         ({"git": str(tmp_path)}, "BadProject"),
         ({"allow_outside": True}, "BadProject"),
         ({"folder": str(tmp_path)}, "BadRequest"),
@@ -290,6 +351,8 @@ def test_an_upload_takes_a_spec_with_a_movie_and_sound_and_no_permission_that_th
     shot, made = user.post(route, spec).json["jobs"]
     assert (shot["name"], client.wait(made["job"]).state) == ("bg", "done")
     assert b"soun" in user.get(f"/v1/jobs/{made['job']}/movie").body
+    assert mesh_command(node.home, "collect", "bg.mov").returncode == 0
+    assert os.listdir("renders") == ["bg.mov"]
 
 
 def packaged_colours(folder):
@@ -299,8 +362,7 @@ def packaged_colours(folder):
         return ["rgb"[frame.to_ndarray(format="rgb24")[0, 0].argmax()] for frame in container.decode(video=0)]
 
 
-IMF = {"files": ["bg.txt"], "extra": ["colour.png"], "options": {"template": "copy"}, "frames": "1-2", **KEYS}
-IMF |= {"imf": "film", "fps": "24", "package": ["resolution=32x32", "fit=fill"]}
+IMF = BG_SPEC | {"frames": "1-2", "imf": "film", "fps": "24", "package": ["resolution=32x32", "fit=fill"]}
 
 
 def test_a_package_follows_its_shot_until_a_newer_one_takes_the_folder(node, client):
@@ -383,3 +445,10 @@ def test_a_watched_file_lists_its_package_and_cancelling_the_shot_cancels_that(n
 def test_a_package_that_cannot_be_made_is_refused_before_anything_is_submitted(client, changes, message):
     with pytest.raises(MeshError, match=message):
         client.submit_spec(IMF | changes, dry_run=True)
+
+
+def test_the_command_that_is_proposed_for_a_package_makes_the_same_request():
+    spec = JobSpec(imf="film", fps="24", overwrite=True, package=("title=--a b", "lossless=false", "bits=12"))
+    request = ShotPackageRequest(options_of(spec))
+    given = package_command.make_context("package", ["shot", *command_words(request)]).params
+    assert read_request("shot", given, request.look) == request_of("shot", request)

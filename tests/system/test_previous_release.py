@@ -4,11 +4,12 @@ from contextlib import ExitStack
 
 import pytest
 
+from mesh.api.bodies.core import JobAction
 from mesh.api.terms import JobTerms
 from mesh.model.status import JobState
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.security.people import does, types
-from tests.support.real_nodes import is_done, wait_for
+from tests.support.real_nodes import PATIENCE, is_done, wait_for
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 from tools.releases.install import PREVIOUS, has_history, install_release
 
@@ -49,3 +50,50 @@ def test_commands_work_with_a_node_that_has_not_been_restarted_since_the_upgrade
         does(old, "cancel", hero[:7])
 
         assert client.job(hero).status.state is JobState.CANCELLED
+
+
+def test_a_node_that_has_not_been_restarted_is_not_asked_for_what_it_would_leave_out(nodes, tmp_path):
+    old = nodes["old"]
+    for words in (("--wait-for-files", "--movie", f"{tmp_path}/a.mp4"), ("--imf", f"{tmp_path}/a")):
+        done = types(
+            old, "submit", __file__, "--engine", "sleep", "--name", "never", "--fps", "24", "--detach", *words
+        )
+        assert "still runs release 0.2.0" in done.stderr, words
+    assert "never" not in does(old, "jobs")
+
+
+def test_the_edits_of_the_job_graph_do_no_harm_on_the_old_node(nodes, tmp_path):
+    """It keeps them, renders the jobs that have them, and warns about nothing."""
+    logged = len(nodes["old"].log)
+    with nodes["new"].connect() as client, nodes["old"].connect() as old:
+        shot = submit_naps(client, tmp_path, frames=1, milliseconds=10, terms=JobTerms(paused=True))
+        held = JobTerms(after=(shot,), paused=True, on=("old",), part_of=shot)
+        part = submit_naps(client, tmp_path, frames=2, milliseconds=10, terms=held)
+        client.rerender(shot, "1")  # it has not started, so its dependent is unaffected
+        client.act(shot, JobAction.RESUME)
+        wait_for(client, is_done(part))
+        words = (
+            "--engine",
+            "sleep",
+            "--name",
+            "comp",
+            "--on",
+            "old",
+            "--after",
+            shot,
+            "--wait-for-files",
+            "--detach",
+        )
+        does(nodes["new"], "submit", __file__, *words)
+        comp = client.wait("comp", PATIENCE).job
+        client.rerender(shot, "1")
+        assert client.job(comp).status.outdated
+
+        names = ("part-of", "unaffected", "opened", "outdated")
+        wait_for(old, lambda _: all(f"({name})" in does(nodes["old"], "log") for name in names))
+        client.rerender(comp, "1")
+        wait_for(client, is_done(comp))
+        check_every_pixel(old, part, 2)
+        assert {one.kind for one in old.events() if "newer release" in one.text} == {"job-edited"}
+        assert not [one for one in old.events() if "refused" in one.kind]
+    assert "WARNING" not in nodes["old"].log[logged:]

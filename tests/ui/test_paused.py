@@ -6,7 +6,7 @@ import io
 
 from rich.console import Console
 
-from mesh.cli.following.reports import LiveReport
+from mesh.cli.following.live_report import LiveReport
 from mesh.jobs.results.collection import Looked
 from tests.support.statuses import job_status, mesh_status
 

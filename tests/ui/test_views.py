@@ -13,7 +13,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from rich.console import Console
 
-from mesh.cli.following.reports import Closing, LiveReport
+from mesh.cli.following.live_report import LiveReport
+from mesh.cli.following.report import Closing
 from mesh.identity.renewal import warning
 from mesh.jobs.results.collection import FrameWritten, Looked, Writing
 from mesh.model.ids import JobId

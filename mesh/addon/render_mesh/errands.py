@@ -160,6 +160,8 @@ class Sending(Errand):
     def _hear(self, event):
         if event["event"] == "submitted":
             self.job, self.stage = event["job"], "waiting for a machine"
+            notes = [note["text"] for note in event.get("notes", ())]
+            self.notes += map(for_blender, notes + [f"{event['waiting']}."] * bool(event.get("waiting")))
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
             if self._history:
@@ -171,9 +173,7 @@ class Sending(Errand):
         self.picture, self.newest = picture, frame
 
     def _note(self, line):
-        if line.startswith("Note: "):
-            self.notes.append(for_blender(line[len("Note: ") :]))
-        elif not self.job:
+        if not self.job and not line.startswith("Note: "):  # the event `submitted` has the notes
             self.stage = line[:1].lower() + line[1:].rstrip(".")
 
     def _look(self, job):

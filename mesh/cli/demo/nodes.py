@@ -17,7 +17,7 @@ from types import TracebackType
 import click
 
 from mesh.api.errors import NoNode
-from mesh.cli.following.reports import Closing, Report
+from mesh.cli.following.report import Closing, Report
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import MeshError

@@ -7,7 +7,12 @@ following      one job that is followed, and the advice for fetching its frames 
 movies         waits for a movie
 packages       waits for a package
 stuck          finds jobs that can no longer start, and those that were resubmitted
-reports        progress as a live view, as lines or as JSON
+reports        chooses one of the next three
+live_report    progress as a live view
+line_report    progress as lines of text
+json_report    progress as JSON lines
+report         what these have in common
+summary        what is printed when a job has ended
 remarks        notes on frames that look wrong or are late
 delivering     a job's destination on this machine
 bake_progress  the progress of a bake

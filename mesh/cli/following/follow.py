@@ -23,7 +23,7 @@ from mesh.cli.following.following import (
 )
 from mesh.cli.following.interrupting import continues
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
-from mesh.cli.following.reports import Closing
+from mesh.cli.following.report import Closing
 from mesh.cli.following.stuck import newest, stopped_by
 from mesh.cli.shared.pipes import drop_output
 from mesh.control.client import Client
@@ -193,7 +193,7 @@ class _Run:
         if status.outdated:
             report.note(f"{status.name} is outdated: {status.outdated}")
             is_whole &= following.receipt is None  # `mesh collect` fetches the job that the user has named
-        report.close(Closing(status, written, str(following.pattern), time.monotonic() - self._started))
+        report.close(Closing(status, written, collector.shown_pattern, time.monotonic() - self._started))
         if not (is_whole and (following.selection or status.state is JobState.DONE)):
             self.code = ExitCode.FRAMES_FAILED
 

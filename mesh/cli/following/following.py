@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from mesh.api.bodies.core import SubmitReceipt
 from mesh.api.errors import NodeGone
-from mesh.cli.following.reports import Report
+from mesh.cli.following.report import Report
 from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import NameTaken, WriterDied

@@ -15,10 +15,11 @@ from mesh.cli.following.following import (
     how_to_collect,
     resume_command,
 )
-from mesh.cli.following.reports import JsonReport
+from mesh.cli.following.json_report import JsonReport
+from mesh.cli.following.stuck import newest
 from mesh.jobs.results.client_delivery import ClientDelivery
 from mesh.model.ids import short
-from mesh.model.status import ENDED
+from mesh.model.status import ENDED, JobStatus
 
 
 class Choice(Enum):
@@ -35,10 +36,15 @@ def continues(following: Following, delivery: ClientDelivery) -> bool:
     """Handle Ctrl-C. Returns whether the command continues to follow the job."""
     report, job = following.report, delivery.collector.job
     report.pause()
+    # This machine's node already writes a successor's frames. Advice for the old job would take the files back.
+    status = following.client.job(job).status
+    current = newest(following.client, job) if status.successor else status
+    is_replaced = current.job != status.job and bool(current.destination)
+    job = current.job if is_replaced else job
     name = short(bytes.fromhex(job))
-    can_deliver = _can_deliver(following, job)
-    choice = _ask(following, name, can_deliver=can_deliver, can_finish=_can_finish(following))
-    if choice is Choice.FINISH and _can_finish(following):  # it may have ended during the question
+    can_deliver = not is_replaced and _can_deliver(following, job)
+    choice = _ask(following, name, can_deliver=can_deliver, can_finish=_can_finish(following, job))
+    if choice is Choice.FINISH and _can_finish(following, job):  # it may have ended during the question
         following.client.finish(job)
     if choice in (Choice.GO_ON, Choice.FINISH):
         report.resume()
@@ -46,9 +52,12 @@ def continues(following: Following, delivery: ClientDelivery) -> bool:
     if choice is Choice.CANCEL:
         following.client.act(job, JobAction.CANCEL)
         delivery.release_if_unused()
-        report.note(cancelled_note(following, name, delivery.collector.frames_written))
+        written = delivery.collector.frames_written
+        report.note(f"{name} is cancelled" if is_replaced else cancelled_note(following, name, written))
+    elif is_replaced:
+        report.note(_left_to_node(following, current))
     elif choice is Choice.DELIVER:
-        report.note(_deliver(following, job))
+        report.note(_left_to_node(following, following.client.deliver(job, following.destination)))
     else:
         if can_deliver and not _asks(following):
             report.note(
@@ -63,15 +72,13 @@ def _can_deliver(following: Following, job: str) -> bool:
     return not following.whole_mesh and remembered(following.client, job).destination is not None
 
 
-def _can_finish(following: Following) -> bool:
+def _can_finish(following: Following, key: str) -> bool:
     """Whether the job is a progressive still that the user can be asked about, and may stop."""
-    job = following.client.job(following.job).status if _asks(following) else None
+    job = following.client.job(key).status if _asks(following) else None
     return job is not None and job.progressive is not None and job.state not in ENDED and not job.steered_on
 
 
-def _deliver(following: Following, job: str) -> str:
-    """Hand the writing to the node, and return the note for the user."""
-    status = following.client.deliver(job, following.destination)
+def _left_to_node(following: Following, status: JobStatus) -> str:
     if following.own_node:
         return f"the temporary node stops with this command; after `mesh join`, the frames are written to {status.destination}"
     return f"{status.short} keeps running; this machine's node writes its frames to {status.destination}"

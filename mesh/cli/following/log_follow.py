@@ -15,7 +15,7 @@ import click
 
 from mesh.api.bodies.core import AttemptEntry, RunningEntry
 from mesh.api.convert import to_json
-from mesh.cli.following.reports import EventFilter
+from mesh.cli.following.report import EventFilter
 from mesh.control.client import Client
 from mesh.model.status import ENDED, EventStatus, JobStatus
 from mesh.model.words import clock

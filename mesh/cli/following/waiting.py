@@ -36,6 +36,7 @@ class Awaited:
     """Whether the results are pixels that the command encodes, and not finished files."""
     movie: MovieJobs | None = None
     package: JobId | None = None
+    shown_pattern: str = ""
 
 
 def wait_for_jobs(
@@ -52,7 +53,9 @@ def wait_for_jobs(
     awaited = [one.receipt.job.hex() for one in jobs]
     awaited += [job.hex() for one in jobs if one.movie for job in (one.movie.segments, one.movie.movie)]
     awaited += [one.package.hex() for one in jobs if one.package]
-    reports = choose_reports(as_json, [(one.name, str(one.pattern), len(one.frames)) for one in jobs])
+    reports = choose_reports(
+        as_json, [(one.name, one.shown_pattern or str(one.pattern), len(one.frames)) for one in jobs]
+    )
     code = follow(
         *(
             Following(

@@ -29,7 +29,7 @@ from mesh.node.storage.folder_lock import using
 def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: bool) -> None:
     """Report that every frame already exists. `job` is None if that made it unnecessary to submit one."""
     if as_json:
-        from mesh.cli.following.reports import JsonReport
+        from mesh.cli.following.json_report import JsonReport
 
         JsonReport().nothing_to_write(job, str(pattern))
     else:
@@ -140,7 +140,7 @@ def _name_destination(job: JobStatus, pattern: OutputPattern, frames: str) -> No
 
 def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as_json: bool) -> None:
     """Hand the writing to the node. The remembered place also keeps its formats and look, unless the user gave others."""
-    from mesh.cli.following.reports import JsonReport
+    from mesh.cli.following.json_report import JsonReport
 
     with connect() as client:
         old = None if is_new_place else remembered(client, job.job).destination

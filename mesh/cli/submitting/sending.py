@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 import click
 
+from mesh.api.convert import to_json
 from mesh.cli.following.delivering import where_frames_go
 from mesh.cli.following.movies import report_submitted
 from mesh.cli.following.packages import report_package_submitted
@@ -23,6 +24,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, with_late_parts
+from mesh.jobs.spec.parts import look_words
 from mesh.model.ids import short
 from mesh.system import commands
 
@@ -52,14 +54,13 @@ class NodeCannotDeliver(MeshError):
 
 
 class MovieNotSubmitted(MeshError):
-    """The frames are written, but the node could not submit their movie. Make it with: mesh encode {job} -o {file}"""
+    """The frames are written, but the node could not submit their movie. Make it with: {command}"""
 
     exit_code = ExitCode.FRAMES_FAILED
 
 
 class PackageNotSubmitted(MeshError):
-    """The frames are written, but the node could not submit their package. `mesh status` shows the reason. Make the package
-    with: mesh package {job} {output}"""
+    """The frames are written, but the node could not submit their package. Make it with: {command}"""
 
     exit_code = ExitCode.FRAMES_FAILED
 
@@ -125,12 +126,20 @@ def _finish(client: Client, jobs: Sequence[SubmittedJob], *, temporary: bool, fa
 
 def _check_parts_exist(job: SubmittedJob) -> None:
     """Raises MovieNotSubmitted and PackageNotSubmitted."""
-    planned, name = job.planned, short(job.receipt.job)
+    planned, spec, name = job.planned, job.planned.spec, short(job.receipt.job)
     if job.movie is None and planned.movie is not None:
-        raise MovieNotSubmitted(file=commands.quote(str(planned.movie.output)), job=name)
+        given = {"preset": spec.preset, "fps": spec.fps, "sound": spec.sound}
+        words = [f"--{flag}={value}" for flag, value in given.items() if value] + ["--burn-in"] * spec.burn_in
+        words += ["--overwrite"] * spec.overwrite + look_words(planned.scene.look)
+        raise MovieNotSubmitted(
+            command=commands.join(("mesh", "encode", name, "-o", str(planned.movie.output), *words))
+        )
     if job.package is None and planned.package is not None:
-        flag = "--imf" if planned.spec.dcp is None else "--dcp"
-        raise PackageNotSubmitted(output=commands.join((flag, str(planned.package.output))), job=name)
+        from mesh.jobs.spec.package_values import command_words
+
+        raise PackageNotSubmitted(
+            command=commands.join(("mesh", "package", name, *command_words(planned.package.request)))
+        )
 
 
 def _join_farm(client: Client, jobs: Sequence[PlannedJob]) -> None:
@@ -157,12 +166,13 @@ def _awaited(job: SubmittedJob) -> Awaited:
         encodes=not scene.files,
         movie=job.movie,
         package=job.package,
+        shown_pattern=planned.shown_pattern,
     )
 
 
 def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> None:
     """`stranded` means that only a temporary node has the job."""
-    from mesh.cli.following.reports import JsonReport
+    from mesh.cli.following.json_report import JsonReport
 
     planned, spec, receipt, name = job.planned, job.planned.spec, job.receipt, short(job.receipt.job)
     status = client.job(receipt.job.hex()).status
@@ -176,6 +186,7 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
             name=planned.name,
             waiting=status.waiting,
             output=status.destination,
+            notes=to_json((*planned.notes, *job.notes)),
         )
     else:
         if status.waiting:

@@ -5,12 +5,15 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import BadMovie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.ownership import Owners
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
 from mesh.model.status import JobState, JobStatus
@@ -84,20 +87,31 @@ def _check_inputs_are_not_outputs(jobs: Sequence[PlannedJob]) -> None:
                 raise ReadsOldFrames(name=reader.name, file=file, other=writer.name)
 
 
-def check_reads_current(scene: InspectedScene, earlier: Iterable[JobStatus]) -> None:
-    """Raise ReadsOldFrames if the scene uses a file that one of the jobs that it comes after has yet to write here."""
-    for job in earlier:
-        is_over = job.state is JobState.CANCELLED or job.delivery in (
-            DeliveryState.DELIVERED,
-            DeliveryState.REPLACED,
+def check_reads_current(
+    scene: InspectedScene, job: JobStatus, delivery: DeliveryDetail, owners: Owners
+) -> None:
+    """Raise ReadsOldFrames if the scene uses a file that a job before it has yet to write, here or on a shared volume."""
+    if job.state is JobState.CANCELLED or job.delivery in (DeliveryState.DELIVERED, DeliveryState.REPLACED):
+        return
+    outputs: list[tuple[OutputPattern, Sequence[int]]] = []
+    if delivery.folder:
+        outputs.append(
+            (
+                OutputPattern(Path(delivery.folder), delivery.stem, delivery.extensions),
+                parse_frames(job.frames),
+            )
         )
-        if job.destination and not is_over:
-            path = Path(job.destination)
-            endings = path.suffix.strip(".{}").split(",")
-            pattern = OutputPattern(path.parent, path.stem, tuple(f".{ending}" for ending in endings))
-            for file, real in _inputs(scene, {_real(path.parent)}):
-                if _writes(pattern, parse_frames(job.frames), real):
-                    raise ReadsOldFrames(name=scene.name, file=file, other=job.name)
+    if (job.state, job.delivery) != (
+        JobState.DONE,
+        DeliveryState.NONE,
+    ):  # its claims are then those of copies
+        for folder in {file.local.parent for file in (scene.prepared.files if scene.prepared else ())}:
+            with suppress(OSError):
+                outputs += owners.claims_of(job.job, folder)
+    for pattern, frames in outputs:
+        for file, real in _inputs(scene, {_real(pattern.folder)}):
+            if _writes(pattern, frames, real):
+                raise ReadsOldFrames(name=scene.name, file=file, other=job.name)
 
 
 def not_yet_written(earlier: Iterable[JobStatus]) -> JobStatus | None:

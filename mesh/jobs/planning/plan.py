@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -105,6 +105,12 @@ class PlannedJob:
         return self.scene.name
 
     @property
+    def shown_pattern(self) -> str:
+        """The file extensions are unknown while a scene that chooses them has not been read."""
+        is_open = self.scene.is_late and self.scene.engine.writes_files and len(self.pattern.endings) > 1
+        return str(replace(self.pattern, endings=(".*",)) if is_open else self.pattern)
+
+    @property
     def is_written(self) -> bool:
         """Whether the caller or the node writes its frames."""
         return self.destination.deliver if self.destination else not self.spec.detaches
@@ -137,7 +143,7 @@ def _steps(job: PlannedJob, place: int, needs: tuple[int, ...]) -> Iterator[Plan
     output = (
         job.destination.output
         if job.spec.destination and job.destination
-        else os.path.abspath(str(job.pattern))
+        else os.path.abspath(job.shown_pattern)
     )
     yield PlanStep(
         StepKind.RENDER,

@@ -28,6 +28,7 @@ from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
 from mesh.jobs.results.client_delivery import check_names
 from mesh.jobs.results.destination import check_within, destination_of
 from mesh.jobs.results.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
+from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.versions import in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
@@ -220,7 +221,11 @@ class Planner:
                 check_names(client, job.pattern, job.frames, scene.existing)
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job
-                    check_reads_current(scene, [client.job(name).status])
+                    earlier, owners = (
+                        client.job(name).status,
+                        Owners(self.caller.paths.owners, self._config.paths),
+                    )
+                    check_reads_current(scene, earlier, client.delivery(earlier.job), owners)
             with self.caller.working("Waiting for nodes to detect their renderers."):
                 if scene.prepared is not None:
                     find_build(scene.engine, scene.prepared.plan.options, scene.prepared.plan.needs, client)

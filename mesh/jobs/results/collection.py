@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import nullcontext
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Protocol
 
@@ -137,6 +137,12 @@ class Collector:
     @property
     def outstanding(self) -> Outstanding:
         return self._results.outstanding
+
+    @property
+    def shown_pattern(self) -> str:
+        """With the extensions of the files that the renderer writes, which are unknown while a job waits for its scene."""
+        own = tuple(file[1:] for file in self._picture.files) if self._picture else ()
+        return str(replace(self.pattern, endings=own or self.pattern.endings))
 
     @property
     def frames_written(self) -> tuple[int, ...]:

@@ -13,6 +13,7 @@ from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.spec.job_spec import SHARED, BadSpec, JobSpec
 from mesh.jobs.spec.keys import Key
 from mesh.jobs.spec.package_options import KEYS, read_request
+from mesh.jobs.spec.parts import look_words
 from mesh.jobs.spec.values import AnyCase, WholeNumber, on_this_machine
 
 _BY_FLAG = {flag: key for key in KEYS for flag in (key.flag, *key.aliases)}
@@ -43,6 +44,16 @@ def request_of(source: str, request: ShotPackageRequest) -> PackageRequest:
             values[key.name] = (*values.get(key.name, ()), value) if key.repeats else value
     mistakes.tell()
     return read_request(source, values, request.look)
+
+
+def command_words(request: ShotPackageRequest) -> list[str]:
+    """Return the options with which `mesh package` makes the same package."""
+    pairs = [
+        (key, text) for key, text in _pairs(request.options) if not key.is_switch or _SWITCH(text) == "true"
+    ]
+    return [f"--{key.flag}" + f"={text}" * (not key.is_switch) for key, text in pairs] + look_words(
+        request.look
+    )
 
 
 def _given(spec: JobSpec) -> Iterator[tuple[Key, str]]:

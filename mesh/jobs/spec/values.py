@@ -9,12 +9,12 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from mesh.api.plain_options import MAX_SIDE
 from mesh.config.paths import Paths
 from mesh.errors import MeshError
 from mesh.model.look import MOST_STOPS, Metering
 from mesh.model.progressive import MIN_SYNC_INTERVAL
 
-MAX_SIDE = 16384
 _DRIVE_OR_SHARE = re.compile(r"[A-Za-z]:(?=[\\/])|\\\\[^\\]+\\[^\\]+")
 _NUMBER = r"(\d{1,9}(?:\.\d{1,9})?)"
 _DURATION = re.compile(rf"(?:{_NUMBER}h)?(?:{_NUMBER}m(?:in)?)?(?:{_NUMBER}s?)?")

@@ -19,6 +19,7 @@ from pathlib import Path
 import trio
 
 from mesh.api.bodies.core import FramePage, JobDetail, PendingRequest, ResultPage, SubmitRequest
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.client import ApiClient
 from mesh.api.errors import NodeGone, NoNode
 from mesh.api.legacy.settings import read_options
@@ -92,6 +93,7 @@ class Host:
     paths: Paths = field(default_factory=Paths.locate)
     status: Callable[[str], JobStatus | None] = lambda _job: None
     """Looks up a job that another comes after. Raises UnknownJob."""
+    delivery: Callable[[JobId], DeliveryDetail] = lambda _job: DeliveryDetail()
 
 
 class PendingJobs:
@@ -306,9 +308,10 @@ class PendingJobs:
             lacking = f"{other.name} is done{' and its frames are written' * (other.delivery in UNDER_WAY)}"
         if lacking or not self._waits(job):
             return lacking
+        written = [(one, self._host.delivery(JobId(bytes.fromhex(one.job)))) for one in earlier]
         with tempfile.TemporaryDirectory(prefix="mesh-plan-") as folder:
             planned = await trio.to_thread.run_sync(
-                plan_arrived, request, earlier, self._host.config, self._host.paths, partial(Path, folder)
+                plan_arrived, request, written, self._host.config, self._host.paths, partial(Path, folder)
             )
             prepared = planned.scene.prepared
             assert prepared is not None

@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from mesh.api.bodies.core import PendingRequest
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.convert import from_json
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
@@ -24,6 +25,7 @@ from mesh.jobs.planning.packages import with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.results.ownership import Owners
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import look_of, with_terms
 from mesh.jobs.submission import JobWish, prepare
@@ -53,7 +55,7 @@ def wish_of(request: PendingRequest, config: NodeConfig) -> JobWish:
 
 def plan_arrived(
     request: PendingRequest,
-    earlier: Sequence[JobStatus],
+    earlier: Sequence[tuple[JobStatus, DeliveryDetail]],
     config: NodeConfig,
     paths: Paths,
     scratch_folder: Callable[[], Path],
@@ -85,7 +87,8 @@ def plan_arrived(
         wish,
         prepared,
     )
-    check_reads_current(scene, earlier)
+    for status, delivery in earlier:
+        check_reads_current(scene, status, delivery, Owners(paths.owners, config.paths))
     pattern = parse_output(spec.output, scene.name, (), len(scene.frames), scene.files)
     job = PlannedJob(
         scene, pattern, scene.frames, spec.output, request.terms.destination, notes=scene_notes(scene)

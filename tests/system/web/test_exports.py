@@ -46,6 +46,7 @@ def export_of(page):
 
 
 def sound_tracks(page):
+    expect(page.locator("video")).to_have_js_property("videoWidth", 64)
     with av.open(str(downloaded(page, "Download the movie").path())) as movie:
         return [track.codec_context.name for track in movie.streams.audio]
 

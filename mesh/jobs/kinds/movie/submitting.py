@@ -7,6 +7,7 @@ from pathlib import Path
 
 from mesh.api.bodies.movies import MovieJobs
 from mesh.api.client import ApiClient
+from mesh.api.errors import RefusedByNode
 from mesh.engines.movie_options import ENGINE
 from mesh.engines.registry import engine
 from mesh.jobs.files.sending import Progress, store_scene
@@ -38,7 +39,11 @@ def submit_movie(
         images = store_scene(client, (entry, *source.files, *tables), lambda _size: None, progress)
         sound = store_scene(client, (entry, *sounds), lambda _size: None, progress)
     segments = client.submit(plan.encoding(build, images)).job
-    return MovieJobs(segments, client.submit(plan.joining(build, sound, segments, attached=attached)).job)
+    try:
+        return MovieJobs(segments, client.submit(plan.joining(build, sound, segments, attached=attached)).job)
+    except RefusedByNode:
+        client.delete_jobs(segments.hex())
+        raise
 
 
 def view_files(client: ApiClient, source: FrameSource, folder: Path) -> tuple[LocalFile, ...]:

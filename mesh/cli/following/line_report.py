@@ -1,0 +1,121 @@
+"""Reports a job's progress as lines of text, for logs and pipes."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+
+import click
+
+from mesh.cli.following.report import (
+    Closing,
+    EventFilter,
+    QuietReport,
+    also_stored,
+    without_numbers,
+    writing_words,
+)
+from mesh.cli.following.summary import print_closing
+from mesh.cli.shared.printed import steering_command
+from mesh.jobs.results.collection import FrameWritten, Looked, Update, Writing
+from mesh.model.ids import JobId, short
+from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.words import clock, duration, listed, percent, plural
+
+_EVERY = 10.0
+"""After this many seconds without output, a progress line is printed."""
+
+
+class LineReport(QuietReport):
+    """A line for each frame and event, for logs and pipes."""
+
+    def __init__(
+        self,
+        output: str,
+        frames: int,
+        now: Callable[[], float] = time.monotonic,
+        *,
+        name: str = "",
+        events: EventFilter | None = None,
+    ) -> None:
+        """`name` begins each line about the job, if the command follows several."""
+        self._output = output
+        self._frames = frames
+        self._prefix = f"{name}: " if name else ""
+        self._events = events or EventFilter()
+        self._now = now
+        self._spoke = now()
+        self._job: JobStatus | None = None
+        self._written = 0
+        self._said_ms = 0
+        self._has_picture = False
+        self._reason = ""
+        """The reason for waiting that was last printed."""
+
+    def submitted(self, job: JobId, durable_on: tuple[str, ...]) -> None:
+        self._say(f"submitted as {short(job)}{also_stored(durable_on)}; frames go to {self._output}")
+
+    def note(self, sentence: str) -> None:
+        self._say(sentence)
+
+    def update(self, update: Update) -> None:
+        if isinstance(update, FrameWritten):
+            self._written += 1
+            left = self._job.eta_seconds if self._job else None
+            tail = "" if left is None else f", {duration(left)} left"
+            by = listed(update.nodes)
+            self._say(
+                f"frame {update.frame} written ({self._written} of {self._frames}{tail}), rendered by {by}"
+            )
+            return
+        if isinstance(update, Writing):
+            self._say(writing_words(update))
+            return
+        self._job = update.job
+        for event in self._events.fresh(update.mesh.events, update.job):
+            self._say(event.text, event.unix_ms)
+        reason = update.job.waiting or update.held_up
+        if without_numbers(reason) not in ("", self._reason):
+            self._reason = without_numbers(reason)
+            self._say(f"waiting: {reason}")
+        still = update.job.progressive
+        if still and still.samples and not self._has_picture and update.job.state not in ENDED:
+            self._has_picture = True
+            self._say(f"first picture: {still.summary}; stop with: {steering_command('finish', update.job)}")
+        if self._now() - self._spoke >= _EVERY:
+            self._say(_progress_line(update, self._frames))
+
+    def close(self, closing: Closing) -> None:
+        from rich.console import Console
+
+        print_closing(Console(highlight=False), closing)
+
+    def _say(self, text: str, unix_ms: int | None = None) -> None:
+        self._spoke = self._now()
+        # Events from other nodes can arrive late. Keep the printed times from going backwards.
+        self._said_ms = max(self._said_ms, int(time.time() * 1000) if unix_ms is None else unix_ms)
+        click.echo(f"{clock(self._said_ms)}  {self._prefix if unix_ms is None else ''}{text}")
+
+
+def _progress_line(look: Looked, frames: int) -> str:
+    """The job's progress and active nodes, or why it is waiting. Some of the `frames` may be rendered but not yet written."""
+    job = look.job
+    done = f"{percent(job.fraction).strip()} done"
+    if job.fraction >= 1.0 or job.state in ENDED:
+        reason = job.waiting or look.held_up or "the rest is being written"
+        return f"{look.written} of {plural(frames, 'frame')} written, waiting: {reason}"
+    if job.progressive and job.progressive.samples:
+        done += f" ({job.progressive.summary}; by {job.progressive.shares_text()})"
+    busy = [
+        f"{node.name} {one.what}" + (f" ({node.preparing})" if node.preparing else "")
+        for node in look.mesh.nodes
+        for one in node.activities
+        if one.job == job.job
+    ]
+    if not busy and job.waiting:
+        return f"{done}, waiting: {job.waiting}"
+    busy = busy or [f"{node.name} is {node.preparing}" for node in look.mesh.nodes if node.preparing]
+    doing = "; ".join(busy[:4]) + (f" and {len(busy) - 4} more" if len(busy) > 4 else "")
+    left = "" if job.eta_seconds is None else f", {duration(job.eta_seconds)} left"
+    nobody = "no node has started it yet" if job.state is JobState.WAITING else "no node is working on it"
+    return f"{done}{left}: {doing or nobody}"

@@ -1,0 +1,116 @@
+"""What the reports of a job's progress have in common: their interface, the events that they show, and some wording."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from types import TracebackType
+from typing import Protocol
+
+from mesh.jobs.results.collection import Update, Writing
+from mesh.model.ids import JobId
+from mesh.model.status import EventStatus, JobStatus
+from mesh.model.words import size
+
+_OTHERS_EVENTS = (
+    "notif",
+    "delivery-",
+    "volume",
+    "watch",
+    "mistake",
+    "service-",
+    "too-many-jobs",
+    "web",
+    "metrics-",
+)
+"""The kinds of events that name no job, but are about other jobs or other services. The rest can explain a job's pace."""
+
+
+@dataclass(frozen=True, slots=True)
+class Closing:
+    """The data for the final summary."""
+
+    job: JobStatus
+    written: int
+    output: str
+    seconds: float
+    """Wall time of this command."""
+
+
+class Report(Protocol):
+    """Use it as a context manager. `pause` releases the terminal for a prompt."""
+
+    def __enter__(self) -> Report: ...
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None: ...
+
+    def pause(self) -> None: ...
+
+    def resume(self) -> None: ...
+
+    def submitted(self, job: JobId, durable_on: tuple[str, ...]) -> None: ...
+
+    def note(self, sentence: str) -> None: ...
+
+    def update(self, update: Update) -> None: ...
+
+    def close(self, closing: Closing) -> None: ...
+
+
+class QuietReport:
+    """No-op methods for reports that have no live view."""
+
+    def __enter__(self) -> Report:
+        return self  # type: ignore[return-value]
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        """Nothing to put back."""
+
+    def pause(self) -> None:
+        """Nothing to clear."""
+
+    def resume(self) -> None:
+        """Nothing to draw again."""
+
+
+class EventFilter:
+    """Selects the events that concern one job. Each is returned once, and those from before the first call are skipped."""
+
+    def __init__(self, shown: set[int] | None = None) -> None:
+        """The filters of one command share `shown`, so that an event about the farm appears once."""
+        self._seen: int | None = None
+        self._shown = set() if shown is None else shown
+
+    def fresh(self, events: tuple[EventStatus, ...], job: JobStatus) -> list[EventStatus]:
+        newest = max((event.number for event in events), default=0)
+        if self._seen is None:
+            self._seen = newest
+        found = [
+            one
+            for one in events
+            if one.number > self._seen and one.number not in self._shown and _concerns(one, job)
+        ]
+        self._shown.update(one.number for one in found)
+        self._seen = max(newest, self._seen)
+        return found
+
+
+def _concerns(event: EventStatus, job: JobStatus) -> bool:
+    return event.job == job.job if event.job else not event.kind.startswith(_OTHERS_EVENTS)
+
+
+def writing_words(update: Writing) -> str:
+    return f"frame {update.frame} is rendered; fetching and writing its {size(update.size)} of pixels"
+
+
+def without_numbers(reason: str) -> str:
+    """Mask the numbers in a reason, so that a running count of seconds does not make it a new reason."""
+    return re.sub(r"\d[\d:]*", "#", reason)
+
+
+def also_stored(durable_on: tuple[str, ...]) -> str:
+    return f", also stored on {' and '.join(durable_on)}" if durable_on else ""

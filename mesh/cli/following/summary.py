@@ -1,0 +1,56 @@
+"""Prints the summary of a job that a command has followed."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from mesh.cli.following.report import (
+    Closing,
+)
+from mesh.cli.shared.printed import steering_command
+from mesh.model.status import JobState
+from mesh.model.words import duration, plural
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+_ENDINGS = {JobState.DONE: "is done", JobState.CANCELLED: "is cancelled", JobState.FAILED: "has failed"}
+
+
+def print_closing(console: Console, closing: Closing) -> None:
+    """Print the summary: the frames written, their location, the time taken and each node's share."""
+    from mesh.ui.progress_view import samples_table, shares_table
+
+    job = closing.job
+    ended = _ENDINGS.get(job.state, "is not finished yet")
+    failed = f", {job.frames_failed} failed" if job.frames_failed else ""
+    what = f"{plural(closing.written, 'frame')} written to {closing.output}"
+    console.print(
+        f"\n{job.name} ({job.short}) {ended}: {what}{failed}, in {duration(closing.seconds)}.",
+        highlight=False,
+        markup=False,
+        soft_wrap=True,
+    )
+    for warning in job.warnings:
+        console.print(
+            f"  Warning from {warning}", style="yellow", highlight=False, markup=False, soft_wrap=True
+        )
+    for failure in job.failures:
+        console.print(f"  {failure}", style="red", highlight=False, markup=False, soft_wrap=True)
+    if (still := job.progressive) and still.samples:
+        more = f" Add more with: {steering_command('continue', job)}" if still.can_continue else ""
+        console.print(f"It has {still.summary}.{more}", highlight=False, markup=False, soft_wrap=True)
+        console.print(samples_table(job))
+    elif job.shares:
+        console.print(shares_table(job))
+        if (shared := job.frames_done - sum(share.frames for share in job.shares)) > 0:
+            were = "1 frame was" if shared == 1 else f"{shared} frames were"
+            console.print(f"{were} shared by several nodes, and counted under buckets only.", highlight=False)
+    if job.frames_failed:
+        console.print(
+            f"See the failed attempts with: mesh logs {job.short}. Retry the failed frames with: {steering_command('retry', job)}; "
+            "if the scene is at fault, fix it and submit it again.",
+            highlight=False,
+            markup=False,
+            soft_wrap=True,
+        )

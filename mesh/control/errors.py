@@ -1,0 +1,3 @@
+"""The released name of `mesh.api.errors`."""
+
+from mesh.api.errors import *
