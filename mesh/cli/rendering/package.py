@@ -8,6 +8,7 @@ import os
 import shutil
 import sys
 import time
+from collections.abc import Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
@@ -40,11 +41,12 @@ class _PackageCommand(MeshCommand):
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         listed = {option for options in _OPTIONS.values() for option in options}
         others = [one for one in self.get_params(ctx) if isinstance(one, click.Option) and one not in listed]
-        for title, options in {
+        sections: dict[str, Sequence[click.Option]] = {
             **_OPTIONS,
             "EXR folders and the built-in renderer": others[:-1],
             "Help": others[-1:],
-        }.items():
+        }
+        for title, options in sections.items():
             with formatter.section(title):
                 formatter.write_dl([row for one in options if (row := one.get_help_record(ctx))])
 

@@ -43,7 +43,8 @@ class SubmittedJob:
     @property
     def shown(self) -> list[JobId]:
         """The render, the movie and the package, as far as they exist."""
-        return list(filter(None, (self.receipt.job, self.movie and self.movie.movie, self.package)))
+        movie = self.movie.movie if self.movie else None
+        return [job for job in (self.receipt.job, movie, self.package) if job]
 
 
 @dataclass(slots=True)
