@@ -37,6 +37,21 @@ WEEKS = {
         submit()
         submit_comp(job=0)
         submit_on_other_machine(existing="overwrite")""",
+    "older_version_collected": """
+        submit(route="page")
+        resubmit(job=0, by_admin=True)
+        collect(job=0)""",
+    "plate_of_an_older_version": """
+        submit()
+        resubmit(job=0)
+        submit_comp(job=1)
+        collect_by_script(job=0)
+        encode(job=2)""",
+    "cancelled_on_another_machine": """
+        submit()
+        submit_on_other_machine(existing="overwrite", paused=True)
+        rerender(job=0)
+        cancel(job=1)""",
     "retried_frame": """
         set_failing_frames(frames=(2,))
         submit(route="command", mode="wait")

@@ -155,6 +155,8 @@ class Command:
     """The jobs that it still follows, each with the frames that it has yet to write."""
     movies: list[Job]
     succeeds: bool = True
+    finished: list[Job] = field(default_factory=list)
+    """The jobs whose end it has reported."""
 
     @property
     def ended(self) -> bool:
@@ -361,7 +363,11 @@ class Model:
         for frame in output.due:
             path = output.path(frame)
             owner = self.owner(path)
-            if owner in (None, old, old.gave_back.get(path)):
+            if owner is not None and owner.newest is new:  # the user has let an earlier version take it back
+                self._claim(new, output.pattern, (frame,))
+                if owner.output.pattern == output.pattern:
+                    output.replaceable |= {frame} & (owner.output.written | owner.output.replaceable)
+            elif owner in (None, old.gave_back.get(path)):
                 self._claim(new, output.pattern, (frame,))
             elif self._has_left(owner, output, frame):
                 self._claim(new, output.pattern, (frame,))
@@ -509,6 +515,7 @@ class Model:
                 frames.clear()
             if (last.ended and not self.is_under_way(last)) or last.is_stuck:
                 del command.to_write[job]
+                command.finished += [] if last.deleted else [last]
                 command.succeeds &= last.is_written and not last.deleted
         for movie in [] if command.to_write else list(command.movies):
             last = movie if movie.done else movie.newest

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import format_frames
+from mesh.model.ids import short
 from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus
 from mesh.ui.delivered import delivered_cell
@@ -163,6 +164,9 @@ def commands_follow_their_jobs(studio: Studio, seen: Observation) -> Iterator[st
             yield f"a command {'is still waiting' if code is None else f'has exited with {code}'}: {output}"
         elif code and command.succeeds:
             yield f"a command has written everything, but has exited with {code}: {output}"
+        for job in command.finished if command.to_write else ():
+            if not re.search(rf"\({short(bytes.fromhex(studio.ids[job]))}\) [a-z ]+: \d+ frame", output):
+                yield f"a command has not reported the end of {job}: {output}"
         for job in command.to_write:
             status = seen.views[command.machine].get(studio.ids[job.newest])
             reasons = (status.waiting, status.delivery_waiting) if status else ()

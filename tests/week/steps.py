@@ -339,7 +339,8 @@ def collect_by_script(studio: Studio, job: Job, folder: str = "out") -> None:
 
 
 def _can_be_encoded(job: Job, model: Model) -> bool:
-    return job.done and model.is_rendering and not job.successor and not job.is_stale
+    """Only the machine that has the shot's folder writes into it."""
+    return job.done and model.is_rendering and (not job.output or job.output.machine == job.machine)
 
 
 @step(2, job=jobs(_can_be_encoded), name=("other.mp4", "other.mp4", "review.mp4"), existing=EXISTING[1:4])

@@ -22,8 +22,11 @@ def report_submitted(client: Client, jobs: MovieJobs, *, as_json: bool) -> None:
     _report("submitted", text, jobs, movie.destination, as_json=as_json)
 
 
-def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_json: bool) -> ExitCode:
-    """Wait until the movie is on the disk or cannot be finished. `source` is the ID of the job that renders its frames."""
+def wait_for_movie(
+    client: Client, jobs: MovieJobs, source: str | None, *, as_json: bool, is_old: bool = False
+) -> ExitCode:
+    """Wait until the movie is on the disk or cannot be finished. `source` is the ID of the job that renders its frames.
+    `is_old` means that the user has named a job that was already outdated or resubmitted."""
     told = ""
     try:
         while True:
@@ -32,7 +35,9 @@ def wait_for_movie(client: Client, jobs: MovieJobs, source: str | None, *, as_js
             jobs = replace(
                 jobs, segments=JobId(bytes.fromhex(segments.job)), movie=JobId(bytes.fromhex(movie.job))
             )
-            if movie.delivery is DeliveryState.DELIVERED and not movie.outdated:
+            if movie.delivery is DeliveryState.DELIVERED and (is_old or not movie.outdated):
+                if movie.outdated:
+                    click.echo(f"Note: {movie.name} is outdated: {movie.outdated}", err=True)
                 _report(
                     "written",
                     f"The movie is written to {movie.destination}.",

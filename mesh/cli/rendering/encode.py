@@ -120,11 +120,11 @@ def encode(
         if detach:
             report_submitted(client, jobs, as_json=as_json)
             return
+        shot = client.job(found.job.hex()).status if found.job else None
         # A job that has ended was found to have all the frames, so its state no longer matters.
-        is_rendering = found.job and client.job(found.job.hex()).status.state not in ENDED
-        code = wait_for_movie(
-            client, jobs, found.job.hex() if found.job and is_rendering else None, as_json=as_json
-        )
+        rendering = shot.job if shot and shot.state not in ENDED else None
+        is_old = bool(shot and not rendering and (shot.outdated or shot.successor))
+        code = wait_for_movie(client, jobs, rendering, as_json=as_json, is_old=is_old)
     sys.exit(code)
 
 

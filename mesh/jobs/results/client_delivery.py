@@ -100,9 +100,9 @@ class ClientDelivery:
             for update in self.collector.steps(poller):
                 if isinstance(update, Looked):
                     self._follow_id()
+                    if time.monotonic() >= self._next_at:
+                        self._report(())
                 yield update
-                if isinstance(update, Looked) and time.monotonic() >= self._next_at:
-                    self._report(())
             left = self.collector.frames_missing
         finally:
             self._client.close()  # discard any response that is still in flight

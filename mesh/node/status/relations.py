@@ -41,6 +41,8 @@ def why_outdated(view: JobView, views: Views, told: WaitReasons) -> str:
         Cause.CHANGED: f"{found.name} was rendered again",
         Cause.INHERITED: f"it depends on {found.name}, which is outdated",
     }[found.cause]
+    if found.cause is Cause.INHERITED and kind in (Kind.PACKAGE, Kind.MOVIE, Kind.SEGMENTS):
+        return f"{what}; bring that job up to date first"
     if kind is Kind.PACKAGE:
         return f"{what}; make the package again from the new frames"
     if kind not in (Kind.MOVIE, Kind.SEGMENTS):

@@ -62,7 +62,7 @@ class Core:
         self.links = 0
         """Counts the new jobs and the edits that link one job to another, so that the graph knows when to index them again."""
         self.foreign_deliveries = 0
-        """Counts the reports that another machine has begun or finished writing a job's frames."""
+        """Counts the reports that another machine has begun, finished or given up writing a job's frames."""
         self.allowance = Allowance(me, config.submitter_bytes)
         self.dropped: dict[JobId, int | None] = {}
         """Jobs that are not to be taken up again: since when each was over, by the time of day in milliseconds, before it was

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable
 from enum import Enum
 from typing import Protocol
 
+from mesh.model.delivery import DeliveryState
 from mesh.model.extensible import features_of
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.rerenders import Rerender, Rerenders
@@ -261,9 +262,12 @@ class Recorder:
 
 
 def _foreign_delivery(core: Core, job: Job) -> object:
-    """A value that changes when another machine has written a job's first frames, and whenever it has written the last."""
+    """A value that changes when another machine has written a job's first frames, whenever it has written the last,
+    and when it has given its file names back."""
     edit = job.edits.get(EditName.DELIVERED)
-    if edit is None or not edit.number or job.submitter == core.me:
+    if edit is None or job.submitter == core.me:
+        return None
+    if not edit.number and DeliveryState.NONE not in edit.words[:1]:
         return None
     return edit.counter if edit.number == len(job.manifest.frames) else edit.words[:1]
 

@@ -206,7 +206,9 @@ class Deliverer:
             view, lost = self._depot.views.job(taker, shares=False), theirs & self.record.unreplaced()
             if lost and (view is None or view.frames_done or view.delivery.frames):
                 self._set(self.record.with_replaced(lost))
-                if taker not in self.record.family:  # the graph of jobs knows about resubmissions by itself
+                # The graph of jobs knows by itself that a successor outdates them.
+                earlier = self._depot.views.graph.predecessors(self.record.job)
+                if taker not in self.record.family or taker in earlier:
                     self._depot.outdate_dependents(self.record.job)
 
     async def try_to_check_owners(self) -> None:

@@ -144,7 +144,9 @@ class Deliveries:
         if view.submitter != self._host.me and job not in self._deliverers:
             raise NotSubmittedHere(name=view.manifest.name, job=short(job))
         record = await self._locate(job, view.manifest, destination)
-        if (old := self._deliverers.get(job)) is not None:
+        if (old := self._deliverers.get(job)) is None:
+            self._successions.pass_over(job)
+        else:
             old.follow_results()
             if record.writes_like(old.record):
                 await old.try_to_check_owners()
@@ -176,6 +178,8 @@ class Deliveries:
         await self._takeovers.review_rivals(copy)
         if report.copy or (view.submitter != self._host.me and job not in self._deliverers):
             return
+        if job not in self._deliverers and rendered:  # the user collects a job that was resubmitted earlier
+            self._successions.pass_over(job)
         deliverer = self._deliverers.setdefault(job, copy)
         if record.writes_like(deliverer.record):
             deliverer.follow_results()

@@ -35,10 +35,15 @@ class Successions:
         self._carrying: dict[JobId, trio.Event] = {}
         """Other machines' successors that were given their turn. The event is set when that has ended."""
         # Those that are known already have had it, or date from a release that did not deliver them.
+        for job in deliverers:
+            self.pass_over(job)
+
+    def pass_over(self, job: JobId) -> None:
+        """The successors that are known now never inherit a destination of `job`."""
         past = trio.Event()
         past.set()
-        for job in deliverers:
-            self._carrying.update(dict.fromkeys(host.views.successors(job), past))
+        for successor in self._host.views.successors(job):
+            self._carrying.setdefault(successor, past)
 
     def is_due(self, job: JobId) -> bool:
         """Whether `carry_over` has anything to do."""
