@@ -410,6 +410,13 @@ def test_a_package_follows_its_shot_until_a_newer_one_takes_the_folder(node, cli
     assert packaged_colours("film") == ["g", "g"]
 
 
+def test_a_package_may_be_in_a_folder_with_the_name_of_its_shot(client):
+    shot, package = client.submit_spec(IMF | {"imf": "bg"}).jobs
+    assert (client.job("bg").status.job, package.name) == (shot.job, "bg.imf")
+    delivered(client, package.job)
+    assert client.submit_spec(IMF | {"imf": "bg", "overwrite": True}, dry_run=True).steps
+
+
 def test_a_watched_file_lists_its_package_and_cancelling_the_shot_cancels_that(node, client):
     file = WatchedFile(node)
     text = (

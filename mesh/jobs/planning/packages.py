@@ -37,7 +37,7 @@ def check_planned_package(job: PlannedJob) -> None:
     from mesh.jobs.kinds.package.staging import check_output
     from mesh.jobs.spec.package_values import request_of
 
-    request = request_of(job.name, job.package.request)
+    request = request_of("", job.package.request)  # the job's name could be mistaken for a folder
     if job.package.request.within:
         check_within(request.output, job.package.request.within)
     if job.frames != job.scene.frames:

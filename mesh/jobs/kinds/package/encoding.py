@@ -68,6 +68,8 @@ def submit_encoding(
     terms = replace(source.terms, unlisted=True)
     if attached and source.job is not None:
         name, terms = name or "package", replace(source.terms, part_of=source.job.hex())
+        if name == source.name:  # the shot's name must not become ambiguous
+            name += ".imf" if checked.request.is_imf else ".dcp"
     else:
         content = repr((str(output), stored, options, source.job, source.frames[0]))
         name += f" frames {blake3(content.encode()).hexdigest(4)}"
