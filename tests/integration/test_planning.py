@@ -454,6 +454,16 @@ def test_a_package_that_cannot_be_made_is_refused_before_anything_is_submitted(c
         client.submit_spec(IMF | changes, dry_run=True)
 
 
+@pytest.mark.parametrize(("link", "target"), [(".film.part", "other"), (".film.part/lock", "other/lock")])
+def test_the_hidden_folder_of_a_package_follows_no_link(tmp_path, link, target):
+    for folder in (tmp_path / "other", (tmp_path / link).parent):
+        folder.mkdir(exist_ok=True)
+    (tmp_path / link).symlink_to(tmp_path / target)
+    with pytest.raises(MeshError, match="is a link"), staging(tmp_path / "film"):
+        pass
+    assert not os.listdir(tmp_path / "other")
+
+
 def test_the_command_that_is_proposed_for_a_package_makes_the_same_request():
     spec = JobSpec(imf="film", fps="24", overwrite=True, package=("title=--a b", "lossless=false", "bits=12"))
     request = ShotPackageRequest(options_of(spec))

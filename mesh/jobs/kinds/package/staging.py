@@ -88,6 +88,8 @@ def staging(output: Path) -> Iterator[Staging]:
     with _disk_errors(output):
         target = Path(os.path.realpath(output))
         root = _root(target)
+        if root.is_symlink() or (root / "lock").is_symlink():  # other users may be able to create these
+            raise BadPackageRequest(reason=f"{root} is a link, or contains one. Delete it")
         root.mkdir(parents=True, exist_ok=True)
         with open(locks.open_lock(root / "lock"), "rb") as lock:
             if not locks.try_acquire(lock.fileno()):
@@ -102,7 +104,7 @@ def staging(output: Path) -> Iterator[Staging]:
 
 def discard_staging(output: Path) -> None:
     """Delete what a killed process has left beside `output`, unless another is writing there now."""
-    if _root(output).exists():
+    if _root(output).exists() and not output.is_symlink():
         with suppress(MeshError), staging(output):
             pass
 
