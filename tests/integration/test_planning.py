@@ -410,6 +410,15 @@ def test_a_package_follows_its_shot_until_a_newer_one_takes_the_folder(node, cli
     assert packaged_colours("film") == ["g", "g"]
 
 
+def test_a_package_loses_its_check_mark_when_the_package_command_replaces_it(node, client):
+    _, package = client.submit_spec(IMF).jobs
+    delivered(client, package.job)
+    words = ("--imf", "film", "--fps", "24", "--resolution", "32x32", "--overwrite")
+    done = mesh_command(node.home, "package", "bg", *words)
+    assert done.returncode == 0, done.stderr
+    wait_for(client, lambda mesh: job_in(mesh, package.job).delivery is DeliveryState.REPLACED)
+
+
 def test_a_package_may_be_in_a_folder_with_the_name_of_its_shot(client):
     shot, package = client.submit_spec(IMF | {"imf": "bg"}).jobs
     assert (client.job("bg").status.job, package.name) == (shot.job, "bg.imf")

@@ -45,6 +45,13 @@ class PackageRecord:
     def output(self) -> Path:
         return Path(self.place.folder, self.place.stem)
 
+    def holds_own_package(self) -> bool:
+        """This and the next method read the disk, and raise OSError."""
+        return any((self.output / f"CPL_{playlist}.xml").exists() for playlist in self.playlists)
+
+    def holds_other_package(self) -> bool:
+        return (self.output / "ASSETMAP.xml").exists() and not self.holds_own_package()
+
 
 @dataclass(frozen=True, slots=True)
 class ExportTask:

@@ -73,8 +73,7 @@ def write_package(
         check_within(output, record.request.within)
     request = request_of(manifest.inputs.job.hex(), record.request)
     # --overwrite covers what was there before this request's first package, and nothing later.
-    is_own = any((output / f"CPL_{playlist}.xml").exists() for playlist in record.playlists)
-    overwrite = is_own or (request.overwrite and not record.written_from)
+    overwrite = record.holds_own_package() or (request.overwrite and not record.written_from)
     is_occupied = (output / "ASSETMAP.xml").exists() and not overwrite
     if is_occupied or owners.of(record.job.hex(), record.place.pattern, _ONLY).others:
         report(ExportReport(is_taken=True))

@@ -20,7 +20,7 @@ from mesh.node.runtime import Node
 from mesh.sched.events import ActOnJob, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.view_types import JobView
-from mesh.services.delivery.threads import in_own_thread
+from mesh.services.delivery.threads import DiskThreads, in_own_thread
 from mesh.services.exports.launch import run_worker
 from mesh.services.exports.messages import ExportReport, ExportTask, NewPackage, PackageRecord
 from mesh.services.shelf import Shelf
@@ -43,6 +43,9 @@ class _Package:
     problem: str = ""
     pause: float = 0.0
     retry_at: float = 0.0
+    inspected_at: int | None = None
+    """The `_occasion` at which its folder was last inspected."""
+    is_inspecting: bool = False
     saving: trio.Lock = field(default_factory=trio.Lock)
 
 
@@ -53,6 +56,7 @@ class ShotPackages:
         warn = partial(node.event_log.warn, "disk-damaged")
         self._shelf = Shelf(PackageRecord, node.paths.deliveries / "packages", warn, _LOSS)
         self._packages = [_Package(record, record) for record in self._shelf.stored()]
+        self._threads = DiskThreads()
 
     async def add(self, shot: JobId, request: ShotPackageRequest) -> JobId:
         """Submit the job that encodes the package, unless the shot has it already. Raises every validation error together."""
@@ -96,9 +100,12 @@ class ShotPackages:
         async with trio.open_nursery() as nursery:
             while True:
                 seen, now = revision.number, trio.current_time()
+                occasion = self._occasion() if self._packages else 0
                 for package in list(self._packages):
                     self._follow_successor(package)
                     self._report(package)
+                    if package.inspected_at != occasion and not package.is_inspecting:
+                        await nursery.start(self._inspect, package, occasion)
                     if self._view(package) is None:
                         self._change(package, package.record)
                         self._packages.remove(package)
@@ -117,6 +124,10 @@ class ShotPackages:
 
     def _retry_times(self, now: float) -> Iterator[float]:
         return (package.retry_at for package in self._packages if package.retry_at > now)
+
+    def _occasion(self) -> int:
+        """It changes after another package may have been written: `mesh package` deletes its job, and a node reports a delivery."""
+        return hash((frozenset(self._views.tombstones()), self._views.foreign_deliveries))
 
     # --- state ----------------------------------------------------------------------------------------
 
@@ -225,6 +236,23 @@ class ShotPackages:
                 package.record, written_from=version, playlists=package.record.playlists[-1:]
             )
             package.problem, package.pause = "", 0.0
+
+    async def _inspect(self, package: _Package, occasion: int, task_status: trio.TaskStatus[None]) -> None:
+        """Notice that a written package was replaced. A package that is still to be written checks that by itself."""
+        record, package.is_inspecting = package.record, True
+        try:
+            task_status.started()
+            if record.written_from and not record.is_taken and package.writing is None:
+                with suppress(OSError):
+                    is_replaced = await self._threads.run(record.place.mount, record.holds_other_package)
+                    if is_replaced and package.record == record and package.writing is None:
+                        self._change(package, replace(record, is_taken=True))
+                        self._node.revision.bump()
+            package.inspected_at = occasion
+        finally:
+            package.is_inspecting = False
+        if occasion != self._occasion():
+            self._node.revision.bump()
 
     async def _save(self, package: _Package) -> None:
         async with package.saving:
