@@ -161,7 +161,9 @@ class Sending(Errand):
         if event["event"] == "submitted":
             self.job, self.stage = event["job"], "waiting for a machine"
             notes = [note["text"] for note in event.get("notes", ())]
-            self.notes += map(for_blender, notes + [f"{event['waiting']}."] * bool(event.get("waiting")))
+            if waiting := event.get("waiting"):
+                notes.append(f"{waiting}.")
+            self.notes += map(for_blender, notes)
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
             if self._history:
