@@ -43,6 +43,7 @@ def test_the_options_of_submit_stand_under_headings() -> None:
         "Layers, noise, lens and motion:",
         "Job:",
         "Movie:",
+        "Package:",
         "Progressive still:",
         "Scheduling:",
         "Output:",

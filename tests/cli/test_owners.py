@@ -69,7 +69,7 @@ def test_the_python_client_does_the_same(mesh, node, home, overtaken) -> None:
     with Client.connect(home) as client, pytest.raises(FramesTaken, match="frame 2"):
         client.collect("triangle", "out/#.png", overwrite=True)
     assert Path("out/2.png").read_text() == "newer"
-    assert node.deliveries.reports == [], "the node would later write into a folder that is only a copy"
+    assert {report.copy for report in node.deliveries.reports} == {True}, "the node must never write there"
 
 
 def test_names_that_a_node_is_going_to_write_are_not_taken_without_a_flag(mesh, node, home) -> None:

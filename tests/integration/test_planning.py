@@ -419,6 +419,39 @@ def test_a_package_loses_its_check_mark_when_the_package_command_replaces_it(nod
     wait_for(client, lambda mesh: job_in(mesh, package.job).delivery is DeliveryState.REPLACED)
 
 
+def test_a_shot_that_fails_at_once_keeps_its_movie_and_its_package(client, monkeypatch):
+    attach = submitting.attach_package
+
+    def attach_late(client, job, *rest):
+        wait_for(client, lambda mesh: job_in(mesh, job.hex()).state is JobState.FAILED)
+        return attach(client, job, *rest)
+
+    monkeypatch.setattr(submitting, "attach_package", attach_late)
+    Path("bg.txt").write_text("absent.png")
+    shot, *parts = client.submit_spec(IMF | {"movie": "bg.mp4"}).jobs
+    assert [client.job(part.job).status.part_of for part in parts] == [shot.job] * 2
+
+
+def test_saving_a_watched_file_takes_a_new_sound_mix(node, client):
+    file, text = (
+        WatchedFile(node),
+        f'{BG}paused = true\noverwrite = true\nmovie = "bg.mov"\nfps = 1\nsound = "mix.wav"',
+    )
+    versions = []
+    for channels in (1, 2):
+        with wave.open("mix.wav", "wb") as sound:
+            sound.setparams((channels, 2, 48000, 0, "NONE", ""))
+            sound.writeframes(bytes(2 * 48000 * channels))
+        versions += (file.save(text).jobs[1].job for _ in range(2))
+    assert (versions[0] == versions[1], versions[1] == versions[2]) == (True, False)
+
+
+def test_an_option_replaces_its_opposite_in_a_job_file(node, client):
+    Path("job.toml").write_text(f"{TOML}{BG}overwrite = true")
+    done = mesh_command(node.home, "submit", "job.toml", "--skip-existing", "--dry-run")
+    assert done.returncode == 0, done.stderr
+
+
 def test_a_package_may_be_in_a_folder_with_the_name_of_its_shot(client):
     shot, package = client.submit_spec(IMF | {"imf": "bg"}).jobs
     assert (client.job("bg").status.job, package.name) == (shot.job, "bg.imf")

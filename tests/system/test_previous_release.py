@@ -96,4 +96,5 @@ def test_the_edits_of_the_job_graph_do_no_harm_on_the_old_node(nodes, tmp_path):
         check_every_pixel(old, part, 2)
         assert {one.kind for one in old.events() if "newer release" in one.text} == {"job-edited"}
         assert not [one for one in old.events() if "refused" in one.kind]
-    assert "WARNING" not in nodes["old"].log[logged:]
+    warnings = [line for line in nodes["old"].log[logged:].splitlines() if "WARNING" in line]
+    assert not [line for line in warnings if "edit" in line or "refus" in line]

@@ -160,10 +160,8 @@ class Sending(Errand):
     def _hear(self, event):
         if event["event"] == "submitted":
             self.job, self.stage = event["job"], "waiting for a machine"
-            notes = [note["text"] for note in event.get("notes", ())]
-            if waiting := event.get("waiting"):
-                notes.append(f"{waiting}.")
-            self.notes += map(for_blender, notes)
+            for note in event.get("notes", ()):
+                self._add_note(note["text"])
             with suppress(NoNode, Refused):  # F12 renders by itself then
                 self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
             if self._history:
@@ -175,8 +173,15 @@ class Sending(Errand):
         self.picture, self.newest = picture, frame
 
     def _note(self, line):
-        if not self.job and not line.startswith("Note: "):  # the event `submitted` has the notes
+        """Notes about this machine are not part of the plan, and a program up to 0.2.0 only prints its notes."""
+        if line.startswith("Note: "):
+            self._add_note(line[len("Note: ") :])
+        elif not self.job:
             self.stage = line[:1].lower() + line[1:].rstrip(".")
+
+    def _add_note(self, text):
+        if for_blender(text) not in self.notes:
+            self.notes.append(for_blender(text))
 
     def _look(self, job):
         self.stage, self.fraction = at_words(job), job["fraction"]

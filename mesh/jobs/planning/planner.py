@@ -157,13 +157,9 @@ class Planner:
             output, spec = in_version(output, version), spec_in_version(spec, version)
             scene = replace(scene, spec=spec)
             text = f"this version's folder is {os.path.dirname(output)}"
-            notes.append(
-                PlanNote(
-                    NoteKind.OUTPUT,
-                    f"{text}, and its movie is {spec.movie}" if spec.movie else text,
-                    scene.name,
-                )
-            )
+            for part, path in (("movie", spec.movie), ("package", spec.dcp or spec.imf)):
+                text += f", and its {part} is {path}" if path else ""
+            notes.append(PlanNote(NoteKind.OUTPUT, text, scene.name))
         pattern = self._pattern(scene, output)
         frames = scene.frames
         if spec.deliver or not spec.detach:

@@ -138,7 +138,7 @@ class PlanSubmission:
 
 def attach_movie(client: ApiClient, job: JobId, wish: MovieWish, ticket: str = "") -> MovieJobs:
     """Submit a job's movie. `ticket` is that of the job."""
-    frames = job_frames(client, job.hex())
+    frames = job_frames(client, job.hex(), is_new=True)
     terms = replace(frames.terms, ticket=ticket and movie_ticket(ticket))
     return submit_movie(client, replace(frames, terms=terms), wish, attached=True)
 

@@ -13,6 +13,7 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.engines.options import unpack
 from mesh.engines.protocol import Existing
+from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
 from mesh.jobs.kinds.package.making import PackageProgress, build_package
@@ -35,7 +36,7 @@ _ONLY = (1,)
 def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> PackageRecord:
     """Check the request, submit the encoding job, and make it the owner of the folder."""
     request = request_of(new.shot, new.request)
-    checked = check_package(request, client)
+    checked = check_package(request, client, planned=job_frames(client, new.shot, is_new=True))
     check_look(request.look, checked.source.picture.files)
     output = Path(os.path.realpath(request.output))
     parent = locate(Destination(os.path.join(output.parent, ""), within=new.request.within), "package", 1, ())

@@ -141,7 +141,8 @@ class WatchedSubmission:
         if scene.prepared is None:
             return self._planner.place(scene, mistakes)
         self._remember(file.local for file in scene.prepared.files)
-        identity = self._history.identify(entry, scene.prepared)
+        self._remember([Path(scene.spec.sound)] if scene.spec.sound else ())
+        identity = self._history.identify(entry, scene.prepared, scene.spec.sound)
         self._identities[identity.ticket] = identity
         scene = replace(scene, spec=replace(scene.spec, ticket=identity.ticket))
         job = (

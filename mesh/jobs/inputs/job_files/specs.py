@@ -28,6 +28,8 @@ Overrides = Callable[[Engine[Any]], GivenValues]
 _NO_FILE = 'Name the scene file, as in file = "shots/010.blend".'
 _BAKE, _PLAY = "bake", "play-simulations"
 """`bake` is the opposite of that option."""
+_EXCLUSIVE = ({"overwrite", "skip-existing"}, {"dcp", "imf"})
+"""An option on the command line replaces the other key of its pair too."""
 
 
 def no_overrides(_renderer: Engine[Any]) -> GivenValues:
@@ -61,12 +63,13 @@ def entry_spec(
         files = _scenes(entry)
     options = {one.flag: one for one in keys_for(renderer)}
     replaced = {one.flag for one, _ in overrides}
+    excluded = {name for group in _EXCLUSIVE if replaced & group for name in group}
     given: list[tuple[Key, Any]] = []
     for name, key in entry.keys.items():
         with mistakes:
             if name == _BAKE and _PLAY in options:
                 given += [] if _is_on(name, key) else [(options[_PLAY], True)]
-            elif name in options and name not in ("after", *replaced):
+            elif name in options and name not in ("after", *replaced, *excluded):
                 given += _values(options[name], key, entry.folder)
             elif name not in (*options, "file"):
                 _refuse_unknown(name, key, options, is_sure=bool(files) or "engine" in entry.keys)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from itertools import pairwise
 from pathlib import Path
@@ -62,9 +62,14 @@ class FrameSource:
             raise NoMovieFrames(name=self.name, reason=reason)
 
 
-def job_frames(client: ApiClient, job: str, frames: str = "") -> FrameSource:
-    """Return the frames of a job, which need not be rendered yet. Raises NoMovieFrames and the node's errors."""
+def job_frames(client: ApiClient, job: str, frames: str = "", *, is_new: bool = False) -> FrameSource:
+    """Return the frames of a job, which need not be rendered yet. Raises NoMovieFrames and the node's errors.
+
+    A job that `is_new` belongs to the same request. If it has failed already, its movie or package waits for a retry.
+    """
     detail = client.job(job)
+    if is_new and detail.status.state is JobState.FAILED:
+        detail = replace(detail, status=replace(detail.status, state=JobState.RUNNING))
     key = detail.status.job
     return planned_frames(detail, client.plan(key), frames, lambda blob: b"".join(client.get_blob(blob, key)))
 
