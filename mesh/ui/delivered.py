@@ -19,6 +19,8 @@ def delivered_cell(job: JobStatus) -> str:
         mark = ""
     if job.overwritten and not job.successor:
         mark = _MARKS[DeliveryState.REPLACED]
+    if job.movie and job.delivery is DeliveryState.REPLACED and not job.frames_delivered:
+        return f"not written,{mark}"
     if job.movie:
         return f"{'written' if job.frames_delivered else 'not yet'}{mark}"
     return f"{job.frames_delivered}/{job.frames_total}{mark}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import sys
 import wave
@@ -410,9 +411,16 @@ def test_a_package_follows_its_shot_until_a_newer_one_takes_the_folder(node, cli
     assert packaged_colours("film") == ["g", "g"]
 
 
-def test_a_package_loses_its_check_mark_when_the_package_command_replaces_it(node, client):
+def test_a_package_loses_its_check_mark_when_it_is_deleted_or_the_package_command_replaces_it(node, client):
     _, package = client.submit_spec(IMF).jobs
     delivered(client, package.job)
+    shutil.rmtree("film")
+    shown = mesh_command(node.home, "show", "film").stdout
+    proposed = re.search(r"restore with: mesh (.*)", shown)[1]
+    assert mesh_command(node.home, *proposed.split()).returncode == 0
+    delivered(client, package.job)
+    assert packaged_colours("film") == ["r", "r"]
+
     words = ("--imf", "film", "--fps", "24", "--resolution", "32x32", "--overwrite")
     done = mesh_command(node.home, "package", "bg", *words)
     assert done.returncode == 0, done.stderr

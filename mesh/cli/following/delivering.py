@@ -9,7 +9,7 @@ from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.errors import RefusedByNode
 from mesh.control.client import Client
 from mesh.jobs.results.outputs import OutputPattern
-from mesh.model.delivery import UNDER_WAY
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
 from mesh.model.status import JobStatus
 
@@ -33,6 +33,8 @@ def where_frames_go(job: JobStatus, collect: str) -> str:
     """A sentence for a job that was just submitted or changed. `collect` fetches the frames if the node does not."""
     if job.destination and job.delivery in UNDER_WAY:
         return f"This machine's node writes {'it' if job.movie else 'its frames'} to {job.destination}."
+    if job.destination and job.delivery is DeliveryState.DELIVERED:
+        return f"This machine's node has written {'it' if job.movie else 'its frames'} to {job.destination}."
     if job.delivery in UNDER_WAY:
         return "The machine that submitted it writes its frames to their destination."
     return f"Fetch its frames with: {collect}"

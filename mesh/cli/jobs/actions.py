@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 
@@ -20,6 +21,7 @@ from mesh.errors import Mistakes
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.ids import JobId, short
+from mesh.model.kinds import Kind
 from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
 from mesh.model.words import duration, listed, percent, picture, plural
@@ -180,6 +182,9 @@ def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
     text = f"{delivery.written} ({count})" if delivery.written else count
     if deleted := deleted_frames(delivery):
         return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
+    is_written_package = job.kind is Kind.PACKAGE and job.delivery is DeliveryState.DELIVERED
+    if is_written_package and job.destination and not os.path.exists(job.destination):
+        return f"written, but it can no longer be found; restore with: mesh collect {job.short} --deliver"
     if job.overwritten and not job.successor:
         return f"{text}, but another job has taken over the files of {frames_in_words(parse_frames(job.overwritten))}"
     if job.delivery is DeliveryState.REPLACED:

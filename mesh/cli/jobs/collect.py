@@ -21,6 +21,7 @@ from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, pa
 from mesh.jobs.spec.parts import check_look, existing_of, look_of
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
+from mesh.model.kinds import Kind
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.node.storage.folder_lock import using
@@ -142,6 +143,10 @@ def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as
     """Hand the writing to the node. The remembered place also keeps its formats and look, unless the user gave others."""
     from mesh.cli.following.json_report import JsonReport
 
+    if job.kind is Kind.PACKAGE and job.destination and is_new_place:
+        raise click.UsageError(
+            f"{job.name} is written only to {job.destination}. Use `mesh package` for another folder."
+        )
     with connect() as client:
         old = None if is_new_place else remembered(client, job.job).destination
         if old is not None:
@@ -153,6 +158,7 @@ def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as
     if as_json:
         JsonReport().delivering(job)
     elif job.delivery in UNDER_WAY:
-        click.echo(f"This machine's node writes the frames of {job.name} to {job.destination}.")
+        what = job.name if job.movie or job.kind is Kind.PACKAGE else f"the frames of {job.name}"
+        click.echo(f"This machine's node writes {what} to {job.destination}.")
     else:
         click.echo(f"No rendered frame of {job.name} that you asked for is missing in {job.destination}.")

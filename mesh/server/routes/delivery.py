@@ -6,6 +6,7 @@ from mesh.api.bodies.core import Nothing
 from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
 from mesh.config.web import WebPermission
 from mesh.model.delivery import Destination
+from mesh.model.kinds import Kind
 from mesh.model.status import JobStatus
 from mesh.server.checks import needs
 from mesh.server.handlers import Call
@@ -18,7 +19,9 @@ async def delivery(call: Call) -> DeliveryDetail:
 
 async def deliver(call: Call) -> JobStatus:
     job = call.job()
-    await call.service.deliveries.deliver(job, call.body)
+    is_package = call.service.job(job).status.kind is Kind.PACKAGE
+    if not (is_package and await call.service.packages.restore(job)):
+        await call.service.deliveries.deliver(job, call.body)
     return call.service.job(job).status
 
 

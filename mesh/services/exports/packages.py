@@ -17,6 +17,7 @@ from mesh.model.ids import JobId, short
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.node.errors import HomeUnwritable
 from mesh.node.runtime import Node
+from mesh.packages.errors import BadPackageRequest
 from mesh.sched.events import ActOnJob, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.view_types import JobView
@@ -31,6 +32,8 @@ _PAUSE_SECONDS = 0.2
 _FIRST_RETRY, _LAST_RETRY = 2.0, 1800.0
 _MAX_WRITERS = 2
 """For each mount, so that a share that hangs holds up only its own packages."""
+_GONE = "gone"
+"""The version of a package that was written once, and is missing."""
 _LOSS = "the request for a package is lost; make it with `mesh package`"
 
 
@@ -79,6 +82,23 @@ class ShotPackages:
         self._report(new)
         self._node.revision.bump()
         return submitted.job
+
+    async def restore(self, job: JobId) -> bool:
+        """Write a job's package again if it is gone. Returns whether this node writes that package. Raises BadPackageRequest."""
+        for package in self._packages:
+            if (record := package.record).current != job:
+                continue
+            if record.is_taken:
+                reason = f"another package has taken over {record.output}. Make this one elsewhere with `mesh package`"
+                raise BadPackageRequest(reason=reason)
+            is_there = False
+            with suppress(OSError):  # the write reports what is wrong with the disk
+                is_there = await self._threads.run(record.place.mount, record.holds_own_package)
+            if record.written_from and not is_there and package.record == record:
+                self._change(package, replace(record, written_from=_GONE))
+                self._node.revision.bump()
+            return True
+        return False
 
     def describe(self, status: JobStatus) -> JobStatus:
         """Add what only this machine knows to a job's status."""
