@@ -454,6 +454,21 @@ def test_saving_a_watched_file_takes_a_new_sound_mix(node, client):
     assert (versions[0] == versions[1], versions[1] == versions[2]) == (True, False)
 
 
+def test_a_comp_behind_a_new_version_is_told_that_it_reads_its_own_paths(node, client):
+    Path("job.toml").write_text(f"{TOML}{BG}{COMP}frames = 1")
+    done = mesh_command(node.home, "submit", "job.toml", "--new-version", "--dry-run")
+    assert "bg writes to a new version folder, but comp reads" in done.stderr + done.stdout
+
+
+def test_a_package_is_outdated_when_a_newer_version_replaces_the_frames_of_its_shot(client):
+    frames = {"output": "plate", "deliver": True}
+    for job in (first := client.submit_spec(IMF | frames).jobs):
+        delivered(client, job.job)
+    client.submit_spec(BG_SPEC | frames | {"overwrite": True})
+    wait_for(client, lambda mesh: job_in(mesh, first[1].job).outdated)
+    assert "✓" not in delivered_cell(client.job(first[1].job).status)
+
+
 def test_an_option_replaces_its_opposite_in_a_job_file(node, client):
     Path("job.toml").write_text(f"{TOML}{BG}overwrite = true")
     done = mesh_command(node.home, "submit", "job.toml", "--skip-existing", "--dry-run")

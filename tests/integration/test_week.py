@@ -25,6 +25,10 @@ WEEKS = {
     "detached_job_of_another_user": """
         submit(mode="detach", existing="overwrite")
         resubmit(job=0, by_admin=True)""",
+    "replaced_frames_of_a_movie": """
+        submit(movie=True)
+        submit(existing="overwrite", edited=True)
+        resubmit(job=0)""",
     "replaced_plate": """
         submit()
         submit_comp(job=0)

@@ -343,7 +343,7 @@ class Model:
         new, old.was_changed = self._successor(old, machine), True
         for movie in old.with_movie()[1:]:
             new.movie = self._successor(movie, machine)
-            new.movie.shot = new
+            new.movie.shot, new.movie.is_stale = new, False
         for one in old.with_movie():
             if not one.ended:
                 one.cancelled = True
@@ -495,6 +495,9 @@ class Model:
             if old is job:
                 output.replaced.discard(frame)
             elif frame in output.written and output.machine in informed:
+                if old.done and not output.replaced and not old.successor:
+                    for movie in self.live:
+                        movie.is_stale |= movie.shot is old and output.machine in (movie.machine, RACK)
                 output.replaced.add(frame)
                 old.was_changed = True
                 for comp in self.live if old.done and path.endswith(PLATE) else ():

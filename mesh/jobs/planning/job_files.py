@@ -49,6 +49,7 @@ def plan_entries(
             named.setdefault(name, []).append(entry)
     waits_for = {entry: _dependencies(entry, named) for entry in entries}
     jobs: dict[JobEntry, list[PlannedJob]] = {}
+    versioned: set[JobEntry] = set()
     for entry in _in_order(waits_for, mistakes):
         with _at(entry.place, mistakes) as found:
             renderer = engine_of_entry(entry, renderer_of)
@@ -58,6 +59,13 @@ def plan_entries(
             spec = replace(spec, after=(*spec.after, *(name for name in _after(entry) if name not in named)))
             after = tuple(job for other in waits_for[entry] for job in jobs.get(other, ()))
             jobs[entry] = [replace(job, after=after) for job in plan(entry, spec, waits_for[entry], found)]
+            versioned.update([entry] * spec.new_version)
+            for other in filter(versioned.__contains__, waits_for[entry]):
+                _note(
+                    planner,
+                    f"{_names(other)[0]} writes to a new version folder, but {_names(entry)[0]} reads the paths that are "
+                    "saved in its scene. To use the new frames, change those paths and submit it again",
+                )
             if any(job.scene.is_late for job in after) and not all(job.scene.is_late for job in jobs[entry]):
                 reason = "This job comes after one that waits for its files, so it needs wait-for-files = true too."
                 raise BadJobFile(entry.keys["after"].place, reason)

@@ -8,6 +8,7 @@ import trio
 
 from mesh.config.volumes import on_volume
 from mesh.model.ids import JobId
+from mesh.model.kinds import Kind, kind_of
 from mesh.model.status import JobState
 from mesh.sched.events import ActOnJob
 from mesh.services.delivery.deliverer import Deliverer
@@ -45,13 +46,16 @@ class Takeovers:
             )
 
     def outdate_dependents(self, job: JobId) -> None:
+        """Mark the jobs that come after `job`, its movies and its package."""
         host = self._host
         graph, view = host.views.graph, host.views.job(job, shares=False)
         if view is None or view.state is not JobState.DONE:  # nothing that comes after it has started
             return
         chain = {job, *graph.predecessors(job)}
         for dependent in filter(None, map(host.views.job, graph.downstream(job))):
-            if not chain.isdisjoint(dependent.after) and host.steers(dependent.submitter):
+            is_package = kind_of(dependent.manifest) is Kind.PACKAGE
+            shot = graph.owner(dependent.job) if is_package else graph.shot(dependent.job)
+            if (shot == job or not chain.isdisjoint(dependent.after)) and host.steers(dependent.submitter):
                 host.feed(ActOnJob(dependent.job, EditName.OUTDATED, words=(view.manifest.name,)))
 
     def _wake(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
