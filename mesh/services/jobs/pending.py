@@ -232,10 +232,10 @@ class PendingJobs:
 
     async def delete(self, job: JobId) -> None:
         """Forget a job that waits for its files, or the provisional ID of one that has started."""
+        if not self._records_of(job):
+            return  # `_start` holds the lock while it withdraws the parts of a movie that was refused
         async with self._changing:
-            for record in [
-                one for one in self._records.values() if job in (one.job, one.started, one.submitted)
-            ]:
+            for record in self._records_of(job):
                 if record.started is None:
                     deleted = replace(record, ended_ms=_now_ms())
                     with suppress(HomeUnwritable):  # a full disk must not prevent deleting
@@ -245,6 +245,9 @@ class PendingJobs:
                 self._records.pop(record.job, None)
                 self._waiting.pop(record.job, None)
                 self._host.touch()
+
+    def _records_of(self, job: JobId) -> list[PendingRecord]:
+        return [one for one in self._records.values() if job in (one.job, one.started, one.submitted)]
 
     def _waits(self, job: JobId) -> bool:
         """Whether the job has neither started nor been cancelled or deleted."""
