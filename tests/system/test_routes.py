@@ -39,7 +39,7 @@ def test_all_six_routes_make_the_same_graph_of_jobs(blender, tmp_path):
     share.mkdir()
     configure_blender(tmp_path / "ada", blender)
     with (tmp_path / "ada/mesh.toml").open("a") as settings:
-        settings.write(f'\n[[watch]]\nfolder = "{share}"\nsettle_seconds = 0.1\n')
+        settings.write(f'\n[[watch]]\nfolder = "{share}"\nsettle_seconds = 0.1\n[web]\nallow = ["folders"]\n')
     with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
         home, graphs = nodes["ada"].home, {}
         wait_for_blender(nodes["ada"], "")
