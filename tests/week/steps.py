@@ -178,7 +178,7 @@ def submit_for_the_night(studio: Studio, shot: str = "010", **fields) -> None:
 def _writes_plate(job: Job, model: Model) -> bool:
     """No second comp is submitted while one waits for its files, because that one has no claim yet."""
     plate = f"{job.request.shot}/{PLATE}"
-    is_source = model.owner(plate) is job and job.output.path(1) == plate and not job.successor
+    is_source = model.owner(plate) is job and job.output and job.output.path(1) == plate and not job.successor
     return is_source and all(one.version or one.cancelled for one in model.live)
 
 
