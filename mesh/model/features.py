@@ -75,6 +75,14 @@ class Feature(IntEnum):
     """The node makes a movie's sound from chosen channels, stems or an excerpt (`mesh/media/sound`)."""
     SOURCE_TAGS = 1 << 31
     """The node converts the frames of movies and packages as their tags say (docs/sources.md)."""
+    ADDONS = 1 << 13
+    """The node enables the Blender add-ons that a job brings or requires."""
+    INSTALL_ORDERS = 1 << 15
+    """The node installs a version of a renderer when an admin orders it. No job needs this."""
+    MIXED_BUILDS = 1 << 20
+    """The node shares a job among patch releases and processor families, and records each frame's build."""
+    REUSE = 1 << 22
+    """The node takes unchanged frames from earlier results (docs/design/reuse.md)."""
 
 
 SUPPORTED: int = sum(Feature)
