@@ -44,6 +44,12 @@ class SetMachinesRequest(MachineRequest):
 
 
 @dataclass(frozen=True, slots=True)
+class InstallMachinesRequest(MachineRequest):
+    blender: str = ""
+    """A version such as `4.5` for any of its releases, or `4.5.4` for exactly that one."""
+
+
+@dataclass(frozen=True, slots=True)
 class BusyRequest:
     seconds: float = 0.0
     """How long the machine is busy. 0 means until it is freed."""
@@ -81,6 +87,29 @@ class OrderResults:
 
 
 @dataclass(frozen=True, slots=True)
+class InstallStatus:
+    """One installation of Blender on a machine."""
+
+    version: str
+    """The version as it was requested."""
+    state: str
+    """`waiting`, `downloading`, `installing`, `done` or `failed`."""
+    percent: int
+    """How much has been downloaded."""
+    message: str
+    """Text such as `downloading Blender 4.5 (40%)`. After a failure, it includes the reason."""
+
+
+@dataclass(frozen=True, slots=True)
+class AutoInstallStatus:
+    answer: bool | None
+    """Whether this machine downloads the Blender that a waiting job needs. Null, which counts as no, if its owner has not
+    answered."""
+    question: str
+    """What to ask the owner."""
+
+
+@dataclass(frozen=True, slots=True)
 class MachineEntry:
     """A member of the mesh. If it is off, the details are those that it last reported."""
 
@@ -105,6 +134,12 @@ class MachineEntry:
     """The orders that it has not received yet."""
     renders: bool = True
     """False for a machine that only submits and collects."""
+    can_install: bool = False
+    """Whether its release can install Blender on an order. An order from another machine also needs `remote_control`."""
+    auto_install: bool = False
+    """Whether it downloads the Blender that a waiting job needs."""
+    installs: tuple[InstallStatus, ...] = ()
+    """Its current and recent installations, oldest first."""
 
 
 @dataclass(frozen=True, slots=True)
