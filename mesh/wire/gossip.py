@@ -60,6 +60,12 @@ class EngineBuild:
     build: Annotated[str, AtMost(48)]
     offers: Annotated[tuple[Annotated[str, AtMost(24)], ...], AtMost(8)] = ()
     """What the machine has for it, such as `cuda`: jobs may need that."""
+    more_offers: Annotated[tuple[Annotated[str, AtMost(96)], ...], AtMost(32)] = added(())
+    """The offers that exceed the bounds of `offers`. Only jobs with `Feature.ADDONS` need them."""
+
+    @property
+    def all_offers(self) -> tuple[str, ...]:
+        return (*self.offers, *self.more_offers)
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,6 +45,7 @@ def confine(
     programs: bool = False,
     gpu: bool = False,
     writes_code: bool = False,  # noqa: ARG001 - Landlock grants nothing to other processes
+    lists_folders: bool = False,
 ) -> Confined:
     """Restrict this process and its descendants to `read`, `write` and the usual system files.
 
@@ -65,8 +66,9 @@ def confine(
         _drop_capabilities()
         refuse_calls(signals_kept=able.keeps_signals, gpu=gpu, inspects_children=programs and able.whole)
     if able.landlock:
+        listed = ["/"] if lists_folders else sys.path  # Python lists these on import
         # CUDA names its threads by writing to /proc/self/task/TID/comm.
-        _restrict_files(read, write, landlock.OVERWRITE if gpu else 0, programs=programs)
+        _restrict_files(read, write, listed, landlock.OVERWRITE if gpu else 0, programs=programs)
     return able
 
 
@@ -96,11 +98,13 @@ def refused(log: Path, since: str = "") -> tuple[str, ...]:
     return refusals.refused(log, since)
 
 
-def _restrict_files(read: list[Path], write: list[Path], thread_rights: int, *, programs: bool) -> None:
+def _restrict_files(
+    read: list[Path], write: list[Path], listed: list[str], thread_rights: int, *, programs: bool
+) -> None:
     no_new_privileges()
     allowed = [
         *landlock.rules([*SYSTEM, *read], landlock.READ),
-        *landlock.rules(filter(os.path.isdir, sys.path), landlock.LIST),  # Python lists these on import
+        *landlock.rules(filter(os.path.isdir, listed), landlock.LIST),
         *landlock.rules([os.devnull, *cards(), *write], landlock.WRITE),
     ]
     if programs:

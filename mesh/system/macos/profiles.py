@@ -43,11 +43,12 @@ _SHADER_CACHES = (
 """An application has its own folder, named after its bundle."""
 
 
-def profile(read: Iterable[Path], write: Iterable[Path], *, gpu: bool) -> str:
+def profile(read: Iterable[Path], write: Iterable[Path], *, gpu: bool, lists_folders: bool = False) -> str:
     readable = (*map(Path, _SYSTEM), *map(_with_its_bundle, read))
     return (
         _BASE
         + (_GRAPHICS if gpu else "")
+        + ("(allow file-read-data (vnode-type DIRECTORY))\n" if lists_folders else "")
         + _rules("file-read* file-map-executable process-exec", readable)
         + _rules("file-read* file-map-executable file-write*", write)
         + _rules("file-read* file-write* file-issue-extension", _shader_caches() if gpu else ())

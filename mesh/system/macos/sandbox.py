@@ -38,11 +38,12 @@ def confine(
     programs: bool = False,
     gpu: bool = False,
     writes_code: bool = False,  # noqa: ARG001 - a profile grants nothing to other processes
+    lists_folders: bool = False,
 ) -> Confined:
     """The profile is applied even if the trial in `confinement` would fail, so that no renderer runs with more rights than
     its node expects."""
     # Blender crashes as it starts if it finds no Metal device, even in the background and for a CPU render.
-    problem = _apply(profile(read, write, gpu=gpu or programs))
+    problem = _apply(profile(read, write, gpu=gpu or programs, lists_folders=lists_folders))
     if problem and confinement().whole:
         raise OSError(f"macOS refused the sandbox profile: {problem}")
     return Confined(0, seccomp=False, seatbelt=not problem)

@@ -26,6 +26,7 @@ def confine(
     programs: bool = False,  # noqa: ARG001 - they inherit the integrity level
     gpu: bool = False,  # noqa: ARG001 - drivers need nothing more
     writes_code: bool = False,
+    lists_folders: bool = False,  # noqa: ARG001 - reading cannot be limited
 ) -> Confined:
     spawning.hide_error_dialogs()
     if not writes_code:  # any scene's script could write to a folder with the label
