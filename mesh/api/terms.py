@@ -43,6 +43,8 @@ class JobTerms:
     """Render a single frame as a progressive still with these limits. Its options must have been planned for that."""
     part_of: str = ""
     """The job that the same request created this one for, such as the shot of a movie. Operations on it reach this job too."""
+    mix_builds: bool = False
+    """Let other patch releases and processor families render whole frames. A job that needs one build ignores this."""
 
 
 @dataclass(frozen=True, slots=True)

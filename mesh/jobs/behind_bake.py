@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from mesh.api.terms import HERE, JobTerms
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature, feature_names
+from mesh.model.needs import unmet
 from mesh.model.status import MeshStatus, NodeState, NodeStatus
 from mesh.model.words import listed
 
@@ -45,5 +46,5 @@ def _is_chosen(node: NodeStatus, terms: JobTerms) -> bool:
 
 def _has(node: NodeStatus, engine: str, build: str, needs: Sequence[str]) -> bool:
     return any(
-        (name, own) == (engine, build) and offers.issuperset(needs) for name, own, offers in node.builds
+        (name, own) == (engine, build) and not unmet(needs, offers) for name, own, offers in node.builds
     )

@@ -35,8 +35,11 @@ from mesh.jobs.files.outside import check_outside
 from mesh.jobs.files.restrictions import confine_plan
 from mesh.jobs.files.sending import Progress, StoredScene, store_scene
 from mesh.jobs.files.versions import FileVersions, scan_unchanged
+from mesh.model.builds import shares_its_frame, why_unmixable
+from mesh.model.features import Feature, feature_names
 from mesh.model.legacy import RenderSettings
 from mesh.model.look import Look
+from mesh.model.needs import unmet
 from mesh.model.status import MeshStatus, NodeState
 from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile as LocalFile
@@ -143,7 +146,16 @@ class Prepared:
         is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1 and not self.terms.progressive
         if why and is_cut_still:
             warnings.append(f"one node renders all of this frame, because of {why}")
+        if self.terms.mix_builds and (why := self._why_unmixed(build, mesh)):
+            warnings.append(f"this job does not mix builds, because {why}")
         return tuple(warnings)
+
+    def _why_unmixed(self, build: str, mesh: MeshStatus | None) -> str:
+        if mesh and not can_mix_builds(mesh):
+            return "the node on this machine still runs an older release. Restart it"
+        engine, plan = self.engine, self.plan
+        shares = shares_its_frame(picture_for(engine, plan.options, plan.picture, build), len(plan.frames))
+        return why_unmixable(engine.name, build, engine.traits(plan.options), shares_frames=shares)
 
     def _passed_over(self, build: str, mesh: MeshStatus) -> str:
         """Names the preferred build that lacks what the job needs, as the end of a sentence."""
@@ -153,6 +165,11 @@ class Prepared:
             return ""
         lacking = [need for need in needs if first not in _builds(name, (need,), mesh)]
         return f": no node has {first} with {' and '.join(lacking or needs)}"
+
+
+def can_mix_builds(mesh: MeshStatus) -> bool:
+    """Whether the local node knows the requests to mix or choose builds. An older one would ignore them."""
+    return all(feature_names(Feature.MIXED_BUILDS)[0] in node.features for node in mesh.nodes if node.is_me)
 
 
 def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str) -> Picture:
@@ -294,13 +311,18 @@ def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: 
     with suppress(NoBuild):
         return engine.choose(options, online)
     try:
-        return engine.choose(options, (*online, *_offline_builds(engine.name, needs, mesh)))
+        return engine.choose(options, known_builds(engine.name, needs, mesh))
     except NoBuild:
         if not needs:
             raise
-        engine.choose(options, (*_builds(engine.name, (), mesh), *_offline_builds(engine.name, (), mesh)))
+        engine.choose(options, known_builds(engine.name, (), mesh))
         which = f" with {' and '.join(needs)}"
         raise NoBuild(engine=engine.name, which=which, hint=engine.without(options, needs)) from None
+
+
+def known_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
+    """The builds that offer `needs`: those of online machines first, then those of machines that are off."""
+    return tuple(dict.fromkeys((*_builds(engine, needs, mesh), *_offline_builds(engine, needs, mesh))))
 
 
 def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
@@ -308,7 +330,7 @@ def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, .
     here: list[str] = []
     elsewhere: Counter[str] = Counter()
     for node in mesh.nodes:
-        found = [build for name, build, has in node.builds if name == engine and has.issuperset(needs)]
+        found = [build for name, build, has in node.builds if name == engine and not unmet(needs, has)]
         if node.is_me:
             here = found
         elif node.state in (NodeState.ALIVE, NodeState.SUSPECT):
@@ -320,7 +342,7 @@ def _offline_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tupl
     """The builds of machines that are off. There are none while an online node may still find the renderer."""
     if any(node.exploring for node in mesh.nodes):
         return ()
-    found = (one for one in mesh.offline_renderers if one.engine == engine and set(needs) <= set(one.offers))
+    found = (one for one in mesh.offline_renderers if one.engine == engine and not unmet(needs, one.offers))
     return tuple(dict.fromkeys(one.build for one in found))
 
 
@@ -371,7 +393,12 @@ def submit(
     )
     prepared.check_unchanged()
     submits()
-    return client.submit(request)
+    receipt = client.submit(request)
+    machines = client.job(receipt.job.hex()).status.machines
+    exploring = {node.node for node in mesh.nodes if node.exploring}
+    if machines and machines.lacking - exploring:
+        warn(machines.text)
+    return receipt
 
 
 def pending_request(job: JobWish) -> PendingRequest:

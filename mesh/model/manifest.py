@@ -52,7 +52,7 @@ class Manifest(Extensible):
     picture: Picture
     engine: str
     build: str
-    """Exact build of the engine; only nodes that have it take part."""
+    """Exact build of the engine; only nodes that have it take part, unless the job mixes builds."""
     options: Annotated[bytes, AtMost(MAX_OPTIONS)]
     traits: Traits = Traits()  # noqa: RUF009 - frozen
     needs: tuple[str, ...] = ()
@@ -62,6 +62,8 @@ class Manifest(Extensible):
     inputs: Inputs | None = added(None, Feature.INPUTS)
     """The results of another job that this one processes."""
     progressive: Progressive | None = added(None, Feature.PROGRESSIVE)
+    mix_builds: bool = added(False, Feature.MIXED_BUILDS)
+    """Other builds of the same series may render whole frames: see `mesh/model/builds.py`."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "frames", FrameSet.of(self.frames))

@@ -84,6 +84,8 @@ class FrameTile:
     """The render time, summed over all nodes."""
     phases: tuple[float, ...]
     """The seconds that each phase took."""
+    builds: tuple[str, ...] = ()
+    """If the job mixes builds, the one that rendered the frame. There are several if machines raced to finish it."""
 
 
 @dataclass(frozen=True, slots=True)

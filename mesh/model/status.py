@@ -11,6 +11,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import parse_ranges
+from mesh.model.job_machines import BuildFrames, JobMachines
 from mesh.model.kinds import Kind
 from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
@@ -321,6 +322,12 @@ class JobStatus:
     """Set if `kind` is `movie`."""
     overwritten: str = ""
     """The delivered frames whose files another job has taken over since. Only the machine that wrote them knows."""
+    machines: JobMachines | None = None
+    """Which machines can render it. It is null once the job has ended, and while it waits for its files."""
+    mix_builds: bool = False
+    """Other patch releases and processor families than `build` may render whole frames."""
+    builds: tuple[BuildFrames, ...] = ()
+    """If it mixes builds, the frames that each one has rendered."""
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:

@@ -79,6 +79,10 @@ class FrameLedger:
         results = (self.facts.results[index] for index in self._valid(frame))
         return [(node, fact.unit) for node, fact in results]
 
+    def builds(self, frame: int) -> set[str]:
+        """Return `ResultFact.build` of the frame's current results. If two nodes raced, either may have been delivered."""
+        return {self.facts.results[index][1].build for index in self._valid(frame)}
+
     def finished(self, frame: int) -> FinishedFrame | None:
         if not self.is_done(frame):
             return None

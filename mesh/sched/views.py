@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
@@ -10,6 +11,7 @@ from mesh.model.live_status import LiveNotice
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.rerenders import Rerender
+from mesh.sched.eligibility import NodeGroup, node_groups
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.lending import LiveShare, live_share
 from mesh.sched.fairness.queue import Queue
@@ -48,6 +50,7 @@ from mesh.sched.view_types import (
     ShareView,
     WaitView,
 )
+from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import Edit, EditName, Participation
 from mesh.wire.records import Tombstone
 
@@ -120,6 +123,20 @@ class Views:
         """What was submitted: one look, where a whole view counts everything."""
         job = self._core.jobs.get(job_id)
         return None if job is None else job.manifest
+
+    def node_groups(self, job_id: JobId) -> list[NodeGroup]:
+        """The online render nodes, with what keeps each from rendering the job."""
+        job = self._core.jobs.get(job_id)
+        return [] if job is None else node_groups(self._core, job)
+
+    def open_manifests(self, engine: str) -> dict[JobId, Manifest]:
+        """Return the engine's jobs that have not ended."""
+        jobs = self._core.jobs.values()
+        return {job.id: job.manifest for job in jobs if job.manifest.engine == engine and not job.ended}
+
+    def obstacle_with(self, job_id: JobId, engines: tuple[EngineBuild, ...]) -> Obstacle | None:
+        """Return what would keep this node from rendering a job if it had exactly these builds."""
+        return obstacle(self._core.jobs[job_id], replace(self.myself(), engines=engines))
 
     def withheld(self, node: NodeId, digests: tuple[Digest, ...]) -> tuple[Digest, ...]:
         """Those of `digests` that are roots of scenes which all their jobs keep to sites where `node` is not. Without the root

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from mesh.model.status import JobState, JobStatus
+from mesh.model.words import harmless
 
 
 def as_shown(job: JobStatus) -> JobStatus:
@@ -45,6 +46,20 @@ def state_word(job: JobStatus) -> str:
 def is_stale(job: JobStatus) -> bool:
     """Whether the job's results are no longer the current ones, so that it gets no check mark."""
     return bool(job.outdated or job.successor)
+
+
+def machines_cell(job: JobStatus) -> str:
+    """How many of the online machines can render the job."""
+    return f"{job.machines.able} of {job.machines.total}" if job.machines else ""
+
+
+def machines_note(job: JobStatus) -> str:
+    """Why some machines cannot render the job, and what would help. It is empty if `waiting` has all of that."""
+    machines = job.machines
+    if machines is None or not machines.unable:
+        return ""
+    adds_nothing = job.waiting and not machines.able and not machines.lacking
+    return "" if adds_nothing else harmless(machines.text)
 
 
 def frames_cell(job: JobStatus) -> str:

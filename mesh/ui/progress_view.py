@@ -40,7 +40,8 @@ def render_progress(
     """Draw a job's progress bar, what each node is rendering, the latest `events` and the frames written. `held_up`
     explains why rendered frames cannot be written yet."""
     about = picture(job.width, job.height, job.samples)
-    facts = "  ·  ".join((plural(job.frames_total, "frame"), *about, job.engine))
+    able = [job.machines.summary] if job.machines and job.machines.total > 1 else []
+    facts = "  ·  ".join((plural(job.frames_total, "frame"), *about, job.engine, *able))
     title = Text.assemble(
         (job.name, "bold"), (f"  {job.short}  ·  {facts}", QUIET), no_wrap=True, overflow="ellipsis"
     )

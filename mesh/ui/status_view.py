@@ -25,7 +25,16 @@ from mesh.model.status import (
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
 from mesh.ui.delivered import STYLES, delivered_cell
-from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, is_stale, name_cells, state_word
+from mesh.ui.job_rows import (
+    as_shown,
+    below_their_shots,
+    frames_cell,
+    is_stale,
+    machines_cell,
+    machines_note,
+    name_cells,
+    state_word,
+)
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
     ACCENT,
@@ -163,10 +172,12 @@ def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[st
 
 def _reason(job: JobStatus) -> str:
     if job.waiting:
-        return f"{job.name} is waiting: {job.waiting}"
+        return ". ".join(filter(None, (f"{job.name} is waiting: {job.waiting}", machines_note(job))))
     if job.delivery_waiting:
         return f"{job.name} is not delivered yet: {job.delivery_waiting}"
-    return job.outdated and f"{job.name} is outdated: {job.outdated}"
+    if job.outdated:
+        return f"{job.name} is outdated: {job.outdated}"
+    return machines_note(job) and f"{job.name}: {machines_note(job)}"
 
 
 def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:
@@ -296,6 +307,9 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
         table.add_column("safe", no_wrap=True)
     if width >= _WIDEST:
         table.add_column("nodes", justify="right", no_wrap=True)
+    with_machines = width >= _WIDEST and any(job.machines for job in jobs)
+    if with_machines:
+        table.add_column("able", justify="right", no_wrap=True)
     table.add_column("state", no_wrap=True)
     table.add_column("done" if narrow else "", no_wrap=True, justify="right")
     if not narrow:
@@ -316,6 +330,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
             cells += [Text(job.submitter), ", ".join(picture(job.width, job.height, job.samples)), safe]
         if width >= _WIDEST:
             cells.append(f"{job.usage:.1f}" if job.usage > 0 else "")
+        cells += [machines_cell(job)] * with_machines
         cells += [Text(state_word(job), style)]
         if narrow:
             cells += [percent(job.fraction)]

@@ -112,6 +112,8 @@ class RenderDone:
     """The blob with the renderer's output, which is on this disk too."""
     phases: UnitPhases = NO_PHASES
     lineage: bytes = b""
+    build: str = ""
+    """As in `ResultFact`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,6 +39,8 @@ MAX_MISSING_BYTES = 4 << 10
 MissingPath = Annotated[str, AtMost(1024, r"[^\x00-\x1f\x7f-\x9f]*")]
 """An absolute path on the submitter's machine, without control characters."""
 
+BuildName = Annotated[str, AtMost(48, r"[A-Za-z0-9_.-]*")]
+
 PieceNames = Annotated[bytes, AtMost(_NAME * _MOST_NAMES)]
 """Which pieces a last step was made of: the beginning of each one's digest, enough to tell those of one frame apart."""
 
@@ -84,6 +86,8 @@ class ResultFact:
     """The blob with the renderer's output. It is apart from the pixels, whose digest must not depend on who rendered them."""
     phases: UnitPhases = added(NO_PHASES)
     merged: MergedSum | None = added(None, Feature.PROGRESSIVE)
+    build: BuildName = added("")
+    """The build that rendered it, if the job mixes builds and this is not the manifest's."""
 
 
 @dataclass(frozen=True, slots=True)

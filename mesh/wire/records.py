@@ -15,7 +15,7 @@ from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.units import Unit
 from mesh.wire.fields import Counter, Seconds, Size
 from mesh.wire.jobs import MOST_REPLACED, Edit, Edits
-from mesh.wire.ledger import LogRun, MergedSum, PieceNames
+from mesh.wire.ledger import BuildName, LogRun, MergedSum, PieceNames
 from mesh.wire.trust import MAX_CONVICTIONS, Conviction
 
 OF_MESH = JobId(bytes(32))
@@ -72,6 +72,8 @@ class StoredRecord:
     """As in `ResultFact`."""
     phases: UnitPhases = added(NO_PHASES)
     merged: MergedSum | None = added(None, Feature.PROGRESSIVE)
+    build: BuildName = added("")
+    """As in `ResultFact`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,10 @@ class ResubmitRequest:
     """A frame set to render instead of the old job's frames."""
     submitter: str = ""
     """The new job's submitter, as user@host. The default is the user who runs the node."""
+    build: str = ""
+    """Render with this build, which must be of the same Blender version as the old job's, such as `4.5.3` for `4.5.18`."""
+    mix_builds: bool | None = None
+    """Whether other patch releases and processor families may render whole frames. Null keeps the old job's choice."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,9 +15,18 @@ from mesh.api.client.base import BaseClient, job_path
 
 
 class JobsClient(BaseClient):
-    def resubmit(self, job: str, frames: str | None = None, submitter: str = "") -> Resubmission:
+    def resubmit(
+        self,
+        job: str,
+        frames: str | None = None,
+        submitter: str = "",
+        *,
+        build: str = "",
+        mix_builds: bool | None = None,
+    ) -> Resubmission:
         """Submit a job again, optionally with other `frames`, and cancel the old job if it is unfinished."""
-        return self._post(Resubmission, f"{job_path(job)}/resubmit", ResubmitRequest(frames, submitter))
+        request = ResubmitRequest(frames, submitter, build, mix_builds)
+        return self._post(Resubmission, f"{job_path(job)}/resubmit", request)
 
     def rerender(self, job: str, frames: str, exclude: tuple[str, ...] = ()) -> RerenderReceipt:
         """Render frames of a job again, on any node but those in `exclude`. `frames` is a frame set, or `all`."""

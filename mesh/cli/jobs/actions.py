@@ -24,9 +24,12 @@ from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind
 from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
-from mesh.model.words import duration, listed, percent, picture, plural
+from mesh.model.words import duration, harmless, listed, percent, picture, plural
 from mesh.ui.delivered import delivered_cell
 from mesh.ui.job_rows import as_shown, is_stale, state_word
+
+_NEXT_LINE = "\n" + " " * 12
+"""Continues a fact below its first line."""
 
 
 @click.command(cls=MeshCommand)
@@ -134,6 +137,11 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         )
     if job.destination:
         facts["output"] = job.destination
+    if machines := job.machines:
+        lines = (*(one.text for one in machines.unable), *(fix.sentence for fix in machines.fixes))
+        facts["machines"] = _NEXT_LINE.join(map(harmless, (machines.summary, *lines)))
+    if job.mix_builds:
+        facts["builds"] = _NEXT_LINE.join(("mixed", *map(str, job.builds)))
     if job.usage > 0:
         facts["nodes"] = f"{job.usage:.1f} working, averaged over ten seconds"
     if last_steps := [

@@ -18,7 +18,15 @@ from mesh.model.kinds import RULES
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.words import duration, listed, percent, plural
 from mesh.ui.delivered import delivered_cell
-from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, name_cells, state_word
+from mesh.ui.job_rows import (
+    as_shown,
+    below_their_shots,
+    frames_cell,
+    machines_cell,
+    machines_note,
+    name_cells,
+    state_word,
+)
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -142,8 +150,21 @@ def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:
 
 
 def _print_jobs(shown: Sequence[JobStatus]) -> None:
+    # Scripts rely on the columns of piped output.
+    with_machines = sys.stdout.isatty() and any(job.machines for job in shown)
     print_table(
-        ("job", "name", "state", "done", "rendered", "delivered", "failed", "left", "by"),
+        (
+            "job",
+            "name",
+            "state",
+            "done",
+            "rendered",
+            "delivered",
+            "failed",
+            "left",
+            "by",
+            *["machines"] * with_machines,
+        ),
         [
             (
                 job.short,
@@ -155,11 +176,12 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
                 str(job.frames_failed),
                 duration(job.eta_seconds),
                 job.submitter,
+                *[machines_cell(job)] * with_machines,
             )
             for job, name in zip(shown, name_cells(shown), strict=True)
         ],
         right=("done", "rendered", "failed", "left"),
-        spare=("by", "failed", "left", "done", "delivered", "rendered"),
+        spare=("machines", "by", "failed", "left", "done", "delivered", "rendered"),
     )
     waiting: dict[str, list[JobStatus]] = {}
     for job in shown:
@@ -167,11 +189,23 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             waiting.setdefault(job.waiting, []).append(job)
     for reason, alike in waiting.items():
         click.echo(f"{_names(alike)} {'is' if len(alike) == 1 else 'are'} waiting: {reason}.")
+    _print_machines(shown)
     for job in shown:
         if job.delivery_waiting:
             click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
         if job.outdated:
             click.echo(f"{_names([job])} is outdated: {job.outdated}")
+
+
+def _print_machines(shown: Sequence[JobStatus]) -> None:
+    """Jobs that lack machines for the same reasons share a line, which has the commands for the first of them."""
+    alike: dict[str, list[JobStatus]] = {}
+    for job in shown:
+        if job.machines and machines_note(job):
+            alike.setdefault(job.machines.reasons, []).append(job)
+    for first, *others in alike.values():
+        also = f" The same applies to {_names(others)}." if others else ""
+        click.echo(f"{_names([first])}: {machines_note(first)}.{also}")
 
 
 def _names(jobs: Sequence[JobStatus]) -> str:

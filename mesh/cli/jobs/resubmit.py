@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import click
 
+from mesh.api.errors import NodeIsOlder
 from mesh.cli.following.delivering import where_frames_go
 from mesh.cli.options.spec import name_list
 from mesh.cli.shared.common import connect, job_to_change, json_option, print_json
@@ -12,7 +13,7 @@ from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.printed import collect_command
 from mesh.engines.protocol import Existing
 from mesh.errors import Mistakes
-from mesh.jobs.submission import submitter
+from mesh.jobs.submission import can_mix_builds, submitter
 from mesh.model.frames import frames_in_words, parse_ranges
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
@@ -25,8 +26,19 @@ from mesh.ui.job_rows import as_shown
 @click.option(
     "--frames", metavar="SET", help="Render these frames instead of the original ones, such as 120-240."
 )
+@click.option(
+    "--build",
+    default="",
+    metavar="BUILD",
+    help="Render with this build of the job's Blender version, such as 4.5.3. `mesh engines` lists the builds.",
+)
+@click.option(
+    "--mix-builds/--no-mix-builds",
+    default=None,
+    help="Let other patch releases and processor families render whole frames. Default: as in the old job.",
+)
 @json_option
-def resubmit(job: str, frames: str | None, as_json: bool) -> None:
+def resubmit(job: str, frames: str | None, build: str, mix_builds: bool | None, as_json: bool) -> None:
     """Submit a job again with the current version of its renderer.
 
     A job is tied to the renderer build that it was submitted for, so that all of its frames match. If no node has that
@@ -41,9 +53,14 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
     Examples:
       mesh resubmit 7f3a-91c2
       mesh resubmit still-life --frames 120-240
+      mesh resubmit still-life --mix-builds
     """
     with connect() as client:
-        result = client.resubmit(job_to_change(client, job), frames, submitter())
+        if (build or mix_builds) and not can_mix_builds(client.status()):
+            raise NodeIsOlder(release=client.program().version, what="a job with other builds")
+        result = client.resubmit(
+            job_to_change(client, job), frames, submitter(), build=build, mix_builds=mix_builds
+        )
         dependents = [client.job(one).status.name for one in result.dependents]
         parts = [client.job(one).status for one in result.parts]
     new = result.status
@@ -53,6 +70,8 @@ def resubmit(job: str, frames: str | None, as_json: bool) -> None:
         print_json(new)
         return
     _note_waiting(new)
+    if new.machines and new.machines.lacking:
+        click.echo(f"Note: {new.machines.text}.", err=True)
     moved = f" {listed(dependents)} will start after it." if dependents else ""
     command = collect_command(new.short, None, (), Look())
     click.echo(f"{new.name} was resubmitted as {new.short}.{moved} {where_frames_go(new, command)}")

@@ -186,6 +186,7 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
             receipt.durable_on,
             name=planned.name,
             waiting=status.waiting,
+            machines=to_json(status.machines),
             output=status.destination,
             notes=to_json((*planned.notes, *job.notes)),
         )

@@ -1,4 +1,4 @@
-"""Which version of Blender renders a file. All nodes of a job have the same one: pictures differ among versions."""
+"""Which version of Blender renders a file. `mesh/model/builds.py` decides which other builds may share the job."""
 
 from __future__ import annotations
 
@@ -7,9 +7,10 @@ from collections.abc import Sequence
 
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import NoBuild
+from mesh.model.builds import INSTALLABLE
 from mesh.system import locations
 
-OLDEST_TO_INSTALL, NEWEST_TO_INSTALL = (4, 2), (5, 3)
+OLDEST_TO_INSTALL, NEWEST_TO_INSTALL = INSTALLABLE
 """The versions that `mesh engines install` can set up. PyPI has no older ones."""
 NEWEST_TESTED = NEWEST_TO_INSTALL
 
@@ -32,16 +33,11 @@ def can_install(version: str) -> bool:
     return _is_plain(version) and OLDEST_TO_INSTALL <= numbers(version)[:2] <= NEWEST_TO_INSTALL
 
 
-def _if_not_on_pypi(version: str) -> str:
-    """PyPI has some release of each version, but lacks many exact ones."""
-    return " If PyPI lacks that release, download it from blender.org." if numbers(version)[2:] else ""
-
-
 def how_to_install(build: str) -> str:
     """Return the advice for getting exactly this build, or the newest one if `build` is empty."""
     version = build or dotted(NEWEST_TO_INSTALL)
     if can_install(version):
-        return f"Install Blender with `mesh engines install blender {version}`.{_if_not_on_pypi(version)}"
+        return f"Install Blender with `mesh engines install blender {version}`."
     return (
         f"Install Blender {build} from the same source as on the other machines, {locations.BLENDER_PLACES}."
     )
@@ -133,5 +129,5 @@ def how_to_get(options: Options, where: str = "on each machine that should rende
         return "Set --blender to a version such as 4.5, or to a build that `mesh engines` lists."
     version = options.blender or dotted(max(options.saved_by[:2] or NEWEST_TO_INSTALL, OLDEST_TO_INSTALL))
     if can_install(version):
-        return f"Install it with `mesh engines install blender {version}` {where}.{_if_not_on_pypi(version)}"
+        return f"Install it with `mesh engines install blender {version}` {where}."
     return f"Install Blender {version} from blender.org {where}, {locations.BLENDER_PLACES}."

@@ -19,7 +19,7 @@ from mesh.jobs.results.collection import select_frames
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import engine_options
 from mesh.jobs.submission import JobWish, Prepared, job_name
-from mesh.model.features import SUPPORTED
+from mesh.model.features import SUPPORTED, Feature
 from mesh.model.frames import format_frames, parse_frames
 from mesh.model.words import harmless
 from mesh.system import commands
@@ -71,7 +71,8 @@ def prepare_archived(scene: InspectedScene, folder: Path) -> Prepared:
         raise BadSpec(
             reason=f"The job in {file} is not progressive. To change that, unpack it and submit its scene."
         )
-    terms = replace(terms, progressive=terms.progressive or job.progressive)
+    mixes = terms.mix_builds or bool(job.features & Feature.MIXED_BUILDS)
+    terms = replace(terms, progressive=terms.progressive or job.progressive, mix_builds=mixes)
     words = harmless(commands.join(_as_words(options)))
     return Prepared(name, renderer, plan, files, (f"{file.name} sets {words}",) if words else (), terms)
 

@@ -357,6 +357,12 @@ class JobSpec:
         read=values.expecting(read_memory),
         metavar="SIZE",
     )
+    mix_builds: bool = key(
+        False,
+        "Let other patch releases and processor families of the job's Blender version render whole frames, "
+        "so that Macs and PCs can share an animation. Their frames can differ slightly.",
+        NONE,
+    )
     chunk: int = key(
         0,
         "Assign at most this many frames to a node at a time. Default: chosen automatically.",

@@ -24,7 +24,7 @@ from mesh.model.words import listed
 _LIMITS = ("time_limit", "noise_limit", "sync_interval")
 _TERMS = (
     *("priority", "category", "tags", "on", "chunk", "order", "after", "paused", "site"),
-    *("destination", "unlisted", "source", "ticket"),
+    *("destination", "unlisted", "source", "ticket", "mix_builds"),
 )
 """The fields that `JobSpec` and `JobTerms` have in common."""
 

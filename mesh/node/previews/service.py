@@ -9,6 +9,7 @@ import trio
 
 from mesh.engines.display_protocol import has_images
 from mesh.engines.protocol import MAX_FRAME_LOG
+from mesh.model.builds import mixes
 from mesh.model.ids import JobId, short
 from mesh.model.previews import LatestFrame
 from mesh.model.status import JobState, JobStatus
@@ -59,7 +60,8 @@ class PreviewService:
             raise UnknownJob(text=short(job))
         sheet = self._sheets.get(job)
         if sheet is None or sheet.ledger != ledger:
-            sheet = self._sheets[job] = Sheet(ledger, manifest.frames, self._node.directory.node_name)
+            build = manifest.build if mixes(manifest) else ""
+            sheet = self._sheets[job] = Sheet(ledger, manifest.frames, self._node.directory.node_name, build)
         return sheet
 
     def describe(self, status: JobStatus) -> JobStatus:
@@ -72,7 +74,12 @@ class PreviewService:
         # A node that has not followed a finished job still knows that its last frame exists.
         found = sheet.latest() or ((manifest.frames[-1], "") if status.state is JobState.DONE else None)
         unix_ms = status.ended_ms or self._result_ms.get(job, status.submitted_ms)
-        return replace(status, latest=found and LatestFrame(*found, unix_ms), frames_flagged=len(sheet.flags))
+        return replace(
+            status,
+            latest=found and LatestFrame(*found, unix_ms),
+            frames_flagged=len(sheet.flags),
+            builds=sheet.builds(),
+        )
 
     def live_log(self, job: JobId) -> bytes:
         """Return the end of the renderer's log, if this node is working on the job."""

@@ -12,8 +12,9 @@ import secrets
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
-from mesh.model.frames import FrameSet
+from mesh.model.frames import FrameSet, format_frames
 from mesh.model.ids import NodeId
+from mesh.model.job_machines import BuildFrames
 from mesh.model.previews import FrameFlag, FrameTile, ImageStatistics, TileState
 from mesh.node.previews.flags import flags_around
 from mesh.sched.frame_ledger import FinishedFrame, FrameLedger
@@ -32,8 +33,10 @@ class SheetChanges:
 
 
 class Sheet:
-    def __init__(self, ledger: FrameLedger, frames: Sequence[int], name: Callable[[NodeId], str]) -> None:
-        """`name` returns a node's name."""
+    def __init__(
+        self, ledger: FrameLedger, frames: Sequence[int], name: Callable[[NodeId], str], build: str = ""
+    ) -> None:
+        """`name` returns a node's name. `build` is the job's own build if it mixes builds, and otherwise empty."""
         self.ledger = ledger
         self._frames = FrameSet.of(frames)
         self._name = name
@@ -47,6 +50,9 @@ class Sheet:
         self._thumbnails_read = 0
         self._rerenders = ledger.rerenders
         self._latest: tuple[int, tuple[int, str] | None] = (0, None)
+        self._build = build
+        self._frames_by_build: dict[str, set[int]] = {}
+        self._builds: tuple[int, tuple[BuildFrames, ...]] = (0, ())
 
     @property
     def flags(self) -> Mapping[int, FrameFlag]:
@@ -65,6 +71,26 @@ class Sheet:
             latest = None if finished is None else (finished.frame, finished.version)
             self._latest = len(self.ledger.changes), latest
         return latest
+
+    def builds(self) -> tuple[BuildFrames, ...]:
+        """Return the frames that each build has rendered, if the job mixes builds."""
+        seen, builds = self._builds
+        if self._build and (changed := set(self.ledger.changes[seen:])):
+            for frames in self._frames_by_build.values():
+                frames.difference_update(changed)
+            for frame in changed:
+                for build in self._builds_of(frame):
+                    self._frames_by_build.setdefault(build, set()).add(frame)
+            builds = tuple(
+                BuildFrames(build, format_frames(sorted(frames)), len(frames))
+                for build, frames in sorted(self._frames_by_build.items())
+                if frames
+            )
+            self._builds = len(self.ledger.changes), builds
+        return builds
+
+    def _builds_of(self, frame: int) -> tuple[str, ...]:
+        return tuple(sorted({one or self._build for one in self.ledger.builds(frame)})) if self._build else ()
 
     def thumbnail(self, frame: FinishedFrame) -> tuple[NodeId, ThumbnailFact] | None:
         """Return the ledger's entry about the frame's thumbnail with its author, if it is of this version."""
@@ -97,7 +123,16 @@ class Sheet:
         flags = (self._flags[frame],) if frame in self._flags else ()
         nodes = tuple(map(self._name, finished.nodes))
         phases = tuple(round(seconds, 3) for seconds in finished.phases)
-        return FrameTile(frame, TileState.DONE, finished.version, flags, nodes, sum(phases), phases)
+        return FrameTile(
+            frame,
+            TileState.DONE,
+            finished.version,
+            flags,
+            nodes,
+            sum(phases),
+            phases,
+            builds=self._builds_of(frame),
+        )
 
     def _update(self) -> None:
         """Read the ledger's new thumbnails, and drop those of frames that are being rendered again."""

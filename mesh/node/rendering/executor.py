@@ -31,6 +31,7 @@ from mesh.engines.hosting.series import scene_folder
 from mesh.engines.payloads.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.work import FinishSums, SumSamples
 from mesh.errors import MeshError
+from mesh.model.builds import build_for
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.previews import UnitPhases
@@ -83,6 +84,8 @@ class _Running:
     log: Digest | None = None
     has_all_parts: bool = True
     work: SumSamples | FinishSums | None = None
+    build: str = ""
+    """The build that renders it, if that is not the manifest's."""
 
 
 class RenderExecutor:
@@ -127,6 +130,7 @@ class RenderExecutor:
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """Replace the set of available engine builds."""
+        self._offered = [one.told for one in engines]
         self._builds.clear()
         self._builds.update({(one.told.name, one.told.build): one.here for one in engines})
 
@@ -144,6 +148,9 @@ class RenderExecutor:
         manifest, unit = effect.manifest, effect.unit
         running = _Running(effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions)
         running.has_all_parts = effect.parts == ALL_PARTS
+        if (own := build_for(manifest, self._offered)) and own.build != manifest.build:
+            running.build, manifest = own.build, replace(manifest, build=own.build)
+            effect = replace(effect, manifest=manifest)
         if manifest.is_progressive:
             running.of_frame = manifest.divisions + 1
             deadline = None if effect.time_left is None else time.monotonic() + effect.time_left
@@ -360,6 +367,7 @@ class RenderExecutor:
             running.log,
             _phases(news, running),
             news.lineage,
+            build=running.build,
         )
 
     def _count(self, news: EngineDone, running: _Running) -> None:
@@ -386,6 +394,7 @@ class RenderExecutor:
                 log=log,
                 phases=_phases(news, running),
                 lineage=news.lineage,
+                build=running.build,
             )
             self._count(news, running)
         finally:

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from mesh.identity.certificates import node_id_of
+from mesh.model.builds import build_for
 from mesh.model.ids import NodeId
 from mesh.model.sites import is_in
 from mesh.model.status import NodeState, OfflineRenderer
@@ -23,7 +24,7 @@ def offline_renderers(node: Node) -> tuple[OfflineRenderer, ...]:
     """Each distinct renderer of the machines that are off, the most common first."""
     counts = Counter(engine for _, machine in _offline(node) for engine in machine.engines)
     return tuple(
-        OfflineRenderer(one.name, one.build, one.offers, count) for one, count in counts.most_common()
+        OfflineRenderer(one.name, one.build, one.all_offers, count) for one, count in counts.most_common()
     )
 
 
@@ -37,11 +38,7 @@ def offline_candidates(node: Node, view: JobView) -> list[NodeId]:
         and one not in (*view.excluded, *view.blocked, *view.distrusted)
         and set(view.tags) <= set(machine.tags)
         and is_in(view.policy.site, machine.site)
-        and any(
-            (engine.name, engine.build) == (manifest.engine, manifest.build)
-            and set(manifest.needs) <= set(engine.offers)
-            for engine in machine.engines
-        )
+        and build_for(manifest, machine.engines)
     ]
 
 

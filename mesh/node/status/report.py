@@ -9,14 +9,18 @@ from mesh.config.values import write_endpoint
 from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.renewal import warning
+from mesh.identity.roles import Right
 from mesh.identity.warrants import expiry_of
+from mesh.model.builds import mixes
 from mesh.model.delivery import DeliveryState
 from mesh.model.features import UNANNOUNCED_RELEASE, feature_names
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.job_machines import JobMachines
 from mesh.model.machines import Hold, hold_name
 from mesh.model.site_status import site_words
 from mesh.model.status import (
+    ENDED,
     ActivityStatus,
     FrameStatus,
     JobState,
@@ -33,6 +37,8 @@ from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status import transfers
+from mesh.node.status.fixes import InstallTargets
+from mesh.node.status.job_machines import job_machines
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.relations import with_relations
 from mesh.node.status.stills import still_status
@@ -134,7 +140,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         preparing=_preparing(meta.stage, transfer, busy=bool(doing)) if here else "",
         transfer=transfer,
         exploring=here and meta.stage == Stage.EXPLORING,
-        offers=tuple(" ".join(engine.offers) for engine in meta.engines),
+        offers=tuple(" ".join(engine.all_offers) for engine in meta.engines),
         key_trouble=(node.local_member.damage if member.node == node.me else "")
         or _expiry(member, here=here),
         confined=str(Confined.from_byte(meta.confined)),
@@ -328,8 +334,23 @@ def job_status(
         has_added_files=view.has_added_files,
         warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
         progressive=still_status(view, node.directory.node_name),
+        machines=None if view.state in ENDED else _machines(node, view, told),
+        mix_builds=mixes(manifest),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
+
+
+def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:
+    def takes_orders(one: NodeId) -> bool:
+        profile = node.core.orders.book.profile(one)
+        return profile is None or profile.remote_control
+
+    def is_mac(one: NodeId) -> bool:
+        member = node.core.membership.view(one)
+        return member is not None and system_name(member.meta.system) == "macOS"
+
+    targets = InstallTargets(node.me, node.identity.may(Right.MANAGE), takes_orders, is_mac)
+    return job_machines(view, node.core.scheduler.views.node_groups(view.job), told, targets)
 
 
 def _job(node: Node, job: JobId) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
 from mesh.engines.file_map import first_few
@@ -290,49 +290,58 @@ class WaitReasons:
         return self._reasons(view, view.waits.obstacles)
 
     def _reasons(self, view: JobView, kept_out: Iterable[tuple[Obstacle, int]]) -> str:
-        return ", ".join(self._reason(view, one, count) for one, count in kept_out)
+        return ", ".join(self.reason(view, one, count, str(count)) for one, count in kept_out)
 
-    def _reason(self, view: JobView, one: Obstacle, count: int) -> str:
+    def subject(self, nodes: Sequence[NodeId]) -> str:
+        """Name a few machines, or count many."""
+        return (
+            listed(sorted(map(self.node_name, nodes)))
+            if len(nodes) <= _NAMED + 1
+            else f"{len(nodes)} machines"
+        )
+
+    def reason(self, view: JobView, one: Obstacle, count: int, who: str) -> str:
+        """Explain what keeps `count` nodes out, with `who` as the subject."""
         singular = count == 1
         manifest = view.manifest
         match one:
             case Obstacle.FEATURES:
-                return f"{count} {'runs' if singular else 'run'} a release without {_features(view)}"
+                return f"{who} {'runs' if singular else 'run'} a release without {_features(view)}"
             case Obstacle.ENGINE:
                 verb = "does" if singular else "do"
-                return f"{count} {verb} not render with the engine {manifest.engine}"
+                return f"{who} {verb} not render with the engine {manifest.engine}"
             case Obstacle.BUILD:
-                return f"{count} {'lacks' if singular else 'lack'} {manifest.engine} {manifest.build}"
+                return f"{who} {'lacks' if singular else 'lack'} {manifest.engine} {manifest.build}"
             case Obstacle.NEEDS:
-                return f"{count} {'has' if singular else 'have'} no {' and '.join(manifest.needs)} for it"
+                return f"{who} {'has' if singular else 'have'} no {' and '.join(manifest.needs)} for it"
             case Obstacle.QUARANTINED:
-                return f"{count} {'is' if singular else 'are'} in quarantine for disconnecting repeatedly"
+                return f"{who} {'is' if singular else 'are'} in quarantine for disconnecting repeatedly"
             case Obstacle.NODES:
                 names = listed(self._members(view.on)) or "removed nodes"
                 return (
-                    f"{count} {'is' if singular else 'are'} left out because the job is restricted to {names}"
+                    f"{who} {'is' if singular else 'are'} left out because the job is restricted to {names}"
                 )
             case Obstacle.TAGS:
                 tags = listed(view.tags)
-                return f"{count} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"
+                return f"{who} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"
             case Obstacle.SITE:
-                return f"{count} {'is' if singular else 'are'} outside the site {view.policy.site}"
+                return f"{who} {'is' if singular else 'are'} outside the site {view.policy.site}"
             case Obstacle.MEMORY:
                 return _memory(view, count)
             case Obstacle.HELD:
-                return f"{count} {'is' if singular else 'are'} drained, in use or not scheduled to render"
+                return f"{who} {'is' if singular else 'are'} drained, in use or not scheduled to render"
             case Obstacle.FULL:
-                return f"{count} {'has a full disk' if singular else 'have full disks'}"
+                return f"{who} {'has a full disk' if singular else 'have full disks'}"
             case Obstacle.DISK:
-                return f"{count} {'has' if singular else 'have'} too little disk space for its scene's files"
+                return f"{who} {'has' if singular else 'have'} too little disk space for its scene's files"
             case Obstacle.RESERVED:
-                return f"{count} {'works only for jobs that ask for it' if singular else 'work only for jobs that ask for them'}"
+                return f"{who} {'works only for jobs that ask for it' if singular else 'work only for jobs that ask for them'}"
             case Obstacle.EXCLUDED:
-                return f"{count} {'is' if singular else 'are'} excluded from it"
+                return f"{who} {'is' if singular else 'are'} excluded from it"
             case Obstacle.DISTRUSTED:
-                return f"{count} {'was' if singular else 'were'} banned for incorrect results"
+                return f"{who} {'was' if singular else 'were'} banned for incorrect results"
             case Obstacle.BLOCKED:
-                return f"{count} {'is' if singular else 'are'} blocked after failures"
+                return f"{who} {'is' if singular else 'are'} blocked after failures"
 
 
 def _name(view: JobView) -> str:
@@ -358,17 +367,17 @@ def _memory(view: JobView, count: int) -> str:
     """Compare the memory that the job needs with what the nodes have."""
     has = "has" if count == 1 else "have"
     if view.memory > view.policy.memory_bytes:
-        there = f"{_gigabytes(view.waits.memory)} GB of memory{' at most' * (count > 1)}"
+        there = f"{gigabytes(view.waits.memory)} GB of memory{' at most' * (count > 1)}"
         takes = (
             "more"
-            if _gigabytes(view.memory) == _gigabytes(view.waits.memory)
-            else f"{_gigabytes(view.memory)} GB"
+            if gigabytes(view.memory) == gigabytes(view.waits.memory)
+            else f"{gigabytes(view.memory)} GB"
         )
         return f"{count} {has} {there}, and its scene takes {takes}"
-    return f"{count} {has} less than {_gigabytes(view.memory)} GB of memory"
+    return f"{count} {has} less than {gigabytes(view.memory)} GB of memory"
 
 
-def _gigabytes(amount: int) -> str:
+def gigabytes(amount: int) -> str:
     size = amount / 1e9
     return f"{size:.0f}" if size >= 100 else f"{size:.3g}"
 

@@ -105,7 +105,9 @@ def _rendered(records: Sequence[object], me: NodeId) -> Iterator[ResultFact]:
             facts = [entry.result for entry in map(read, record.entries) if entry.result is not None]
         elif isinstance(record, StoredRecord):
             size, seconds = record.size, record.seconds
-            facts = [ResultFact(record.unit, record.pixels, size, seconds, epoch=record.epoch)]
+            facts = [
+                ResultFact(record.unit, record.pixels, size, seconds, epoch=record.epoch, build=record.build)
+            ]
         yield from (replace(fact, holders=()) for fact in facts)
 
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Sequence
 
+from mesh.model.builds import accepts, build_for
 from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
@@ -80,28 +81,32 @@ def _lacks_memory(job: Job, peer: PeerInfo) -> bool:
     return peer.node in failures.too_small
 
 
-def _renderer(manifest: Manifest, engines: Iterable[EngineBuild]) -> Obstacle | None:
+def _renderer(manifest: Manifest, engines: Sequence[EngineBuild]) -> Obstacle | None:
     """What a node with these engines lacks to render the job."""
-    lacking = Obstacle.ENGINE
-    for one in engines:
-        if one.name == manifest.engine:
-            if one.build == manifest.build:
-                if not manifest.needs or set(manifest.needs) <= set(one.offers):
-                    return None
-                lacking = Obstacle.NEEDS
-            elif lacking is Obstacle.ENGINE:
-                lacking = Obstacle.BUILD
-    return lacking
+    if build_for(manifest, engines) is not None:
+        return None
+    builds = [one.build for one in engines if one.name == manifest.engine]
+    if any(accepts(manifest, build) for build in builds):
+        return Obstacle.NEEDS
+    return Obstacle.BUILD if builds else Obstacle.ENGINE
 
 
 def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
     """What keeps `peer` from taking part; None where nothing does."""
     if not understands(job, peer) or not is_current(job, peer):
         return Obstacle.FEATURES
-    manifest = job.manifest
-    lacking = _renderer(manifest, peer.engines)
-    if lacking is not None:
-        return lacking
+    return _renderer(job.manifest, peer.engines) or restriction(job, peer)
+
+
+def named_nodes(job: Job) -> set[NodeId]:
+    """The nodes that `restriction` may treat differently from others with the same equipment and settings."""
+    failures, excluded = job.facts.failures, map(NodeId, job.edits.subjects(EditName.EXCLUDED))
+    barred = (*job.barred.distrusted, *job.barred.blocked)
+    return {*nodes_of(job), *failures.too_small, *failures.no_room, *excluded, *barred}
+
+
+def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
+    """What would keep `peer` out even if it had the right release and renderer."""
     if peer.quarantined:
         return Obstacle.QUARANTINED
     if peer.full:
@@ -111,7 +116,7 @@ def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
         return Obstacle.NODES
     if not set(tags) <= set(peer.tags):
         return Obstacle.TAGS
-    if not may_have(job, peer):
+    if job.policy.site and not is_in(job.policy.site, peer.site):
         return Obstacle.SITE
     if peer.exclusive and not tags and peer.node not in nodes:
         return Obstacle.RESERVED

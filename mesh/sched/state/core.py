@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from itertools import count
 
+from mesh.model.builds import build_for
 from mesh.model.features import Feature
 from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.lanes import places_for
@@ -254,7 +255,7 @@ class Core:
         """So many units of the job are rendered here at the same time."""
         manifest = job.manifest
         for build, lanes in self.capacity.lanes:
-            if (build.name, build.build) == (manifest.engine, manifest.build):
+            if build == build_for(manifest, self.capacity.engines):
                 return max(self.capacity.slots, len(places_for(manifest, lanes)))
         return self.capacity.slots
 

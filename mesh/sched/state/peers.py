@@ -36,6 +36,7 @@ class Peers:
         self._order: list[NodeId] = []
         self._places: dict[NodeId, int] = {}
         self._row: list[bytes] = []
+        self._groups: list[list[NodeId]] | None = None
         self.version = 0
         """Grows when somebody comes, goes or changes what it can do."""
         for info in infos:
@@ -54,6 +55,8 @@ class Peers:
         known = self._infos.get(peer.node)
         if known is None or abilities(known) != abilities(peer):
             self.version += 1
+        if self._groups is not None and (known is None or _kind(known) != _kind(peer)):
+            self._groups = None
         if known is None:
             self._places[peer.node] = len(self._order)
             self._order.append(peer.node)
@@ -67,6 +70,7 @@ class Peers:
         known = self._infos.pop(node, None)
         if known is not None:
             self.version += 1
+            self._groups = None
             self._leave_row(known)
             place, last = self._places.pop(node), self._order.pop()
             if last != node:
@@ -87,6 +91,15 @@ class Peers:
     def infos(self) -> Iterable[PeerInfo]:
         return self._infos.values()
 
+    def groups(self) -> list[list[NodeId]]:
+        """The peers, grouped so that a job's constraints can tell the members of a group apart only by their IDs."""
+        if self._groups is None:
+            kinds: dict[object, list[NodeId]] = {}
+            for peer in self._infos.values():
+                kinds.setdefault(_kind(peer), []).append(peer.node)
+            self._groups = list(kinds.values())
+        return self._groups
+
     def row(self, low: bytes, high: bytes) -> list[bytes]:
         """The keys of peers in a stretch of the row of all nodes."""
         return self._row[bisect_left(self._row, low) : bisect_left(self._row, high)]
@@ -99,6 +112,10 @@ class Peers:
         if count >= len(self._order):
             return list(self._order)
         return rng.sample(self._order, count)
+
+
+def _kind(peer: PeerInfo) -> object:
+    return abilities(peer), peer.site, peer.features
 
 
 def abilities(peer: PeerInfo) -> tuple[object, ...]:

@@ -72,7 +72,15 @@ class Copies:
         epoch = job.facts.rerenders.epoch(done.unit.frame)  # a new epoch would have stopped the unit
         origin = done.lineage or names_of(pieces)
         record = StoredRecord(
-            done.unit, done.pixels, done.size, done.seconds, origin, epoch, done.log, done.phases
+            done.unit,
+            done.pixels,
+            done.size,
+            done.seconds,
+            origin,
+            epoch,
+            done.log,
+            done.phases,
+            build=done.build,
         )
         core.persist(job.id, ("stored", _unit_key(record)), record)
         core.out.extend(Pin(job.id, root) for root in (done.pixels, done.log) if root is not None)
@@ -158,6 +166,7 @@ class Copies:
             record.log,
             record.phases,
             record.merged,
+            build=record.build,
         )
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))

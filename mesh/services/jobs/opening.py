@@ -13,6 +13,7 @@ from mesh.engines.contract import check_frames
 from mesh.engines.options import unpack
 from mesh.engines.registry import engines
 from mesh.jobs import progressive as stills
+from mesh.model.builds import with_mixing
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
 from mesh.model.ids import Digest, JobId, short
@@ -112,6 +113,8 @@ class Opening:
             inputs=request.inputs,
             progressive=_progressive(request),
         )
+        if request.terms.mix_builds:
+            manifest = with_mixing(manifest)
         many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
         manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
         return manifest, stored.parts

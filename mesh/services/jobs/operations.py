@@ -60,9 +60,7 @@ class NodeJobOperations:
         self._view = view
 
     async def resubmit(self, job: JobId, request: ResubmitRequest) -> Resubmission:
-        return await Resubmitter(self._node, self._service, self._view, request.submitter).run(
-            job, request.frames
-        )
+        return await Resubmitter(self._node, self._service, self._view, request.submitter).run(job, request)
 
     # --- rerender -------------------------------------------------------------------------------------
 

@@ -40,14 +40,14 @@ class Resubmitter:
         self._views = node.jobs
         self._successors: dict[JobId, JobId] = {}
 
-    async def run(self, job: JobId, frames: str | None) -> Resubmission:
+    async def run(self, job: JobId, changes: ResubmitRequest) -> Resubmission:
         graph, old = self._views.graph, self._view(job)
         if kind_of(old.manifest) is Kind.SEGMENTS and (movie := graph.owner(job)):
             old = self._view(movie)  # new segments are of no use without a new movie
-        new, notes, parts = await self._submit(old, frames), [], []
+        new, notes, parts = await self._submit(old, changes), [], []
         for part in self._attached(old):
             try:
-                parts.append(await self._submit(part, None))
+                parts.append(await self._submit(part, ResubmitRequest()))
             except MeshError as error:
                 notes.append(f"{label(part)} is not made again. {error}")
         notes += self._take_over(self._view(old.job), self._view(new))
@@ -69,19 +69,20 @@ class Resubmitter:
             if part.submitter in (old.submitter, self._node.me) and self._node.rights.steers(old.submitter)
         ]
 
-    async def _submit(self, old: JobView, frames: str | None) -> JobId:
+    async def _submit(self, old: JobView, changes: ResubmitRequest) -> JobId:
         """Submit the successor of one job. Raises the errors of `successor_request`, `reading` and `Farm.submit`."""
         succession, inputs = rules_of(old.manifest).successor, old.manifest.inputs
+        frames = changes.frames
         is_partial = frames is not None and tuple(parse_frames(frames)) != tuple(old.manifest.frames)
         if succession is not Succession.SAME_INPUTS and is_partial:
             raise BadTerms(reason="a movie or package can only be resubmitted whole")
-        request = await self._request(old, frames)
+        request = await self._request(old, changes)
         source = self._views.job(inputs.job) if inputs else None
         if inputs and source and succession is Succession.NEWEST_FRAMES:
             is_whole = len(inputs.frames) == len(source.manifest.frames)
             request = reading(request, old.manifest, self._view(self._newest(source.job)), is_whole=is_whole)
         elif source and succession is Succession.NEW_SEGMENTS and self._has_inputs(source):
-            request = joining(request, self._view(await self._submit(source, None)))
+            request = joining(request, self._view(await self._submit(source, ResubmitRequest())))
         new = (await self._farm.submit(request)).job
         if new == old.job:
             raise BakeIsReused(name=old.manifest.name, job=short(old.job))
@@ -105,7 +106,7 @@ class Resubmitter:
         )
         return next(planned, chain[-1])
 
-    async def _request(self, old: JobView, frames: str | None) -> SubmitRequest:
+    async def _request(self, old: JobView, changes: ResubmitRequest) -> SubmitRequest:
         """Build the new job's request, waiting for nodes that are still detecting their renderers."""
         plan, kind = await self._farm.plan(old.job), kind_of(old.manifest)
         owner = self._views.graph.owner(old.job) if kind in (Kind.MOVIE, Kind.PACKAGE) else None
@@ -117,7 +118,7 @@ class Resubmitter:
                 part_of=self._newest(owner).hex() if owner else "",
             )
             try:
-                return successor_request(plan, terms, ResubmitRequest(frames, self._submitter), mesh)
+                return successor_request(plan, terms, replace(changes, submitter=self._submitter), mesh)
             except NoBuild:
                 if not any(node.exploring for node in mesh.nodes):
                     raise

@@ -8,18 +8,21 @@ from dataclasses import replace
 from mesh.api.bodies.core import JobPlan, SubmitRequest
 from mesh.api.bodies.jobs import ResubmitRequest
 from mesh.api.terms import JobTerms
+from mesh.engines.contract import NoBuild
 from mesh.engines.jpeg2000_options import Jpeg2000Options, group_size
 from mesh.engines.movie_options import MovieOptions
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
 from mesh.errors import MeshError
-from mesh.jobs.submission import choose_build, picture_for, submitter
+from mesh.jobs.submission import choose_build, known_builds, picture_for, submitter
+from mesh.model.builds import is_same_series, shares_its_frame, why_unmixable
 from mesh.model.frames import covers, format_frames, parse_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.manifest import Manifest
 from mesh.model.status import MeshStatus
 from mesh.model.traits import MAX_PIECES
+from mesh.model.words import listed
 from mesh.sched.view_types import JobView
 
 
@@ -30,15 +33,29 @@ class FramesNotReplaced(MeshError):
     kind = "FramesNotReplaced"
 
 
+class CannotMix(MeshError):
+    """{name} cannot mix builds, because {reason}. The job is unchanged."""
+
+    kind = "CannotMix"
+
+
 def successor_request(
     plan: JobPlan, terms: JobTerms, request: ResubmitRequest, mesh: MeshStatus
 ) -> SubmitRequest:
-    """Raises BadFrameSet, NoEngine, BadOptions or NoBuild."""
+    """Raises BadFrameSet, NoEngine, BadOptions, CannotMix or NoBuild."""
     old = plan.manifest
     frames = tuple(old.frames) if request.frames is None else parse_frames(request.frames)
     renderer = engine(old.engine)
     options = unpack(renderer.options, old.options, old.engine)
-    build = choose_build(renderer, options, old.needs, mesh)
+    if request.mix_builds:
+        shares = shares_its_frame(old.picture, len(frames))
+        if why := why_unmixable(old.engine, old.build, old.traits, shares_frames=shares):
+            raise CannotMix(name=old.name, reason=why)
+    if request.build or request.mix_builds:
+        build = _of_same_series(old, request.build, mesh)
+    else:
+        build = choose_build(renderer, options, old.needs, mesh)
+    terms = replace(terms, mix_builds=old.mix_builds if request.mix_builds is None else request.mix_builds)
     return SubmitRequest(
         name=old.name,
         submitter=request.submitter or submitter(),
@@ -54,6 +71,19 @@ def successor_request(
         terms=terms,
         inputs=old.inputs,
     )
+
+
+def _of_same_series(old: Manifest, wanted: str, mesh: MeshStatus) -> str:
+    """Return `wanted`, or without it the old build if a machine still has that. Raises NoBuild."""
+    known = known_builds(old.engine, old.needs, mesh)
+    fitting = [build for build in known if build == old.build or is_same_series(old, build)]
+    if (wanted or old.build) in fitting:
+        return wanted or old.build
+    if fitting and not wanted:
+        return fitting[0]
+    choice = f"The job can use {listed(fitting)}. " if fitting else ""
+    hint = f"{choice}For another version, submit the scene again."
+    raise NoBuild(engine=old.engine, which=f" {wanted or old.build} for this job", hint=hint)
 
 
 def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:

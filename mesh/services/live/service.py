@@ -125,6 +125,7 @@ class NodeLive:
             raise NotLive(engine=request.engine)
         if not request.frames:
             raise BadRequest(reason="body.frames must have the frame to show")
+        request = replace(request, terms=replace(request.terms, mix_builds=False))  # all share one frame
         policy = self._opening.check(request)
         manifest, _ = await self._opening.manifest_of(request, policy, time.time_ns() // 1_000_000)
         try:

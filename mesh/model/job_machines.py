@@ -1,0 +1,84 @@
+"""The part of a job's status that reports how many machines can render it, why the others cannot, and what would help."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+MAX_LISTED = 20
+"""The number of machines that one record names."""
+_LACKS = ("features", "engine", "build", "needs")
+
+
+@dataclass(frozen=True, slots=True)
+class UnableMachines:
+    """Machines that cannot render a job for the same reason."""
+
+    reason: str
+    """Such as `engine`, `build`, `needs`, `features`, `tags`, `memory`, `excluded` or `held`."""
+    count: int
+    names: tuple[str, ...]
+    nodes: tuple[str, ...]
+    """The IDs that belong to `names`. Both list at most 20 machines."""
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class Fix:
+    """A way to let more machines render a job."""
+
+    action: str
+    """`install`, `mix`, `switch`, `include`, `retry` or `edit`. It is empty if there is only the advice in `text`."""
+    text: str
+    label: str = ""
+    """For a button."""
+    command: str = ""
+    arguments: tuple[str, ...] = ()
+    """The words of `command` after `mesh`."""
+    allowed: bool = False
+    """Whether this node has the right to run the command."""
+    build: str = ""
+    """The version to install, or the build to switch to."""
+    nodes: tuple[str, ...] = ()
+    """The IDs of the machines to install on or to include. An installation without any is for all machines."""
+
+    @property
+    def sentence(self) -> str:
+        return f"{self.text}: `{self.command}`" if self.command else self.text
+
+
+@dataclass(frozen=True, slots=True)
+class JobMachines:
+    able: int
+    total: int
+    """The online machines, without those that only submit and collect."""
+    summary: str
+    """Such as `1 of 3 machines can render it`."""
+    unable: tuple[UnableMachines, ...] = ()
+    fixes: tuple[Fix, ...] = ()
+
+    @property
+    def lacking(self) -> set[str]:
+        """The IDs of the listed machines that lack software or a device, which the submitter may not expect."""
+        return {node for one in self.unable if one.reason in _LACKS for node in one.nodes}
+
+    @property
+    def reasons(self) -> str:
+        """The summary, followed by the reasons."""
+        return ": ".join(filter(None, (self.summary, "; ".join(one.text for one in self.unable))))
+
+    @property
+    def text(self) -> str:
+        """The summary, the reasons and the fixes in one paragraph, without a final full stop."""
+        return ". ".join((self.reasons, *(fix.sentence for fix in self.fixes)))
+
+
+@dataclass(frozen=True, slots=True)
+class BuildFrames:
+    """The finished frames that one build has rendered. A frame that two builds rendered in a race is listed for both."""
+
+    build: str
+    frames: str
+    count: int
+
+    def __str__(self) -> str:
+        return f"{self.build}: frame{'s' * (self.count > 1)} {self.frames}"

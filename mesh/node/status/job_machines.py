@@ -1,0 +1,53 @@
+"""Reports how many machines can render a job, and why the others cannot."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from mesh.model.builds import BLENDER, mixes, series_of
+from mesh.model.ids import NodeId
+from mesh.model.job_machines import MAX_LISTED, JobMachines, UnableMachines
+from mesh.model.words import listed, plural
+from mesh.node.status.fixes import Fixes, InstallTargets, missing_needs
+from mesh.node.status.wait_reasons import WaitReasons, gigabytes
+from mesh.sched.eligibility import NodeGroup
+from mesh.sched.view_types import JobView, Obstacle
+
+
+def job_machines(
+    view: JobView, groups: Sequence[NodeGroup], reasons: WaitReasons, targets: InstallTargets
+) -> JobMachines:
+    alike: dict[tuple[Obstacle, str], list[NodeId]] = {}
+    for group in groups:
+        if group.obstacle is not None:
+            alike.setdefault((group.obstacle, _equipment(view, group)), []).extend(group.nodes)
+    unable = []
+    for (obstacle, has), nodes in alike.items():
+        who, first = reasons.subject(nodes), sorted(nodes[:MAX_LISTED], key=reasons.node_name)
+        verb = "has" if len(nodes) == 1 else "have"
+        text = f"{who} {verb} {has}" if has else reasons.reason(view, obstacle, len(nodes), who)
+        names, ids = tuple(map(reasons.node_name, first)), tuple(node.hex() for node in first)
+        unable.append(UnableMachines(obstacle.value, len(nodes), names, ids, text))
+    total = sum(len(group.nodes) for group in groups)
+    able = total - sum(one.count for one in unable)
+    return JobMachines(
+        able,
+        total,
+        f"{able} of {plural(total, 'machine')} can render it" if total else "no render machine is online",
+        tuple(sorted(unable, key=lambda one: (-one.count, one.text))),
+        Fixes(view, groups, reasons, targets).all() if unable else (),
+    )
+
+
+def _equipment(view: JobView, group: NodeGroup) -> str:
+    """Return what the machines have or lack, as text that follows `has`. It is empty for the other obstacles."""
+    manifest = view.manifest
+    if group.obstacle is Obstacle.NEEDS:
+        return f"no {' or '.join(missing_needs(manifest, group))}"
+    if group.obstacle is Obstacle.MEMORY:
+        return f"less than {gigabytes(view.memory)} GB of memory"
+    if group.obstacle not in (Obstacle.ENGINE, Obstacle.BUILD) or manifest.engine != BLENDER:
+        return ""
+    builds = [one.build for one in group.example.engines if one.name == BLENDER]
+    wanted = series_of(BLENDER, manifest.build) if mixes(manifest) else manifest.build
+    return f"Blender {listed(builds)} instead of {wanted}" if builds else "no Blender"

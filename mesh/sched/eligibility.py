@@ -1,0 +1,41 @@
+"""Applies a job's constraints to all online render nodes. Nodes that are alike are examined once, so large farms cost little."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from mesh.model.ids import NodeId
+from mesh.sched.events import PeerInfo
+from mesh.sched.state.constraints import named_nodes, obstacle, restriction
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.view_types import Obstacle
+
+
+@dataclass(frozen=True, slots=True)
+class NodeGroup:
+    example: PeerInfo
+    nodes: Sequence[NodeId]
+    obstacle: Obstacle | None
+
+
+def node_groups(core: Core, job: Job) -> list[NodeGroup]:
+    return [NodeGroup(info, nodes, _reason(job, info)) for info, nodes in _alike(core, job) if info.engines]
+
+
+def _reason(job: Job, peer: PeerInfo) -> Obstacle | None:
+    """Report a restriction before missing software, because an installation would not lift it."""
+    found = restriction(job, peer)
+    return obstacle(job, peer) if found in (None, Obstacle.HELD) else found
+
+
+def _alike(core: Core, job: Job) -> Iterator[tuple[PeerInfo, Sequence[NodeId]]]:
+    yield core.myself(), (core.me,)
+    named = named_nodes(job)
+    for info in filter(None, map(core.peers.get, sorted(named))):
+        yield info, (info.node,)
+    for group in core.peers.groups():
+        nodes = [node for node in group if node not in named] if named else group
+        if nodes and (example := core.peers.get(nodes[0])):
+            yield example, nodes
