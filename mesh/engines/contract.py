@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
 from mesh.engines.playback import Playback as Playback  # noqa: PLC0414 - part of the contract
+from mesh.engines.scene_access import SceneAccess
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import BadFrameSet, MeshError
 from mesh.model.frames import MAX_FRAME, format_frames
@@ -106,6 +107,7 @@ class Wish(Generic[Options]):
     """Plan a live view, which needs no camera and writes no files. Only set if the engine `renders_live`."""
     environment: Mapping[str, str] | None = field(default=None, kw_only=True)
     """The submitter's environment variables, such as OCIO, if they are not those of this process."""
+    access: SceneAccess = field(default_factory=SceneAccess, kw_only=True)
 
 
 @dataclass(frozen=True, slots=True)

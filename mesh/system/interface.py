@@ -450,6 +450,7 @@ class Sandbox(Protocol):
         programs: bool = False,
         gpu: bool = False,
         writes_code: bool = False,
+        lists_folders: bool = False,
     ) -> Confined:
         """Restrict this process and its descendants to these paths and the usual system files, without a network.
 
@@ -458,7 +459,7 @@ class Sandbox(Protocol):
         Set `programs` if scenes are opened only by programs that `processes.start` starts, never by this process.
         Each of those programs can then inspect itself, for example to read its own memory map. `gpu` adds the access
         that graphics drivers need. Set `writes_code` if other processes execute what this one writes, so that other
-        confined processes must not gain access to `write`.
+        confined processes must not gain access to `write`. With `lists_folders`, it can see the names in every folder.
         """
 
     def can_wrap(self) -> bool:
