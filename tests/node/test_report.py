@@ -44,7 +44,7 @@ class DeskNode:
             seen=0.0,
         )
         self.me = ME
-        self.identity = SimpleNamespace(mesh_name="lab", fingerprint=bytes(32))
+        self.identity = SimpleNamespace(mesh_name="lab", fingerprint=bytes(32), may=lambda _right: True)
         self.revision = SimpleNamespace(number=1)
         self.event_log = EventLog()
         self.progress = ProgressSmoother()

@@ -23,6 +23,8 @@ class UploadedProject:
     """The name of the zip, if `mesh archive` wrote it. Put that into `files` to submit the archived job."""
     subtitles: tuple[str, ...] = ()
     """The paths of its SRT, WebVTT and TTML files."""
+    addons: tuple[str, ...] = ()
+    """The paths that may be Blender add-ons, judging by their names: Python packages, Python files and zips."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -109,6 +109,7 @@ class PlannedUpload:
     bakes: tuple[UploadBake, ...] = ()
     source: SourceRevision | None = None
     progressive: Progressive | None = None
+    mix_builds: bool = False
 
 
 @dataclass(frozen=True, slots=True)

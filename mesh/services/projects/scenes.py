@@ -102,7 +102,9 @@ class SandboxedScenes:
         return answer.planned
 
     async def _archived_job(self, job: JobWish, planned: PlannedUpload) -> Prepared:
-        terms = replace(job.terms, source=planned.source, progressive=planned.progressive)
+        terms = replace(
+            job.terms, source=planned.source, progressive=planned.progressive, mix_builds=planned.mix_builds
+        )
         prepared = await self._checked(replace(job, terms=terms), planned, ())
         files = tuple(file for file in prepared.files if file.tree_path != _UPLOAD_MARK)
         if not any(file.tree_path == MAP_FILE for file in files):

@@ -311,7 +311,15 @@ def _survey(key: str, project: _Project) -> UploadedProject:
         tuple(one.as_posix() for one in visible if one.suffix.lower() in extensions)
         for extensions in (_endings(), SOUND_EXTENSIONS, SUBTITLE_EXTENSIONS)
     )
-    return UploadedProject(key, scenes, len(sizes), sum(sizes.values()), sounds, archive, subtitles)
+    return UploadedProject(
+        key, scenes, len(sizes), sum(sizes.values()), sounds, archive, subtitles, _addons(visible)
+    )
+
+
+def _addons(paths: list[Path]) -> tuple[str, ...]:
+    packages = {one.parent for one in paths if one.name == "__init__.py" and one.parent.name}
+    found = (*packages, *(one for one in paths if one.suffix.lower() in (".py", ".zip")))
+    return tuple(sorted(one.as_posix() for one in found if packages.isdisjoint(one.parents)))
 
 
 def room_in(folder: Path) -> int:

@@ -25,7 +25,7 @@ from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
 from mesh.model.look import Look
 from mesh.services.projects.archives import check_whole, extract
-from mesh.services.projects.errors import BadArchive, NoRoomForUpload, NotInUpload
+from mesh.services.projects.errors import BadArchive, NoRoomForUpload, NotInUpload, with_upload_advice
 from mesh.services.projects.messages import (
     ANSWER_FILE,
     RESULT_FILE,
@@ -141,6 +141,7 @@ def _planned(prepared: Prepared) -> PlannedUpload:
         bakes=tuple(UploadBake(pack(job.options), job.frames, job.needs, job.subject) for job in bakes),
         source=prepared.terms.source,
         progressive=prepared.terms.progressive,
+        mix_builds=prepared.terms.mix_builds,
     )
     return planned if plan.movie is None or bakes else _with_movie(planned, plan.movie)
 
@@ -211,7 +212,7 @@ def _run(task: WorkerTask) -> WorkerAnswer:
 def _refusal(error: MeshError) -> Refusal:
     if error.kind == "OutsideFolder":
         error = NotInUpload(**error.details)
-    return Refusal(str(error), error.kind, error.exit_code)
+    return Refusal(with_upload_advice(str(error)), error.kind, error.exit_code)
 
 
 def main() -> None:

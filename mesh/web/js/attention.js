@@ -25,11 +25,12 @@ export function attention() {
 function jobProblems(job) {
   const path = `/jobs/${job.job}`;
   const stuck = job.state !== "paused" && job.after.length === 0 && !isHidden(job) && shown(job).waiting;
+  const lacking = job.machines?.fixes.some((fix) => ["install", "switch", "mix"].includes(fix.action));
   const looks = job.frames_flagged === 1 ? "looks" : "look";
   return listed(job.name, [
     ["bad", `${path}?show=failed`, job.frames_failed && `${count(job.frames_failed, "frame")} failed.`],
     ["warn", `${path}?show=flagged`, job.frames_flagged && `${count(job.frames_flagged, "frame")} ${looks} wrong.`],
-    ["warn", path, stuck],
+    ["warn", path, stuck || (Boolean(lacking) && `${job.machines?.summary}.`)],
     ["warn", path, job.delivery_waiting],
     ["warn", path, !isHidden(job) && job.outdated && `It is outdated: ${job.outdated}`],
   ]);

@@ -2,6 +2,7 @@
 
 import { get, url } from "./lib/api.js";
 import { redraw } from "./lib/dom.js";
+import { retryImages } from "./lib/images.js";
 import { checkSession } from "./session.js";
 
 /** The node sends a message at least every 3 seconds. After this long without one, it counts as hung. */
@@ -203,6 +204,7 @@ function apply(message) {
   farm.loaded = true;
   farm.complete ||= complete;
   farm.revision++;
+  retryImages(farm.staleSince > 0);
   farm.staleSince = 0;
   reportedAt = Date.now();
   redraw();

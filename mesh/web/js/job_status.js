@@ -71,6 +71,14 @@ export function framesText(job) {
   return `${number(job.frames_done)} of ${count(job.frames_total, "frame")}${failed}`;
 }
 
+/**
+ * How many machines can render the job, for lists.
+ * @param {Api.JobStatus} job
+ */
+export function machinesText({ machines }) {
+  return machines ? `${number(machines.able)} of ${count(machines.total, "machine")}` : "";
+}
+
 /** @param {Api.JobStatus} job */
 export function timeText(job) {
   if (hasEnded(job)) return job.elapsed_seconds ? `took ${duration(job.elapsed_seconds)}` : "";

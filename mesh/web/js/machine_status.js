@@ -1,6 +1,7 @@
 /** Joins what the node reports about each machine, and describes its state. */
 
 import { farm } from "./farm.js";
+import { h } from "./lib/dom.js";
 import { capitalised, percent } from "./lib/format.js";
 import { badge, progress } from "./lib/widgets.js";
 
@@ -64,6 +65,27 @@ export function remark({ live, state, renders, pending }) {
   if (live.distrusted.length > 0) return "Banned for an incorrect result";
   const role = !renders ? "only submits and collects" : live.exclusive ? "only for jobs that ask for it" : "";
   return capitalised(live.hold_text || live.preparing || role);
+}
+
+/** @param {Api.InstallStatus} install */
+const isUnderWay = ({ state }) => state !== "done" && state !== "failed";
+
+/**
+ * The installation of Blender that a running machine is working on, or else its latest one.
+ * @param {Machine} machine
+ */
+export function lastInstall({ live, installs }) {
+  return live && (installs.find(isUnderWay) ?? installs.at(-1));
+}
+
+/**
+ * @param {Api.InstallStatus} install
+ * @param {string} text
+ */
+export function drawInstall(install, text = capitalised(install.message)) {
+  const bar =
+    isUnderWay(install) && progress(`Download of Blender ${install.version}`, ["busy", install.percent / 100]);
+  return h("div.install", {}, h("span.text", {}, text), bar);
 }
 
 /** @param {Api.NodeStatus} node */

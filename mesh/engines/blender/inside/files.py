@@ -92,6 +92,7 @@ class Scan:
                 "computes_paths": computes_paths(),
                 "needs_file_map": bool(self._mapped) or any(map(_needs_file_map, named)),
                 "mapped": self._mapped,
+                "written": dict(map(_written_folder, named)),
                 "numbered": self._numbered,
                 "point_caches": self._point_caches,
                 "fluids": self._fluids,
@@ -179,6 +180,14 @@ class Scan:
         about = {key: getattr(sequence, key) for key in ("prefix", "suffix", "digits", "files")}
         named = self._spellings.resolve(name.path)
         self._numbered.append({**about, "named": named, "users": users, "is_volume": is_volume})
+
+
+def _written_folder(name: Name) -> tuple[str, str]:
+    """Return the folder of a name's files, and how the .blend spells it, up to the last separator."""
+    text = getattr(name.holder, name.field)
+    if name.kind == "strip":
+        return name.path, text if text.endswith(("/", "\\")) else f"{text}/"
+    return os.path.dirname(name.path), re.sub(r"[^/\\]*[/\\]?\Z", "", text)
 
 
 def _needs_file_map(name: Name) -> bool:

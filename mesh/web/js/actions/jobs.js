@@ -25,7 +25,7 @@ const reaches = (job) =>
   may("admin") ||
   (may("artist") && (farm.nodes[0]?.role !== "admin" || [session.node, ""].includes(job.submitter_node)));
 /** @param {Job} job */
-const manages = (job) => reaches(job) && !job.steered_on;
+export const manages = (job) => reaches(job) && !job.steered_on;
 /** @param {Job} job */
 const canChange = (job) => manages(job) && job.state !== "done" && job.state !== "cancelled";
 /** @param {Job[]} jobs */
@@ -113,7 +113,7 @@ export function rerender(job, frames) {
  * @param {string} verb What the notice starts with.
  * @param {object} body
  */
-function act(jobs, action, verb, body = {}) {
+export function act(jobs, action, verb, body = {}) {
   return applyToEach(
     jobs,
     (job) => post(`jobs/${job.job}/${action}`, body),

@@ -19,6 +19,8 @@ const isOwn = (machine) => Boolean(machine.status?.is_me) && may("worker");
 /** @param {Machine} machine */
 const obeys = (machine) => isOwn(machine) || (may("admin") && machine.remote_control);
 /** @param {Machine} machine */
+export const canInstall = (machine) => obeys(machine) && machine.can_install;
+/** @param {Machine} machine */
 const isEnding = ({ live, pending }) =>
   live?.hold === "stopping" ||
   live?.hold === "restarting" ||
@@ -59,6 +61,7 @@ const ACTIONS = [
   },
   { label: "Mark as busy…", applies: (machine) => isOwn(machine) && machine.live?.hold !== "busy", run: markBusy },
   { label: "Settings…", applies: obeys, run: configure },
+  { label: "Install Blender…", applies: canInstall, run: (machines) => installBlender(machines, usualBlender()) },
   { label: "Check", applies: (machine) => may("worker") && Boolean(machine.live), run: checkMachines },
   {
     label: "Restart…",
@@ -169,6 +172,36 @@ function end(kind, verb, effect, machines) {
     ],
     confirm: verb,
     submit: (form) => order(kind, machines, { now: form.has("now") }),
+  });
+}
+
+/** The Blender release that most machines have, or "". */
+function usualBlender() {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const engine of farm.nodes.flatMap((node) => node.engines)) {
+    const release = /^blender (\d+\.\d+\.\d+)(-arm64)?$/.exec(engine)?.[1];
+    if (release) counts.set(release, (counts.get(release) ?? 0) + 1);
+  }
+  return [...counts].sort((a, b) => b[1] - a[1])[0]?.[0] ?? "";
+}
+
+/**
+ * @param {Machine[]} machines
+ * @param {string} version The one to propose.
+ */
+export function installBlender(machines, version) {
+  const effect =
+    "Each machine downloads it from PyPI, blender.org or its owner's mirror, and keeps its other versions.";
+  return ask({
+    title: `Install Blender on ${named(machines)}`,
+    draw: () => [
+      h("p", {}, effect),
+      nameList(machines),
+      textField("blender", "Version", "Such as 4.5, or 4.5.3 for exactly that release.", version, { required: true }),
+    ],
+    confirm: "Install",
+    submit: (form) => order("install", machines, { blender: textOf(form, "blender") }),
   });
 }
 

@@ -7,6 +7,7 @@ import {
   isHidden,
   jobProgress,
   latestThumbnailUrl,
+  machinesText,
   shotOf,
   shown,
   stateBadge,
@@ -88,7 +89,8 @@ function drawName(job) {
     shown(job).waiting || job.preparing || job.delivery_waiting || (job.outdated && `outdated: ${job.outdated}`);
   const shot = shotOf(job);
   const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
-  const detail = message && job.state !== "paused" ? capitalised(message) : frames;
+  const plain = [frames, machinesText(job)].filter(Boolean).join(" · ");
+  const detail = message && job.state !== "paused" ? capitalised(message) : plain;
   return h(
     "a.subject",
     { href: href(`/jobs/${job.job}`) },

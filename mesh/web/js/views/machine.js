@@ -9,11 +9,22 @@ import { bytes, capitalised, count, duration, moment, number, percent } from "..
 import { Resource } from "../lib/resource.js";
 import { href } from "../lib/router.js";
 import { callout, card, empty, facts, progress } from "../lib/widgets.js";
-import { activityText, allMachines, devices, loadMeter, machineBadge, remark } from "../machine_status.js";
+import {
+  activityText,
+  allMachines,
+  devices,
+  drawInstall,
+  lastInstall,
+  loadMeter,
+  machineBadge,
+  remark,
+} from "../machine_status.js";
 
 /** @import { Child } from "../lib/dom.js" */
 /** @import { Machine } from "../machine_status.js" */
 
+/** @type {Record<string, import("../lib/widgets.js").Tone>} */
+const INSTALL_TONES = { done: "good", failed: "bad" };
 const MAX_HISTORY = 50;
 const HISTORY_INTERVAL_MS = 5000;
 
@@ -36,12 +47,14 @@ export function open(signal, id) {
       const machine = find();
       if (!machine) return drawUnknown();
       const { status } = machine;
+      const install = lastInstall(machine);
       const title = h("div.row.title", {}, h("h1", {}, machine.name), machineBadge(machine));
       return [
         h("div.row.machine-header", {}, title, h("div.row", {}, machineActions([machine]))),
         status?.distrusted.map((text) => callout("bad", text)),
         status?.key_trouble && callout("warn", capitalised(status.key_trouble)),
         remark(machine) && callout("idle", `${remark(machine)}.`),
+        install && callout(INSTALL_TONES[install.state] ?? "busy", drawInstall(install)),
         status && drawFigures(status, Boolean(machine.live)),
         h(
           "div.machine",
@@ -111,6 +124,7 @@ function drawSchedule(machine) {
       "Only when idle": machine.only_when_idle ? "yes" : "no",
       Tags: machine.tags.join(", "),
       "Obeys admins": machine.remote_control ? "yes" : "no",
+      "Installs Blender for jobs": machine.can_install && (machine.auto_install ? "yes" : "no"),
       "Set by orders": overrides.length > 0 && h("span.text", {}, overrides.join("\n")),
     }),
   );

@@ -2,13 +2,14 @@
 
 import { checkMachines, machineActions } from "../actions/machines.js";
 import { h } from "../lib/dom.js";
-import { bytes, count, number, percent } from "../lib/format.js";
+import { bytes, capitalised, count, number, percent } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { href } from "../lib/router.js";
 import {
   activityText,
   allMachines,
   devices,
+  lastInstall,
   loadMeter,
   machineBadge,
   remark,
@@ -123,7 +124,11 @@ function drawName({ node, name, tags, status }) {
 /** @param {Machine} machine */
 function drawWork(machine) {
   const activity = machine.live?.activities[0];
-  if (!activity) return twoLines("", remark(machine));
+  const install = lastInstall(machine);
+  const remarks = [remark(machine), install && install.state !== "done" && capitalised(install.message)].filter(
+    Boolean,
+  );
+  if (!activity) return twoLines("", remarks.join(" · "));
   const job = h("a", { href: href(`/jobs/${activity.job}`) }, activity.job_name);
-  return twoLines(job, [activityText(activity), remark(machine)].filter(Boolean).join(" · "));
+  return twoLines(job, [activityText(activity), ...remarks].join(" · "));
 }

@@ -8,6 +8,7 @@ import {
   isHidden,
   jobProgress,
   latestThumbnailUrl,
+  machinesText,
   shotOf,
   stateBadge,
   timeText,
@@ -133,7 +134,12 @@ function drawJob(job) {
         {},
         h("div.row", {}, h("h3.grow.clip", {}, job.name), stateBadge(job)),
         jobProgress(job),
-        h("div.row.muted", {}, h("span.grow.clip", {}, job.preparing || framesText(job)), timeText(job)),
+        h(
+          "div.row.muted",
+          {},
+          h("span.grow.clip", {}, job.preparing || [framesText(job), machinesText(job)].filter(Boolean).join(" · ")),
+          timeText(job),
+        ),
       ),
     ),
   );

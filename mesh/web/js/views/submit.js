@@ -1,5 +1,6 @@
 /** Uploads a scene, a zipped project or an archive, and submits or bakes it. */
 
+import { farm } from "../farm.js";
 import { ApiError, post, queryText } from "../lib/api.js";
 import { h, redraw } from "../lib/dom.js";
 import { bytes, count, percent } from "../lib/format.js";
@@ -11,9 +12,12 @@ import { callout, card, progress } from "../lib/widgets.js";
 import { may, session } from "../session.js";
 import { discardProject, uploadProject } from "../upload.js";
 import { exportList, startExport } from "./exports.js";
-import { bakeRequest, drawFields, inWordsOfTheForm, jobSpec, submitter } from "./submit_fields.js";
+import { drawMachines } from "./job/machines.js";
+import { bakeRequest, drawFields, inWordsOfTheForm, isBlend, jobSpec, submitter } from "./submit_fields.js";
 
 const TITLE = "Submit a job";
+/** The page shows the job's current machines, with buttons, in place of this note. */
+const MACHINES_NOTE = /^\d+ of \d+ machines? can render it/;
 const EXTENSIONS = [".blend", ".glb", ".gltf", ".zip"];
 
 /** @param {AbortSignal} signal */
@@ -182,7 +186,7 @@ class SubmitView {
   #drawOptions() {
     const project = this.#upload?.project;
     const { busy } = this.#submitting;
-    const canBake = !project?.archive && project?.scenes.some((scene) => scene.toLowerCase().endsWith(".blend"));
+    const canBake = !project?.archive && project?.scenes.some(isBlend);
     /** @param {SubmitEvent & {currentTarget: HTMLFormElement}} event */
     const onsubmit = (event) => {
       if (!busy) this.#bakes = event.submitter?.id === "bake";
@@ -221,6 +225,7 @@ function submittedText({ jobs: [shot, movie] }) {
 /** @param {Api.PlanSummary} plan */
 function drawSubmitted(plan) {
   const { job } = plan.jobs[0];
+  const status = farm.jobs.find((one) => one.job === job);
   return h(
     "div.stack",
     { key: job },
@@ -233,6 +238,7 @@ function drawSubmitted(plan) {
         h("a.button", { href: href(`/jobs/${job}`) }, "Open the job"),
       ),
     ),
-    plan.notes.map((note) => callout("warn", `Note: ${note.text}`)),
+    plan.notes.map((note) => !MACHINES_NOTE.test(note.text) && callout("warn", `Note: ${note.text}`)),
+    status && drawMachines(status),
   );
 }

@@ -2,10 +2,12 @@
 
 import { checkField, choiceField, nameFields, textField, textOf, words } from "../actions/fields.js";
 import { PRESETS } from "../actions/movie.js";
+import { farm } from "../farm.js";
 import { h } from "../lib/dom.js";
 import { session } from "../session.js";
 
 const MISSING = "Render without missing files";
+const MIX = "Mix Blender builds, so that Macs, PCs and other patch releases share the frames";
 const SCRIPTS = "Run the scripts in the file";
 /** @type {[value: string, text: string][]} */
 const TEXT_USES = [
@@ -20,6 +22,7 @@ const choices = (paths) => paths.map((path) => /** @type {[string, string]} */ (
 /** @param {Api.UploadedProject | undefined} project It is undefined until the upload is complete. */
 export function drawFields(project) {
   const { scenes = [], sounds = [], subtitles = [], archive = "" } = project ?? {};
+  const mayBeBlender = !project || scenes.some(isBlend);
   const about = archive
     ? "This is the archive of a job. It is rendered with the files and settings that it holds."
     : "Leave a field empty to use what the file specifies.";
@@ -52,7 +55,40 @@ export function drawFields(project) {
     checkField("paused", "Start paused"),
     !archive && checkField("missing", MISSING),
     session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
+    mayBeBlender && checkField("mix", MIX),
+    mayBeBlender && !archive && session.allowed.includes("scripts") && drawAddons(project?.addons ?? []),
   ];
+}
+
+/** @param {string} scene */
+export function isBlend(scene) {
+  return scene.toLowerCase().endsWith(".blend");
+}
+
+/** @param {string[]} uploaded The paths in the upload that may be add-ons. */
+function drawAddons(uploaded) {
+  const offers = farm.nodes.flatMap((node) => node.offers.flatMap((text) => text.split(" ")));
+  const offered = [...new Set(offers.filter((offer) => offer.includes("@")))].sort();
+  const hint =
+    uploaded.length > 0
+      ? `Add-ons need “${SCRIPTS}”. Every member of the farm can read those from the upload.`
+      : "To upload an add-on, put its folder or zip into a zip of the project.";
+  return h(
+    "div.action-field",
+    { key: "addons", role: "group", "aria-label": "Add-ons" },
+    h("h3", {}, "Add-ons"),
+    uploaded.map((path) => checkField("addon", path, path)),
+    offered.map((name) => checkField("offered", `${name.replace("@", " ")}, installed on the farm`, name)),
+    h("small.muted", {}, hint),
+  );
+}
+
+/**
+ * The start of a path in the upload. Inputs are relative to the scene's folder.
+ * @param {string} scene
+ */
+function topOf(scene) {
+  return "../".repeat(scene.split("/").length - 1);
 }
 
 /**
@@ -74,8 +110,7 @@ export function jobSpec(project, form) {
   const scene = chosenScene(project, form);
   const stem = given("name") ?? scene.replace(/.*\/|\.[^.]*$/g, "");
   const extension = PRESETS.find(([preset]) => preset === given("preset"))?.[2];
-  // Inputs start at the scene's folder.
-  const top = "../".repeat(scene.split("/").length - 1);
+  const top = topOf(scene);
   /** @param {string} use */
   const texts = (use) =>
     (project.subtitles ?? []).filter((_, index) => given(`text-${index}`) === use).map((path) => top + path);
@@ -84,9 +119,14 @@ export function jobSpec(project, form) {
     name: given("name"),
     frames: given("frames"),
     resolution: given("resolution")?.split(/[xX×]/).map(Number),
-    options: { ...sceneOptions(form), samples: given("samples") && Number(given("samples")), camera: given("camera") },
+    options: {
+      ...sceneOptions(scene, form),
+      samples: given("samples") && Number(given("samples")),
+      camera: given("camera"),
+    },
     ...terms(form),
     allow_missing: form.has("missing"),
+    mix_builds: form.has("mix"),
     movie: extension && `${stem}${extension}`,
     keep_movie: true,
     preset: given("preset"),
@@ -107,16 +147,24 @@ export function bakeRequest(project, form) {
     project: project.id,
     scene: chosenScene(project, form),
     name: textOf(form, "name"),
-    options: sceneOptions(form),
+    options: sceneOptions(chosenScene(project, form), form),
     terms: terms(form),
     allow_missing: form.has("missing"),
     submitter: submitter(),
   };
 }
 
-/** @param {FormData} form */
-function sceneOptions(form) {
-  return { scene: textOf(form, "inner") || undefined, allow_scripts: form.has("scripts") || undefined };
+/**
+ * @param {string} scene
+ * @param {FormData} form
+ */
+function sceneOptions(scene, form) {
+  const addons = [...form.getAll("addon").map((path) => `${topOf(scene) || "./"}${path}`), ...form.getAll("offered")];
+  return {
+    scene: textOf(form, "inner") || undefined,
+    allow_scripts: form.has("scripts") || undefined,
+    addons: addons.length > 0 ? addons : undefined,
+  };
 }
 
 /** @param {FormData} form */

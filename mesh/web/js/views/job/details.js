@@ -8,6 +8,7 @@ import { callout, card, facts } from "../../lib/widgets.js";
 /** @param {Api.JobStatus} job */
 export function drawDetails(job) {
   const events = farm.events.filter((event) => event.job && job.job.startsWith(event.job)).reverse();
+  const builds = job.builds.map((one) => `${one.build}: ${one.count > 1 ? "frames" : "frame"} ${one.frames}`);
   const problems = [
     ...job.failures,
     ...job.verdicts,
@@ -22,6 +23,7 @@ export function drawDetails(job) {
       facts({
         ID: h("code", {}, job.short),
         Renderer: job.build.startsWith(job.engine) ? job.build : `${job.engine} ${job.build}`,
+        "Mixed builds": job.mix_builds && h("span.text", {}, builds.join("\n") || "allowed"),
         Frames: (job.movie ?? job).frames,
         Size: job.width > 0 && `${job.width} × ${job.height}`,
         Samples: job.samples > 0 && job.samples,

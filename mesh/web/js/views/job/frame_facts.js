@@ -32,6 +32,7 @@ export function drawFrameFacts(job, frame, sheet, buckets) {
     done?.flags.map((flag) => callout("warn", FLAGS[flag].text)),
     facts({
       Machine: buckets.length === 0 && (done ?? running)?.nodes.join(", "),
+      Build: done?.builds.join(" or "),
       Time: done && duration(done.seconds),
       ...Object.fromEntries(phases.filter(([, text]) => text)),
     }),

@@ -208,10 +208,11 @@ function drawParts(frames) {
  */
 function drawPicture(job, frame, tile, running) {
   if (tile?.state === "done") {
-    /** @param {{target: HTMLElement}} event */
-    const onerror = (event) => event.target.classList.add("broken");
+    /** @param {{target: HTMLElement, type: string}} event */
+    const mark = ({ target, type }) => target.classList.toggle("broken", type === "error");
+    const src = thumbnailUrl(job, frame, tile.version);
     return [
-      h("img", { key: tile.version, src: thumbnailUrl(job, frame, tile.version), alt: "", decoding: "async", onerror }),
+      h("img", { key: tile.version, src, alt: "", decoding: "async", onerror: mark, onload: mark }),
       h("span.no-preview", {}, "No preview"),
       h(
         "div.flags",
@@ -229,6 +230,6 @@ function drawPicture(job, frame, tile, running) {
  * @param {Api.RenderingFrame | undefined} running
  */
 function caption(tile, running) {
-  if (tile?.state === "done") return `${tile.nodes.join(", ")} · ${duration(tile.seconds)}`;
+  if (tile?.state === "done") return [tile.nodes.join(", "), duration(tile.seconds), ...tile.builds].join(" · ");
   return running?.nodes.join(", ");
 }

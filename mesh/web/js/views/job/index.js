@@ -13,6 +13,7 @@ import { exportList } from "../exports.js";
 import { drawDetails } from "./details.js";
 import { FrameView } from "./frame.js";
 import { Grid } from "./grid.js";
+import { drawMachines } from "./machines.js";
 import { Sheet } from "./sheet.js";
 import { StillView } from "./still.js";
 import { drawTimes } from "./times.js";
@@ -51,6 +52,7 @@ export function open(signal, id) {
       return [
         drawHeader(job),
         drawMessages(job),
+        drawMachines(job),
         drawRelatives(job),
         drawExports((one) => one.jobs.includes(job.job)),
         sheet.error && callout("bad", sheet.error),
@@ -89,7 +91,13 @@ function drawHeader(job) {
     h(
       "div.row.summary",
       {},
-      h("span", {}, [framesText(job), timeText(job)].filter(Boolean).join(", ")),
+      h(
+        "span",
+        {},
+        [framesText(job), timeText(job), !job.machines?.unable.length && job.machines?.summary]
+          .filter(Boolean)
+          .join(", "),
+      ),
       h("span.muted.text", {}, `${job.submitter} · ${moment(job.submitted_ms)}`),
     ),
   );

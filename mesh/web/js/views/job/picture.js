@@ -3,6 +3,7 @@
 import { thumbnailUrl } from "../../job_status.js";
 import { url } from "../../lib/api.js";
 import { redraw } from "../../lib/dom.js";
+import { mayRetry } from "../../lib/images.js";
 
 /**
  * @typedef {object} Look
@@ -45,7 +46,7 @@ export class Picture {
   show(job, frame, version, look) {
     const thumbnail = thumbnailUrl(job, frame, version);
     const wanted = imageUrl(job, frame, version, look);
-    if (wanted !== this.#requested && !this.loading) this.#load(thumbnail, wanted);
+    if (this.#isDue(wanted)) this.#load(thumbnail, wanted);
     return this.#loaded.frame === thumbnail ? this.#loaded.src : thumbnail;
   }
 
@@ -54,8 +55,13 @@ export class Picture {
    * @param {string} wanted The URL of the newest image, or "".
    */
   follow(wanted) {
-    if (wanted && wanted !== this.#requested && !this.loading) this.#load("", wanted);
+    if (wanted && this.#isDue(wanted)) this.#load("", wanted);
     return this.#loaded.src;
+  }
+
+  /** @param {string} src */
+  #isDue(src) {
+    return !this.loading && (src !== this.#requested || (this.error !== "" && mayRetry(this)));
   }
 
   /**
@@ -63,14 +69,15 @@ export class Picture {
    * @param {string} src
    */
   async #load(frame, src) {
+    if (src !== this.#requested) this.error = "";
     this.#requested = src;
     this.loading = true;
-    this.error = "";
     const image = new Image();
     image.src = src;
     try {
       await image.decode();
       this.#loaded = { frame, src };
+      this.error = "";
     } catch {
       this.error = await reason(src);
     }
