@@ -203,6 +203,10 @@ def prepare(job: JobWish) -> Prepared:
 def _prepare(job: JobWish) -> Prepared:
     mistakes = Mistakes()
     wish, scene, name = job.wish, job.wish.scene, ""
+    access = replace(
+        wish.access, libraries=job.libraries, allow_outside=job.allow_outside, confined_to=job.confined_to
+    )
+    wish = replace(wish, access=access)
     if job.terms.progressive is not None:
         with mistakes:
             stills.check_engine(job.engine)
