@@ -7,6 +7,7 @@ requests are for which.
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import AsyncIterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -64,8 +65,8 @@ class Call:
         return self.service.find_job(self.path.get("id") or self.query["job"], reading=self.reading)
 
 
-async def program(_call: Call) -> ProgramInfo:
-    return ProgramInfo(mesh.__version__, os.getpid(), runtime_name())
+async def program(call: Call) -> ProgramInfo:
+    return ProgramInfo(mesh.__version__, os.getpid(), runtime_name(), "" if call.visitor else sys.executable)
 
 
 async def status(call: Call) -> MeshStatus:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import re
+import socket
 import ssl
 import struct
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import replace
 
 import psutil
@@ -21,6 +22,8 @@ from mesh.jobs.submission import JobWish, prepare, submit
 from mesh.server.route import Web
 from mesh.server.routes.table import ROUTES
 from mesh.services.web.certificates import GeneratedCertificate
+from mesh.services.web.sharing import SharingChoice
+from tests.integration.test_commands import mesh_command
 from tests.support.fake_service import free_port
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import wait_for
@@ -330,3 +333,54 @@ def test_logins_and_revocations_survive_a_restart_and_an_unused_page_opens_no_po
         assert not list(node.home.rglob("left.glb"))
     finally:
         node.end()
+
+
+def test_only_the_machine_s_own_user_turns_sharing_on_and_turning_it_off_ends_every_link(tmp_path):
+    with running_mesh(tmp_path, ("solo",)) as nodes, nodes["solo"].connect() as client, ExitStack() as taken:
+        admin = WebUser.of(client, "admin", shared=False)
+        assert admin.request("PUT", "/v1/web/sharing", '{"enabled": true}').status == 403
+        assert admin.get("/v1/program").json["python"] == "" != client.program().python
+        refusal = admin.post("/v1/web/links", {"shared": True}).json["error"]
+        with suppress(OSError):  # another test may have the usual port
+            taken.enter_context(socket.create_server(("127.0.0.1", 7443)))
+
+        turned_on = mesh_command(nodes["solo"].home, *re.findall("`mesh (.*?)`", refusal)[0].split())
+
+        assert "shared at https://127.0.0.1:" in turned_on.stdout
+        producer = WebUser.of(client).logged_in()
+    node = start_node("solo", tmp_path / "solo", *LOOPBACK)
+    try:
+        with node.connect() as client:
+            client.web_authority()  # waits for the port
+            assert producer.get("/v1/jobs").status == 200
+            with websocket(producer) as (status, _):
+                assert (status, client.set_web_sharing(enabled=False).enabled) == (101, False)
+            with pytest.raises(ConnectionRefusedError):
+                producer.get("/v1/jobs")
+            again = replace(producer, url=client.set_web_sharing(enabled=True).url)
+            assert (again.get("/v1/jobs").status, admin.get("/v1/jobs").status) == (401, 200)
+    finally:
+        node.end()
+
+
+def test_sharing_is_off_in_another_mesh_and_if_its_file_is_damaged(tmp_path):
+    file = tmp_path / "sharing.json"
+    SharingChoice(file, "ours").save(7444)
+    assert [SharingChoice(file, mesh).port for mesh in ("ours", "other")] == [7444, 0]
+    file.write_text("{")
+    assert SharingChoice(file, "ours").port == 0
+
+
+def test_sharing_that_mesh_toml_turns_on_is_turned_off_only_there(ada):
+    assert ada.set_web_sharing(enabled=True).configured
+    with pytest.raises(RefusedByNode, match="Remove that line"):
+        ada.set_web_sharing(enabled=False)
+
+
+def test_turning_sharing_on_never_opens_a_port_without_tls(tmp_path):
+    (tmp_path / "solo").mkdir()
+    (tmp_path / "solo/mesh.toml").write_text('[web]\ntls = false\nurl = "https://localhost/"\n')
+    with running_mesh(tmp_path, ("solo",)) as nodes, nodes["solo"].connect() as client:
+        with pytest.raises(RefusedByNode, match="needs `listen`"):
+            client.set_web_sharing(enabled=True)
+        assert not client.web_sharing().enabled

@@ -290,6 +290,8 @@ class ProgramInfo:
     pid: int
     runtime: str = ""
     """If the node runs from the Blender extension, the name of that copy of the program."""
+    python: str = ""
+    """The Python that runs the node. It is empty for web requests."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,7 @@ class WebLinkRequest:
     label: str = ""
     """Who or what the link is for."""
     shared: bool = False
-    """The link is for the address under `[web]`. Otherwise it works only on the node's machine."""
+    """The link is for other machines, which needs sharing to be on. Otherwise it works only on the node's machine."""
     once: bool = False
     """The link logs in one browser, within ten minutes, and is not accepted as a bearer token."""
 
@@ -99,3 +99,18 @@ class WebLogin:
 class WebAuthority:
     pem: str
     """The certificate that a browser or script must trust to accept the node's own certificate."""
+
+
+@dataclass(frozen=True, slots=True)
+class WebSharingRequest:
+    enabled: bool
+
+
+@dataclass(frozen=True, slots=True)
+class WebSharing:
+    enabled: bool
+    """Whether other machines may open the page with a login link."""
+    configured: bool
+    """`listen` under `[web]` has turned it on, so only mesh.toml can turn it off."""
+    url: str
+    """The page's address for other machines, if its port is open."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 from mesh.api.bodies.web import (
     NewWebLink,
     WebAuthority,
@@ -9,6 +11,7 @@ from mesh.api.bodies.web import (
     WebLinkList,
     WebLinkRequest,
     WebRevocation,
+    WebSharing,
 )
 from mesh.api.client.base import BaseClient
 
@@ -28,3 +31,12 @@ class WebClient(BaseClient):
     def web_authority(self) -> str:
         """The PEM certificate that signed the certificate of the page."""
         return self._get(WebAuthority, "/v1/web/authority").pem
+
+    def web_sharing(self) -> WebSharing:
+        """Get whether other machines may open this node's page."""
+        return self._get(WebSharing, "/v1/web/sharing")
+
+    def set_web_sharing(self, *, enabled: bool) -> WebSharing:
+        """Open or close the page's port for other machines. Closing it revokes all shared links."""
+        body = json.dumps({"enabled": enabled}).encode()
+        return self._read(WebSharing, self._request("PUT", "/v1/web/sharing", body))

@@ -96,7 +96,7 @@ def open_in_browser(url: str) -> bool:
 def share(role: str, hours: float, label: str, as_json: bool) -> None:
     """Print a login link and its QR code for other machines and phones.
 
-    This needs `listen` under [web] in mesh.toml. Anybody who has the link can log in until it expires or is revoked.
+    Run `mesh web sharing on` first. Anybody who has the link can log in until it expires or is revoked.
 
     \b
     Examples:
@@ -120,6 +120,32 @@ def share(role: str, hours: float, label: str, as_json: bool) -> None:
             f"Browsers warn about the node's own certificate. Its SHA-256 fingerprint is {new.fingerprint}.",
             err=True,
         )
+
+
+@web.command(cls=MeshCommand)
+@click.argument("state", type=click.Choice(["on", "off"]), required=False)
+@json_option
+def sharing(state: str | None, as_json: bool) -> None:
+    """Show or change whether other machines may open this node's page.
+
+    They also need a link from `mesh web share`. The choice applies at once and is saved. Turning sharing off revokes all
+    shared links.
+
+    \b
+    Examples:
+      mesh web sharing on
+      mesh web sharing off
+    """
+    with connect() as client:
+        now = client.web_sharing() if state is None else client.set_web_sharing(enabled=state == "on")
+    if as_json:
+        print_json(now)
+    elif now.url:
+        click.echo(f"The page is shared at {now.url}. Create a login link with `mesh web share`.")
+    elif now.enabled:
+        click.echo("Sharing is on, but its port is not open. Run `mesh web sharing on` to try again.")
+    else:
+        click.echo("Only this machine can open the page.")
 
 
 def qr_lines(rows: Sequence[str]) -> Iterator[str]:

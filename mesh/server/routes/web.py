@@ -11,6 +11,8 @@ from mesh.api.bodies.web import (
     WebLogin,
     WebRevocation,
     WebSession,
+    WebSharing,
+    WebSharingRequest,
 )
 from mesh.api.errors import BadRequest
 from mesh.server.handlers import Call
@@ -31,6 +33,16 @@ async def web_links(call: Call) -> WebLinkList:
 
 async def revoke_web_links(call: Call) -> WebLinkList:
     return WebLinkList(await call.service.web.revoke(call.body.link, call.visitor))
+
+
+async def web_sharing(call: Call) -> WebSharing:
+    return call.service.web.sharing()
+
+
+async def set_web_sharing(call: Call) -> WebSharing:
+    web = call.service.web
+    await (web.start_sharing() if call.body.enabled else web.stop_sharing())
+    return web.sharing()
 
 
 async def web_authority(call: Call) -> WebAuthority:
@@ -85,6 +97,25 @@ WEB_ROUTES: tuple[Route, ...] = (
         WebLinkList,
         body=WebRevocation,
         web=Web.WORKER,
+    ),
+    Route(
+        "web_sharing",
+        "GET",
+        "/v1/web/sharing",
+        "Get whether other machines may open this node's web page.",
+        web_sharing,
+        WebSharing,
+        web=Web.NEVER,
+    ),
+    Route(
+        "set_web_sharing",
+        "PUT",
+        "/v1/web/sharing",
+        "Open or close the web page's port for other machines. The choice is saved. Closing it revokes all shared links.",
+        set_web_sharing,
+        WebSharing,
+        body=WebSharingRequest,
+        web=Web.NEVER,
     ),
     Route(
         "web_authority",

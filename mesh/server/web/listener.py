@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections import Counter
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 
@@ -20,6 +21,8 @@ from mesh.system import sockets
 
 logger = logging.getLogger(__name__)
 
+SHARED_PORTS = range(7443, 7463)
+"""Turning sharing on takes the first of these that is free."""
 MAX_CONNECTIONS = 512
 MAX_FROM_ONE_ADDRESS = 64
 """It does not apply to a reverse proxy, which carries everybody's connections."""
@@ -29,15 +32,26 @@ async def serve_site(api: MeshService, shared: bool, task_status: trio.TaskStatu
     """Serve until cancelled. Raises OSError or ValueError before it has started."""
     service = api.web
     config = service.host.config
-    address = config.listen if shared else None
-    listeners = await (_open(address) if address else _open_local(service.logins.port))
+    configured = config.listen if shared else None
+    if configured:
+        host, listeners = configured[0], await _open(configured)
+    elif not shared:
+        host, listeners = LOOPBACK, await _open_first(LOOPBACK, (service.logins.port, 0))
+    elif config.tls:
+        # Links name the port, so it never changes while sharing is on.
+        host, saved = service.host.listen_host, service.choice.port
+        listeners = await _open_first(host, (saved,) if saved else SHARED_PORTS)
+    else:
+        raise ValueError("`tls = false` needs `listen`, the address that the reverse proxy connects to")
     with ExitStack() as opened:
         for listener in listeners:
             opened.enter_context(listener.socket)
-        address = address or (LOOPBACK, listeners[0].socket.getsockname()[1])
+        port = listeners[0].socket.getsockname()[1]
+        site = await trio.to_thread.run_sync(partial(WebSite, service.host, (host, port), shared=shared))
         if not shared:
-            await service.change_logins(service.logins.remember_port, address[1])
-        site = await trio.to_thread.run_sync(partial(WebSite, service.host, address, shared=shared))
+            await service.change_logins(service.logins.remember_port, port)
+        elif not configured:
+            await trio.to_thread.run_sync(service.choice.save, port)
         if site.url.startswith("http:") and shared:
             service.host.warn(f"{site.url} does not use TLS, so others on the network can read its logins.")
         connections = _Connections(site, WebGate(api, site))
@@ -52,10 +66,11 @@ async def _open(address: tuple[str, int]) -> list[trio.SocketListener]:
         raise OSError(f"the node cannot listen on {write_endpoint(address)}: {error.strerror}") from error
 
 
-async def _open_local(preferred_port: int) -> list[trio.SocketListener]:
-    with suppress(OSError):
-        return await _open((LOOPBACK, preferred_port))
-    return await _open((LOOPBACK, 0))
+async def _open_first(host: str, ports: Sequence[int]) -> list[trio.SocketListener]:
+    for port in ports[:-1]:
+        with suppress(OSError):
+            return await _open((host, port))
+    return await _open((host, ports[-1]))
 
 
 class _Connections:

@@ -58,10 +58,16 @@ class UploadTooLarge(WebRefusal):
 
 
 class NotShared(MeshError):
-    """This node does not serve its web page to other machines. Add `listen = "*:7443"` under [web] in {file}, and restart
-    the node."""
+    """This node does not serve its web page to other machines. Run `mesh web sharing on` on its machine, or set `listen`
+    under [web] in {file}."""
 
     kind = "NotShared"
+
+
+class SharingIsConfigured(MeshError):
+    """Sharing cannot be turned off here, because {file} sets `listen` under [web]. Remove that line, and restart the node."""
+
+    kind = "SharingIsConfigured"
 
 
 class CannotServeWeb(MeshError):

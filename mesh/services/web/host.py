@@ -29,6 +29,8 @@ class WebHost:
     """The host name or IP address at which other machines reach this one."""
     is_own_job: Callable[[JobId], bool]
     warn: Callable[[str], None]
+    listen_host: str
+    """The address on which the node listens for other nodes. Turning sharing on reaches no further than that."""
 
     @property
     def folder(self) -> Path:
@@ -50,4 +52,5 @@ class WebHost:
             lambda: node.network_monitor.address[0],
             is_own_job,
             lambda message: node.event_log.warn("web", message),
+            node.config.listen.host,
         )

@@ -17,6 +17,7 @@ from mesh.api.bodies.web import (
     WebLogin,
     WebRole,
     WebSession,
+    WebSharing,
 )
 from mesh.api.errors import BadRequest
 from mesh.errors import MeshError
@@ -26,11 +27,13 @@ from mesh.services.web.errors import (
     NotShared,
     NoWebAuthority,
     RoleTooLow,
+    SharingIsConfigured,
     UnknownWebLink,
     WebRefusal,
 )
 from mesh.services.web.host import WebHost
 from mesh.services.web.logins import LoginStore, StoredLink
+from mesh.services.web.sharing import SharingChoice
 from mesh.services.web.visitor import Visitor
 
 if TYPE_CHECKING:
@@ -51,6 +54,9 @@ class WebService:
         self.host = host
         self._serve_site = serve_site
         self.logins = LoginStore(host.folder / "logins.json", host.mesh, host.warn)
+        self.choice = SharingChoice(host.folder / "sharing.json", host.mesh)
+        self._closers: dict[bool, tuple[trio.CancelScope, trio.Event]] = {}
+        """For each open port, the scope that closes it and the event that follows."""
         self._sites: dict[bool, WebSite] = {}
         """The open ports, by whether they are shared."""
         self._tasks = ServiceTasks("the web page")
@@ -63,7 +69,7 @@ class WebService:
         self._sites.clear()
         async with self._tasks.running():
             in_use = {
-                True: self.host.config.listen is not None,
+                True: self.sharing().enabled,
                 False: any(not link.shared for link in self.logins.links()),
             }
             for shared in filter(in_use.get, in_use):
@@ -74,19 +80,27 @@ class WebService:
             task_status.started()
             await trio.sleep_forever()
 
-    async def _site(self, shared: bool) -> WebSite:
+    async def _site(self, shared: bool, *, turn_on: bool = False) -> WebSite:
         """Open the port if it is not open yet. Raises NotShared, CannotServeWeb, ServiceDown."""
         file = self.host.paths.config_file
-        if shared and self.host.config.listen is None:
-            raise NotShared(file=file)
         async with self._opening:
+            if shared and not (turn_on or self.sharing().enabled):
+                raise NotShared(file=file)
             self._tasks.check()
             if shared not in self._sites:
                 try:
-                    self._sites[shared] = await self._tasks.start(self._serve_site, shared)
+                    self._sites[shared] = await self._tasks.start(self._serve, shared)
                 except (OSError, ValueError) as error:
                     raise CannotServeWeb(reason=error, file=file) from error
-        return self._sites[shared]
+            return self._sites[shared]
+
+    async def _serve(self, shared: bool, task_status: trio.TaskStatus[WebSite]) -> None:
+        scope, closed = self._closers[shared] = trio.CancelScope(), trio.Event()
+        try:
+            with scope:
+                await self._serve_site(shared, task_status)
+        finally:
+            closed.set()
 
     async def change_logins(self, change: Callable[..., T], *arguments: object) -> T:
         """Call a method of `logins` that writes its file."""
@@ -99,6 +113,28 @@ class WebService:
         if certificate is None:
             raise NoWebAuthority(file=self.host.paths.config_file)
         return certificate.authority
+
+    # --- sharing --------------------------------------------------------------------------------------
+
+    def sharing(self) -> WebSharing:
+        configured, site = self.host.config.listen is not None, self._sites.get(True)
+        return WebSharing(configured or bool(self.choice.port), configured, site.url if site else "")
+
+    async def start_sharing(self) -> None:
+        """The choice is saved once the port is open. Raises CannotServeWeb, HomeUnwritable."""
+        await self._site(shared=True, turn_on=True)
+
+    async def stop_sharing(self) -> None:
+        """Close the port and its connections, and revoke the shared links. Raises SharingIsConfigured, HomeUnwritable."""
+        if self.sharing().configured:
+            raise SharingIsConfigured(file=self.host.paths.config_file)
+        async with self._opening:
+            if self._sites.pop(True, None):
+                scope, closed = self._closers.pop(True)
+                scope.cancel()
+                await closed.wait()
+            await self._end_links({link.id for link in self.logins.links() if link.shared})
+            await trio.to_thread.run_sync(self.choice.save, 0)
 
     # --- links ----------------------------------------------------------------------------------------
 
@@ -135,6 +171,9 @@ class WebService:
         ids = {link.id for link in self.links(visitor) if text in (link.id, "all")}
         if not ids and text != "all":
             raise UnknownWebLink(text=text[:40])
+        return await self._end_links(ids)
+
+    async def _end_links(self, ids: set[str]) -> tuple[WebLink, ...]:
         ended = await self.change_logins(self.logins.revoke, ids)
         for scope, streaming in self._streams.items():
             if any(link.id == streaming.link for link in ended):
