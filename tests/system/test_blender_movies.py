@@ -126,13 +126,18 @@ def test_other_movies_of_a_scene_get_its_frame_rate(film, ada, tmp_path):
         assert np.abs(movie.pictures[:, 24, 32, :3].astype(int) - (204, 51, 51)).max() <= 2
 
 
-def test_without_pyav_a_movie_scene_still_delivers_its_frames(film, ada, tmp_path, monkeypatch):
+@pytest.mark.needs("ffmpeg", "ffprobe")
+def test_without_pyav_another_machine_encodes_the_movie_and_its_sound(film, ada, tmp_path, monkeypatch):
     (tmp_path / "sitecustomize.py").write_text(WITHOUT_PYAV)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
-    done = submit(ada, film, "--frames", "1-2", "--scene-output")
+
+    done = submit(ada, film, "--frames", "11-14", "--scene-output")
+
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "pipx inject render-mesh av" in done.stderr
-    assert [path.suffix for path in tmp_path.glob("out/[!.]*")] == [".png", ".png"]
+    assert abs(Decoded(tmp_path / "out/cut_0011-0014.mov").click() - (0.25 - 4 / RATE)) < 1 / RATE
+    named = ("--movie", tmp_path / "a.mp4", "--sound", tmp_path / "click.wav", "-o", tmp_path / "other")
+    done = submit(ada, film, "--frames", "1-24", *named, "--dry-run")
+    assert "no PyAV to check the sound with. Install PyAV with `pipx inject" in done.stdout + done.stderr
 
 
 def test_an_exr_looks_as_blender_shows_it(blender, film, tmp_path):

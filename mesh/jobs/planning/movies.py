@@ -8,18 +8,28 @@ from fractions import Fraction
 from pathlib import Path
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.api.errors import NodeGone, NoNode
+from mesh.engines.movie_options import ENGINE
+from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.jobs.files.outside import inside_test
 from mesh.jobs.kinds.movie.looks import check_colorspace
 from mesh.jobs.kinds.movie.sources import FrameSource
-from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, NoEncoder, check_movie, checked_movie
+from mesh.jobs.kinds.movie.wish import (
+    BadMovie,
+    MovieWish,
+    NoEncoder,
+    check_movie,
+    checked_movie,
+    finding_encoder,
+)
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.outputs import parse_output
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.parts import overrides_of, subtitles_of
-from mesh.jobs.submission import Prepared
-from mesh.media.codecs import HOW_TO_INSTALL, codec_version
+from mesh.jobs.submission import Prepared, find_build
+from mesh.media.codecs import codec_version
 from mesh.media.description import NO_OVERRIDES
 from mesh.media.settings import parse_rate
 from mesh.media.sound.plans import movie_sound
@@ -70,6 +80,8 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
     elif prepared is not None and not spec.unlisted:
         try:
             job = _scene_movie(job, prepared, caller, scratch_folder)
+        except (NodeGone, NoNode):
+            raise
         except MeshError as error:
             job = _noted(job, f"{error} Only the frames are rendered.")
     if not job.movies:
@@ -89,6 +101,16 @@ def planned_source(job: PlannedJob, prepared: Prepared) -> FrameSource:
         prepared.plan.options, lambda name: local[name].read_bytes() if name in local else None
     )
     return FrameSource(job.name, job.frames, prepared.plan.picture).played(playback)
+
+
+def _check_encoder(job: PlannedJob, file: str, caller: Caller) -> None:
+    """Raises NoEncoder if neither this machine nor another one can encode."""
+    if codec_version():
+        return
+    with caller.connect(job.spec) as client, finding_encoder(file):
+        if client is None:
+            raise NoEncoder(file)
+        find_build(engine(ENGINE), None, (), client)
 
 
 def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
@@ -118,6 +140,7 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
                 wish = checked_movie(source, replace(wish, timed_text=NO_SUBTITLES), caller.check_sound)
         else:
             wish = checked_movie(source, wish, caller.check_sound, caller.read_subtitles)
+        _check_encoder(job, output, caller)
     except NoEncoder as error:
         return _noted(job, f"{error} The frames are rendered all the same, and `mesh encode` can use them.")
     job = _noted(replace(job, movies=(wish,)), *_track_notes(wish))
@@ -133,8 +156,7 @@ def _scene_movie(
     plan, readable, destination = prepared.plan, job.scene.readable, job.spec.destination
     if plan.movie is None or plan.movie.movie is None:
         return job
-    if not codec_version():
-        raise NoEncoder(file=f"of {job.name}", remedy=HOW_TO_INSTALL)
+    _check_encoder(job, f"of {job.name}", caller)
     if job.frames != (job.scene.chosen_frames or prepared.frames):
         raise BadMovie(file=f"of {job.name}", reason="the frames that already exist are skipped")
     movie = plan.movie.movie(scratch_folder())
@@ -158,6 +180,7 @@ def _scene_movie(
             settings=movie.settings,
             overrides=overrides_of(job.spec),
             frame_file=frame_file,
+            is_sound_fitted=True,
         )
         wishes.append(checked_movie(source, wish, caller.check_sound))
     places = (f"the frames are kept as images, and encoded as {_place(wish, caller)}" for wish in wishes)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 from mesh.api.bodies.core import PendingRequest
 from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.api.client import ApiClient
 from mesh.api.convert import from_json
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
@@ -98,7 +98,7 @@ def plan_arrived(
     environment = node_environment(paths, config.engines)
     caller = Caller(
         paths,
-        lambda _spec: nullcontext(),
+        lambda _spec: ApiClient.connect(paths),
         check_sound=partial(check_sound_in_child, environment),
         read_subtitles=partial(read_subtitles_in_child, environment),
     )

@@ -20,7 +20,7 @@ from mesh.errors import MeshError
 from mesh.jobs.kinds.movie.looks import check_colorspace, with_look
 from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, MoviePlan
 from mesh.jobs.kinds.movie.sources import planned_frames
-from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, checked_movie
+from mesh.jobs.kinds.movie.wish import BadMovie, MovieWish, checked_movie, finding_encoder
 from mesh.jobs.submission import choose_build
 from mesh.media.codecs import MEDIA_TYPES
 from mesh.media.settings import MovieSettings, parse_rate, usual_extension
@@ -93,7 +93,8 @@ class NodeMovies:
         service = self._service
         source = await service.plan(job)
         plan = await trio.to_thread.run_sync(self._plan, service.job(job), source, request, sounds)
-        build = choose_build(engine(ENGINE), plan.options, (), service.status())
+        with finding_encoder(plan.wish.output):
+            build = choose_build(engine(ENGINE), plan.options, (), service.status())
         entry = SceneFile(ENTRY, *await service.put_blob(_chunks(ENTRY_TEXT), ENTRY))
         tables = (file for file in source.all_files if file.path in plan.options.view.files)
         stored = [

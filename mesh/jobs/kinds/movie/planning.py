@@ -86,7 +86,7 @@ class MoviePlan:
         texts = wish.subtitle_plan
         timing = SubtitleTiming(texts.start, texts.rate.as_integer_ratio()) if texts.tracks else None
         options = replace(
-            self.options, joins=True, sound=sound_name(0) if sound else "", mix=mix, subtitles=timing
+            self.options, joins=True, sound=sound_name(0) if wish.sound else "", mix=mix, subtitles=timing
         )
         return replace(
             request,

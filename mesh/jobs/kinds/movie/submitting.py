@@ -12,7 +12,7 @@ from mesh.engines.registry import engine
 from mesh.jobs.files.sending import Progress, store_scene
 from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, MoviePlan
 from mesh.jobs.kinds.movie.sources import FrameSource
-from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.kinds.movie.wish import MovieWish, finding_encoder
 from mesh.jobs.submission import find_build
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.system.staging import staging_folder
@@ -28,10 +28,11 @@ def submit_movie(
 ) -> MovieJobs:
     """An `attached` movie belongs to the request that created its shot, so operations on the shot reach it.
 
-    Raises the errors of `check_movie`, NoBuild, and the node's errors.
+    Raises the errors of `checked_movie`, NoBuild, and the node's errors.
     """
     plan = MoviePlan.of(source, wish)
-    build, _ = find_build(engine(ENGINE), plan.options, (), client)
+    with finding_encoder(wish.output):
+        build, _ = find_build(engine(ENGINE), plan.options, (), client)
     with staging_folder() as folder:
         entry = written_file(folder, ENTRY, ENTRY_TEXT)
         tables = view_files(client, source, folder)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from pathlib import Path
 
+from mesh.engines.contract import NoBuild
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan, place_tracks
@@ -29,9 +31,23 @@ class BadMovie(MeshError):
 
 
 class NoEncoder(MeshError):
-    """The movie {file} cannot be made, because this machine has no PyAV. {remedy}"""
+    """The movie {file} cannot be made, because this machine has no PyAV{detail}. {remedy}"""
 
     kind = "NoEncoder"
+
+    def __init__(self, file: object, remedy: str = HOW_TO_INSTALL, detail: str = "") -> None:
+        super().__init__(file=file, remedy=remedy, detail=detail)
+
+
+@contextmanager
+def finding_encoder(file: object) -> Iterator[None]:
+    """Surrounds the choice of the movie engine's build. Raises NoEncoder if installing PyAV here would help."""
+    try:
+        yield
+    except NoBuild:
+        if codec_version():
+            raise
+        raise NoEncoder(file, detail=", and no other machine of the farm encodes movies") from None
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +76,8 @@ class MovieWish:
     timed_text: SubtitleRequest = NO_SUBTITLES
     subtitle_plan: SubtitlePlan = field(default_factory=SubtitlePlan)
     """It is set by `checked_movie`, or holds the tracks of a package."""
+    is_sound_fitted: bool = False
+    """The renderer has mixed the sound for exactly these frames, so it can be encoded without a plan."""
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -84,7 +102,7 @@ def checked_movie(
     check_sound: SoundCheck = check_sound_here,
     read_subtitles: SubtitleReader = read_tracks,
 ) -> MovieWish:
-    """Like `check_movie`, but also plan the sound and the subtitles, unless that has been done."""
+    """Like `check_movie`, but also plan the sound and the subtitles, unless that has been done. Raises NoEncoder."""
     settings = check_movie(source, wish)
     if wish.timed_text and not wish.subtitle_plan.tracks:
         tracks = read_subtitles(wish.timed_text, SubtitleUse.MOVIE)
@@ -92,11 +110,15 @@ def checked_movie(
         wish = replace(wish, subtitle_plan=place_tracks(tracks, wish.timed_text, source, timed_for))
     if wish.sound is None or wish.sound_plan is not None:
         return wish
+    if not codec_version():
+        if wish.is_sound_fitted:
+            return wish
+        raise NoEncoder(wish.output, detail=" to check the sound with")
     return replace(wish, sound_plan=check_sound(wish.sound, source.span(settings.rate)))
 
 
 def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
-    """Return the settings of the movie. Raises every validation error together, and otherwise NoEncoder."""
+    """Return the settings of the movie. Raises every validation error together."""
     mistakes, rate = Mistakes(), wish.rate or source.rate
     with mistakes:
         # A scene's own movie follows its frame step, as it does in Blender.
@@ -116,8 +138,6 @@ def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
         if wish.timed_text and settings.container is Container.AVI:
             raise BadSubtitles(reason="an AVI file cannot hold them. Write an .mp4 or .mkv file")
     mistakes.tell()
-    if not codec_version():
-        raise NoEncoder(file=wish.output, remedy=HOW_TO_INSTALL)
     return settings
 
 
