@@ -123,6 +123,8 @@ class Needed:
     """It may be missing when `examine` is called, which then decides what to do."""
     by_hand: bool = False
     """The user named it, so it may be anywhere. Other files outside the scene's project need --allow-outside."""
+    as_written: str = ""
+    """Its path as the scene has it, for messages to users who do not know this machine's folders."""
 
 
 @dataclass(frozen=True, slots=True)
