@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable
 
 _OR = "|"
+_FOR_ADDONS = re.compile(r".+@.+|((linux|macos|windows)-(x64|arm64)\|?)+|cp3\d+")
+
+
+def is_for_addons(capability: str) -> bool:
+    """Whether a need or offer names an add-on with its version, or the platform or Python of compiled add-ons."""
+    return _FOR_ADDONS.fullmatch(capability) is not None
 
 
 def any_of(offers: Iterable[str]) -> str:

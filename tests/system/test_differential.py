@@ -47,9 +47,11 @@ SAMPLE = {
         "grease_pencil second_layer multilayer_exr two_eyes one_frame",
         "composited_plate one_frame",
         "file_output one_frame",
+        "addon_handler one_frame split two_nodes",
+        "extension_driver one_frame progressive",
     ),
     NEWEST: (
-        "ffv1 side_by_side one_frame",
+        "extension_driver ffv1 side_by_side one_frame",
         "layered_cloth overridden one_frame",
     ),
     "debian": (

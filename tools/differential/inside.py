@@ -19,6 +19,7 @@ from pkgutil import resolve_name
 import bpy
 
 from tools.differential import baking
+from tools.differential.choices.addons import disable_addons
 from tools.differential.recipes import Recipe, Slot, parse
 from tools.differential.shot import Shot
 
@@ -35,6 +36,8 @@ def _abilities() -> Iterator[str]:
         yield "alembic_support"
     if find_spec("openvdb"):
         yield "openvdb"
+    if bpy.app.version >= (4, 2):
+        yield "extensions"
     if bpy.app.version >= (4, 3):
         yield "zones"
     if bpy.app.version >= (4, 4):
@@ -49,6 +52,7 @@ def describe() -> dict[str, object]:
 
 def build(recipe: Recipe, folder: Path, *, is_control: bool = False) -> Shot:
     folder.mkdir(parents=True)
+    disable_addons()
     shot = Shot(folder)
     shot.start_file()
     shot.scene.collection.children.link(bpy.data.collections.new("Asset"))

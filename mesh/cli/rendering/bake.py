@@ -79,6 +79,13 @@ class _Target:
 @click.option(
     "--allow-scripts", is_flag=True, help="Allow the bake to run the scripts and drivers in the file."
 )
+@click.option(
+    "--addon",
+    "addons",
+    multiple=True,
+    metavar="NAME|FILE",
+    help="Enable an add-on, as in `mesh submit`. Needs --allow-scripts. Can be repeated.",
+)
 @spec_options(
     "allow_missing",
     "allow_outside",
@@ -136,6 +143,8 @@ def _request(file: Path, given: dict[str, Any]) -> JobWish:
     if not engine.bakes:
         raise CannotBake(engine=engine.name)
     options = {name: given[name] for name in ("scene", "blender", "allow_scripts")}
+    if given["addons"]:  # other engines have no such option
+        options["addons"] = list(given["addons"])
     return single_wish(replace(typed_spec(file), options=options), config)
 
 

@@ -6,9 +6,17 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from mesh.engines.blender.settings import Device, FileFormat, Options, SamplingMode
+from mesh.engines.blender.settings import (
+    AddonsNeedScripts,
+    Device,
+    FileFormat,
+    Options,
+    SamplingMode,
+    is_offered,
+)
 from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, Session, Wish
 from mesh.errors import ExitCode, MeshError
+from mesh.model.needs import is_for_addons
 from mesh.model.traits import Traits
 from mesh.system import locations
 
@@ -88,15 +96,18 @@ class Blender(Engine[Options]):
         return plan(wish)
 
     def variables(self, environment: Mapping[str, str]) -> dict[str, str]:
+        from mesh.engines.blender.addons.finding import SEARCH_VARIABLES
         from mesh.engines.blender.colors import color_variables
 
-        return color_variables(environment)
+        return color_variables(environment) | {
+            name: environment[name] for name in SEARCH_VARIABLES if name in environment
+        }
 
     def check(self, wish: Wish[Options]) -> tuple[MeshError, ...]:
         options = wish.options
         if options.passes and options.file_format not in (None, FileFormat.LAYERS):
             return (NoRoomForPasses(format=options.file_format.value),)
-        return ()
+        return (AddonsNeedScripts(),) if options.addons and not options.allow_scripts else ()
 
     def glance(self, wish: Wish[Options]) -> Options | None:
         from mesh.engines.blender.header import saved_by
@@ -125,6 +136,11 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.builds import DENOISES, FLOWS
         from mesh.engines.blender.versions import how_to_get
 
+        if any(map(is_offered, needs)):
+            return (
+                "`mesh engines` lists what each node supports. To offer an add-on, install that version on a machine, "
+                "and list it in `addons` under [engines.blender] in its mesh.toml."
+            )
         if FLOWS in needs:
             return (
                 "`mesh engines` lists what each node supports. "
@@ -137,6 +153,8 @@ class Blender(Engine[Options]):
             if DENOISES in needs
             else ""
         )
+        if any(map(is_for_addons, needs)):
+            plain += " An add-on has compiled code, so use a download of it that also has wheels for those machines."
         return f"`mesh engines` lists what each node supports. {how_to_get(options)}{plain}"
 
     def from_archive(self, options: Options) -> Options:
@@ -168,7 +186,7 @@ class Blender(Engine[Options]):
         if options.bake is not None:
             return Traits(in_order=options.bakes_only, chained=options.bakes_only)
         # What a script has done to its Blender, nobody can know or undo.
-        series = "" if options.allow_scripts else options.origin
+        series = "" if options.allow_scripts or options.addons else options.origin
         if options.sampling:  # each kind has its own class of session, so they share no process
             return Traits(
                 samples=options.samples or 0, series=series and f"{options.sampling.value} {series}"
@@ -176,6 +194,7 @@ class Blender(Engine[Options]):
         return Traits(in_order=options.simulates, series=series)
 
     def open(self, scene: Scene[Options]) -> Session:
+        from mesh.engines.blender.addons.loading import AddonFailed, FailedSession
         from mesh.engines.blender.baking.baker import BakeSession
         from mesh.engines.blender.baking.follower import FollowerSession
         from mesh.engines.blender.session import BlenderSession
@@ -186,6 +205,9 @@ class Blender(Engine[Options]):
 
             is_live = scene.options.sampling is SamplingMode.LIVE
             return LiveCyclesSession(scene) if is_live else StillSession(scene)
-        if (bake := scene.options.bake) is not None:
-            return BakeSession(scene, bake) if scene.options.bakes_only else FollowerSession(scene, bake)
-        return BlenderSession(scene)
+        try:
+            if (bake := scene.options.bake) is not None:
+                return BakeSession(scene, bake) if scene.options.bakes_only else FollowerSession(scene, bake)
+            return BlenderSession(scene)
+        except AddonFailed as error:
+            return FailedSession(error)

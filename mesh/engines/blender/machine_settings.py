@@ -3,6 +3,7 @@
 programs = ["/studio/blender-4.5/blender"]   # in addition to the Blenders that are found automatically
 devices = ["optix", "cuda:1"]                # the cards that jobs may use; the default is all
 together = true                              # all cards render each frame together, instead of one frame each
+addons = ["/studio/addons/flip_fluids"]      # installed add-ons that jobs can require
 sandbox = false                              # run Blender without the sandbox
 """
 
@@ -23,6 +24,9 @@ _SETTINGS = {
             "device types such as optix, or single cards such as optix:0",
         )
     ),
+    "addons": values.tuple_of(
+        values.text(r"([/\\~]|[A-Za-z]:)[^\0]+", "the full paths of installed add-ons")
+    ),
     "together": values.flag,
     "sandbox": values.flag,
 }
@@ -30,7 +34,7 @@ _SETTINGS = {
 
 def read_settings(settings: Mapping[str, object]) -> dict[str, Any]:
     """Raises BadConfig."""
-    read: dict[str, Any] = {"programs": (), "devices": (), "together": False, "sandbox": True}
+    read: dict[str, Any] = {"programs": (), "devices": (), "addons": (), "together": False, "sandbox": True}
     for name, value in settings.items():
         where = {"field": f"engines.blender.{name}", "where": "mesh.toml"}
         if name not in _SETTINGS:

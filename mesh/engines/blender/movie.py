@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from mesh.engines.blender.program import Program
+from mesh.engines.blender.program import BlenderFailed
+from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
 from mesh.engines.scene_movie import SceneMovie
@@ -47,11 +49,11 @@ class MissingSounds(MeshError):
 
 
 def scene_movie(
-    program: str, wish: Wish[Options], frames: Sequence[int], folder: Path, colors: str = ""
+    scanner: Scanner, wish: Wish[Options], frames: Sequence[int], folder: Path
 ) -> SceneMovie | None:
-    """Return the movie that the scene's output asks for, if any. The Blender `program` mixes its sound into `folder`."""
+    """Return the movie that the scene's output asks for, if any. Blender mixes its sound into `folder`."""
     first, last = min(frames), max(frames)
-    with Program(program, "movie", folder, colors=colors) as blender:
+    with scanner.start("movie") as blender:
         wishes = wish.options.wishes(wish.size)
         facts = blender.ask(
             "describe", file=str(wish.scene.absolute()), wishes=wishes, first=first, last=last
@@ -73,7 +75,12 @@ def scene_movie(
         if facts["missing_sounds"] and not wish.allow_missing:
             raise MissingSounds(files=listed(facts["missing_sounds"]))
         sound = folder / "sound.flac"
-        blender.ask("mix_sound", scene=facts["scene"], path=str(sound))
+        blender.ask("mix_sound", scene=facts["scene"], path=str(blender.work / sound.name))
+        try:
+            with blender.written(sound.name) as mixed, sound.open("wb") as copy:
+                shutil.copyfileobj(mixed, copy)
+        except OSError as error:
+            raise BlenderFailed(reason=f"the movie's sound was not written: {error}") from error
     asked, used = facts["audio_codec"], settings.audio.name
     notes += () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
     return movie(sound, notes, tuple(facts["sounds"]))

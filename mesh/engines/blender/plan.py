@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.volumes import foreign_prefixes
+from mesh.engines.blender.addons.planning import plan_addons
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
 from mesh.engines.blender.colors import color_config
@@ -25,8 +26,8 @@ from mesh.engines.blender.log_warnings import color_names, color_note, unresolve
 from mesh.engines.blender.movie import scene_movie
 from mesh.engines.blender.movie_note import IS_MOVIE, movie_note
 from mesh.engines.blender.playback import playback_files
-from mesh.engines.blender.program import Program
 from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
+from mesh.engines.blender.scanning import Scanner, scanner_for
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.snapshot import in_place_of, with_real_paths
 from mesh.engines.blender.uploads import uploads
@@ -37,8 +38,8 @@ from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
-from mesh.scenes.project import project_of
-from mesh.system.staging import staging_folder
+from mesh.scenes.project import is_inside, project_of
+from mesh.system import locations
 
 ABOVE = 2
 """Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
@@ -72,11 +73,20 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     wish = replace(wish, scene=in_place_of(scene, wish.snapshot) if wish.snapshot else scene)
     wish = replace(wish, options=replace(wish.options, sampling=sampling_mode(wish)))
     build = _build_for(wish.scene, wish)
-    program = BuildLocation.read(build.place).program
+    place = BuildLocation.read(build.place)
+    program = place.program
     colors = color_config(
         program, numbers(build.name), os.environ if wish.environment is None else wish.environment
     )
-    facts = with_real_paths(_look(program, wish.scene, wish, colors.local), wish.scene, scene)
+    project, addons = project_of(scene, ABOVE), plan_addons(wish, build, program, place.addons.values())
+    scanner = scanner_for(wish, project, build, program, colors, addons)
+    facts = with_real_paths(_look(scanner, wish), wish.scene, scene)
+    if addons.local:
+        facts["scan"]["bundled"] = _bundled(facts, build, addons.sources)
+        renderers = tuple(facts["addon_renderers"])
+        wish = replace(
+            wish, options=replace(wish.options, addons=tuple(addons.local), addon_renderers=renderers)
+        )
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
     options = replace(options, origin=blake2b(bytes(scene), digest_size=16).hexdigest())
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
@@ -85,9 +95,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     if wish.live and wish.snapshot and frames[0] == facts["frame"]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
-    project = project_of(scene, ABOVE)
     sent = uploads(facts, scene, project, frames, wish, options)
-    options, notes = sent.options, [*sent.notes, *colors.notes, *_notes(facts, options)]
+    options, notes = sent.options, [*sent.notes, *colors.notes, *addons.notes, *_notes(facts, options)]
     if not wish.live:
         notes += _output_notes(facts, name or scene.stem, (first, last, min(frames), max(frames)))
     if wish.progressive and not wish.frames and first != last:
@@ -118,15 +127,15 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         project=project,
         notes=tuple(notes),
         problems=tuple(NotAsItIs(file=scene.name, reason=problem) for problem in problems),
-        needs=tuple(_needs(facts, options)),
+        needs=(*_needs(facts, options), *addons.needs),
         beside=tuple(facts["beside"]),
         name=name,
         output=facts["output"],
         file_map=sent.file_map,
-        generated=facts["generated"] | sent.generated | colors.generated,
-        consulted=colors.sources,
+        generated=facts["generated"] | sent.generated | colors.generated | addons.generated,
+        consulted=(*colors.sources, *addons.sources),
         movie=MovieExport(
-            partial(scene_movie, program, wish, frames, colors=colors.local) if facts["movie"] else None,
+            partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(IS_MOVIE)), ""),
         ),
     )
@@ -179,15 +188,21 @@ def _bucket_side(about: Any, pixels: int) -> int:
     return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
 
-def _look(program: str, scene: Path, wish: Wish[Options], colors: str) -> Any:
+def _bundled(facts: Any, build: Build, of_addons: Sequence[Path]) -> list[str]:
+    """Return the assets of Blender and of uploaded add-ons, which need no permission. An add-on may have forged the scan's list."""
+    folders, own = (*build.reads, *locations.SHARED_FOLDERS), set(map(str, of_addons))
+    checked = [
+        file for file in facts["scan"]["bundled"] if any(is_inside(Path(one), file) for one in folders)
+    ]
+    return [*checked, *(file for file in facts["files"] if file in own)]
+
+
+def _look(scanner: Scanner, wish: Wish[Options]) -> Any:
     printed: list[str] = []
-    with (
-        staging_folder(prefix="mesh-blender-") as work,
-        Program(program, "inspect", work, colors=colors, hear_log=printed.append) as it,
-    ):
+    with scanner.start("inspect", printed.append) as it:
         facts = it.ask(
             "look",
-            file=str(scene),
+            file=str(wish.scene),
             mapped=foreign_prefixes(wish.volumes),
             wishes=wish.options.wishes(wish.size),
             mode=wish.options.sampling and wish.options.sampling.value,
@@ -195,7 +210,9 @@ def _look(program: str, scene: Path, wish: Wish[Options], colors: str) -> Any:
             to_bake=wish.to_bake,
         )
         facts["unknown_colors"] = color_names(it.take_warnings())
-        facts["generated"] = playback_files(it, facts, work)
+        facts["generated"] = playback_files(
+            it, facts, is_trusted=not scanner.addons and scanner.reads is None
+        )
     return facts | {"foreign": {scene: renderer for renderer, scene in _FOREIGN.findall("\n".join(printed))}}
 
 
@@ -207,13 +224,15 @@ def _problems(facts: Any, options: Options) -> Iterator[str]:
     if own in foreign and not options.renderer:
         yield (
             f"It uses the renderer {foreign[own]}, an add-on that is not available on the farm. "
-            "Choose another with --renderer."
+            "Choose another with --renderer, or add the add-on with --addon."
         )
     for other in filter(foreign.get, others):
         yield (
             f"It includes the scene {other!r}, which uses the renderer {foreign[other]}, an add-on that "
-            "is not available on the farm. Choose another renderer for that scene in Blender."
+            "is not available on the farm. Choose another renderer for that scene in Blender, or add the add-on with --addon."
         )
+    if options.samples and (renderer := facts["renderers"][own]) in options.addon_renderers:
+        yield f"--samples has no effect on the renderer {renderer}. Set its samples in Blender instead."
     if facts["scripts"] and not options.allow_scripts:
         yield (
             f"It contains Python code, which runs only with your permission: {listed(facts['scripts'])}. "

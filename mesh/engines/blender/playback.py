@@ -33,8 +33,11 @@ def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playb
     return stored_playback(read) or Playback(view=ViewTransform(view, options.exposure or 0.0))
 
 
-def playback_files(blender: Program, facts: Any, work: Path) -> dict[str, bytes]:
-    """Return the files to upload with a scene. `blender` has just inspected it and found `facts`."""
+def playback_files(blender: Program, facts: Any, *, is_trusted: bool) -> dict[str, bytes]:
+    """Return the files to upload with a scene. `blender` has just inspected it and found `facts`.
+
+    Unless it `is_trusted`, nothing that it returns is kept for other scenes.
+    """
     # The sums that users watch are linear light, whatever the format of the finished files.
     is_linear = facts.get("sampling") or any(file.endswith(_LINEAR) for file in facts["pictures"])
     view, files = ViewTransform(), {}
@@ -42,7 +45,7 @@ def playback_files(blender: Program, facts: Any, work: Path) -> dict[str, bytes]
         view = ViewTransform(View.AGX, facts["view"]["exposure"])
         with suppress(BlenderDied, BlenderFailed, OSError):  # the frames do not depend on it
             space = "" if facts.get("sampling") else facts["view"].get("file_space", "")
-            files[VIEW_TABLE] = _view_table(blender, facts["view"], space, work)
+            files[VIEW_TABLE] = _view_table(blender, facts["view"], space, may_keep=is_trusted)
             view = replace(view, table=VIEW_TABLE)
     (width, height), aspect = facts["file_size"], facts["pixel_aspect"]
     size = None if facts["file_size"] == facts["size"] else (width, height)
@@ -52,15 +55,16 @@ def playback_files(blender: Program, facts: Any, work: Path) -> dict[str, bytes]
     return files | {PLAYBACK_FILE: encode_playback(playback)}
 
 
-def _view_table(blender: Program, view: Any, space: str, work: Path) -> bytes:
+def _view_table(blender: Program, view: Any, space: str, *, may_keep: bool) -> bytes:
     """Baking takes about a second, which F12 would wait for each time, so recent tables are cached."""
     name = blake2b((view["key"] + space).encode(), digest_size=16).hexdigest()
     cached = Paths.locate().kernels / "views" / f"{name}.png"
     with suppress(OSError):
         return cached.read_bytes()
-    blender.ask("bake_view", scene=view["scene"], path=str(work / "view.png"), space=space)
-    table = (work / "view.png").read_bytes()
-    if view["key"]:
+    blender.ask("bake_view", scene=view["scene"], path=str(blender.work / "view.png"), space=space)
+    with blender.written("view.png") as file:
+        table = file.read()
+    if view["key"] and may_keep:
         with suppress(OSError):
             _keep(cached, table)
     return table

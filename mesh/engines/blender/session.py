@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from mesh.blocks.split import FRAMES_FILE
+from mesh.engines.blender.addons.loading import enable_for_job
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
 from mesh.engines.blender.file_monitor import FileMonitor, PlaceholderRead
@@ -144,20 +145,8 @@ class BlenderSession(Session):
         self._note(blender.ask("adjust", look=HangWatch(blender).look, changes=changed, wishes=wishes))
 
     def _start(self) -> Program:
-        scene, options = self._scene, self._scene.options
-        work = scene.work / "blender"
-        work.mkdir(exist_ok=True)
-        colors = str(scene_file(scene.folder, options.colors)) if options.colors else ""
         self._first = 0
-        return Program(
-            self._place.program,
-            self._module,
-            work,
-            colors=colors,
-            threads=scene.threads,
-            hear_log=self._log.write,
-            watch=self._monitor.new_watch(),
-        )
+        return start_blender(self._scene, self._module, self._log, self._monitor)
 
     def _open(self) -> Program:
         with self._log.opening():
@@ -321,6 +310,29 @@ class BlenderSession(Session):
         if self._blender is not None:
             self._blender.close()
             self._blender = None
+
+
+def start_blender(scene: Scene[Options], module: str, log: LogSplitter, monitor: FileMonitor) -> Program:
+    """Start a Blender with the job's colours and add-ons. Raises NotOfScene, BlenderDied and the errors of add-ons."""
+    place, work = BuildLocation.read(scene.build.place), scene.work / "blender"
+    work.mkdir(exist_ok=True)
+    colors = str(scene_file(scene.folder, scene.options.colors)) if scene.options.colors else ""
+    blender = Program(
+        place.program,
+        module,
+        work,
+        colors=colors,
+        threads=scene.threads,
+        hear_log=log.write,
+        watch=monitor.new_watch(),
+    )
+    if scene.options.addons:
+        try:
+            enable_for_job(blender, scene, place.addons, HangWatch(blender).look)
+        except BaseException:
+            blender.close()
+            raise
+    return blender
 
 
 def _one_blender_does(before: Scene[Options], now: Scene[Options]) -> bool:

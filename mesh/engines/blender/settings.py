@@ -7,10 +7,22 @@ from enum import Enum
 from typing import Annotated
 
 from mesh.engines.options import option
+from mesh.errors import ExitCode, MeshError
 from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
 from mesh.model.look import MOST_STOPS
+
+
+class AddonsNeedScripts(MeshError):
+    """An add-on is Python code, which runs only with your permission. Allow it for this job with --allow-scripts."""
+
+    exit_code = ExitCode.USAGE
+
+
+def is_offered(name: str) -> bool:
+    """Whether an entry of a job's `addons` or needs names an add-on that machines must offer."""
+    return "@" in name
 
 
 class Device(Enum):
@@ -144,6 +156,17 @@ class Options:
     """Nodes up to release 0.2.0 would simulate other objects, or simulate them differently, so they must not take part."""
     keeps_unkeyed: bool = added(False, Feature.UNKEYED)
     """A live view starts with the saved values of animated properties, which differ from their keyframes."""
+    addons: tuple[str, ...] = option(
+        (),
+        "Upload and enable an add-on or extension: an installed one by name, or a .py file, folder or .zip. "
+        "NAME@VERSION uploads nothing, and uses the machines that offer it. Needs --allow-scripts. Can be repeated.",
+        flag="addon",
+        metavar="NAME|FILE",
+        feature=Feature.ADDONS,
+    )
+    """Planning replaces each value by the name of an uploaded add-on, or by `NAME@VERSION`."""
+    addon_renderers: tuple[str, ...] = added((), Feature.ADDONS)
+    """The render engines of add-ons that the picture needs."""
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
+from unicodedata import normalize
 
 from mesh.blocks.split import FRAMES_FILE, encode_frame_list
 from mesh.engines.blender.frame_files import MIN_SPLIT_BYTES, FrameFileRules
@@ -76,7 +77,13 @@ def uploads(
     return ChosenFiles(
         # `problems` reports the missing files.
         tuple(
-            Needed(names[file], Path(file), optional=file in missing, by_hand=file in by_hand)
+            Needed(
+                names[file],
+                Path(file),
+                optional=file in missing,
+                by_hand=file in by_hand,
+                as_written=_as_written(scan, file),
+            )
             for file in sent
         ),
         file_map,
@@ -87,6 +94,12 @@ def uploads(
         if is_split
         else {},
     )
+
+
+def _as_written(scan: Any, file: str) -> str:
+    folder, name = os.path.split(file)
+    written = scan.get("written", {})
+    return written[folder] + name if folder in written else ""
 
 
 def _missing_problem(missing: list[str]) -> str:
@@ -100,8 +113,11 @@ def _missing_problem(missing: list[str]) -> str:
 def _notes(scan: Any, missing: list[str], shown: dict[str, list[str]]) -> Iterator[str]:
     if missing:  # notes are shown only if that is allowed
         yield f"rendering without these missing files: {listed(missing)}"
-    if scan["aliases"]:
-        pairs = [f"{name} for {os.path.basename(path)}" for path, name in scan["aliases"].items()]
+    # Names that differ only in Unicode form, as they do in a zip from a Mac, look the same to the user.
+    spellings = ((name, os.path.basename(path)) for path, name in scan["aliases"].items())
+    if pairs := [
+        f"{one} for {other}" for one, other in spellings if normalize("NFC", one) != normalize("NFC", other)
+    ]:
         yield f"some names differ from those on disk in letter case or Unicode form; using {listed(pairs)}"
     for sequence in scan["sequences"]:
         if not shown[sequence["pattern"]]:

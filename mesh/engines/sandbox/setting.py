@@ -9,8 +9,6 @@ from mesh.engines.contract import Build
 from mesh.errors import BadConfig
 
 KEY = "sandbox"
-_MAX_OFFERS = 8
-"""The number that a node can announce for one build."""
 
 
 def is_sandboxed(engine: str, table: Mapping[str, object]) -> bool:
@@ -42,6 +40,6 @@ def how_to_turn_off(engine: str) -> str:
 
 def offers_of(engine: str, build: Build, table: Mapping[str, object]) -> tuple[str, ...]:
     """Return a build's offers as they are announced, so that every member can see if it has no sandbox."""
-    if is_sandboxed(engine, table) or len(build.offers) >= _MAX_OFFERS:
+    if is_sandboxed(engine, table):
         return build.offers
     return (*build.offers, "unsandboxed")

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
@@ -14,6 +14,7 @@ from mesh.engines.contract import Build
 from mesh.engines.registry import engines
 from mesh.engines.sandbox.setting import offers_of, unsandboxed
 from mesh.errors import BadConfig
+from mesh.model.needs import is_for_addons
 from mesh.system import sandbox
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import MOST_BUILDS, EngineBuild
@@ -22,6 +23,7 @@ logger = logging.getLogger(__name__)
 
 _ROOM = 400
 """Bytes available for all builds in the node's metadata, which must fit into one datagram."""
+_MAX_OFFERS, _MAX_MORE_OFFERS = 8, 32
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +82,9 @@ def installed_engines(
             continue
         table = settings.get(engine.name, {})
         for build in engine.builds(table):
-            one = Installed(EngineBuild(engine.name, build.name, offers_of(engine.name, build, table)), build)
+            offers = offers_of(engine.name, build, table)
+            basic = tuple(one for one in offers if not is_for_addons(one))
+            one = Installed(EngineBuild(engine.name, build.name, basic[:_MAX_OFFERS]), build)
             room -= len(encode_record(one.told))
             if room >= 0 and len(found) < MOST_BUILDS:
                 found.append(one)
@@ -89,4 +93,26 @@ def installed_engines(
                     "%s %s is not offered: this node can announce only %d renderers",
                     *(engine.name, build.name, len(found)),
                 )
-    return tuple(found)
+    return tuple(_with_more_offers(found))
+
+
+def _with_more_offers(found: list[Installed]) -> Iterator[Installed]:
+    """Add the other offers, in the space that all builds leave."""
+    room = _ROOM - sum(len(encode_record(one.told)) for one in found)
+    for one in found:
+        told = one.told
+        for offer in [offer for offer in one.here.offers if offer not in told.offers][:_MAX_MORE_OFFERS]:
+            longer = replace(told, more_offers=(*told.more_offers, offer))
+            if (size := len(encode_record(longer)) - len(encode_record(told))) <= room:
+                told, room = longer, room - size
+            else:
+                _warn_once_of_offer(told.name, told.build, offer)
+        yield replace(one, told=told)
+
+
+@cache
+def _warn_once_of_offer(engine: str, build: str, offer: str) -> None:
+    logger.warning(
+        "%s is not offered with %s %s, because this node cannot announce more. Remove unused add-ons or versions",
+        *(offer, engine, build),
+    )

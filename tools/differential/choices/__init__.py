@@ -1,5 +1,14 @@
 """One function for each choice. Importing this package registers them all. See `recipes.choice`."""
 
-from tools.differential.choices import animation, caches, output, requests, routes, simulations, visibility
+from tools.differential.choices import (
+    addons,
+    animation,
+    caches,
+    output,
+    requests,
+    routes,
+    simulations,
+    visibility,
+)
 
-__all__ = ["animation", "caches", "output", "requests", "routes", "simulations", "visibility"]
+__all__ = ["addons", "animation", "caches", "output", "requests", "routes", "simulations", "visibility"]

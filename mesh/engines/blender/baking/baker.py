@@ -7,19 +7,18 @@ from pathlib import Path
 from typing import Any
 
 from mesh.engines.bakes import CACHE_FILE
+from mesh.engines.blender.addons.loading import AddonFailed
 from mesh.engines.blender.baking import archive
-from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.frame_log import LogSplitter
-from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
+from mesh.engines.blender.program import BlenderDied, BlenderFailed
 from mesh.engines.blender.scene_view import cache_folder
-from mesh.engines.blender.session import FrameFailed, HangWatch
+from mesh.engines.blender.session import FrameFailed, HangWatch, start_blender
 from mesh.engines.blender.settings import BakeOptions, Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.model.frames import FrameSet
 from mesh.model.lineage import STATE_BYTES
 from mesh.model.units import Unit
-from mesh.scenes.folder import scene_file
 
 
 class BakeSession(Session):
@@ -29,7 +28,7 @@ class BakeSession(Session):
         self._log = LogSplitter()
         self._monitor = FileMonitor(scene.work)
         self._run: _Run | None = None
-        self._failure: tuple[int, FailedHere] | None = None
+        self._failure: tuple[int, FailedHere | AddonFailed] | None = None
         """The frame at which the last run failed. Later frames fail with it, instead of each simulating up to there."""
 
     def render(self, unit: Unit, control: Control) -> Files:
@@ -44,7 +43,7 @@ class BakeSession(Session):
         except GivenUp:
             self._run = None  # Blender was ended in the middle of a frame
             raise
-        except FailedHere as error:
+        except (FailedHere, AddonFailed) as error:
             if self._run is not None:
                 self._run.blender.close()
             self._run, self._failure = None, (unit.frame, error)
@@ -62,19 +61,7 @@ class _Run:
         self._frames = FrameSet.of(scene.frames)
         self._view = monitor.open(scene)
         self._folder = monitor.scratch_folder(cache_folder(Path(self._view.map.scene)))
-        work = scene.work / "blender"
-        work.mkdir(exist_ok=True)
-        program = BuildLocation.read(scene.build.place).program
-        colors = str(scene_file(scene.folder, scene.options.colors)) if scene.options.colors else ""
-        self.blender = Program(
-            program,
-            "baker",
-            work,
-            colors=colors,
-            threads=scene.threads,
-            hear_log=log.write,
-            watch=monitor.new_watch(),
-        )
+        self.blender = start_blender(scene, "baker", log, monitor)
         self._simulations: list[dict[str, Any]] = []
         self._final = -math.inf
         """The last frame whose files Blender has finished."""

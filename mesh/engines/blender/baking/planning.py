@@ -22,6 +22,7 @@ from mesh.engines.blender.builds import FLOWS
 from mesh.engines.blender.settings import MAX_SIMULATIONS, BakeOptions, Options
 from mesh.engines.contract import Plan
 from mesh.errors import MeshError
+from mesh.model.needs import is_for_addons
 from mesh.scenes.pack import listed
 
 MAX_JOBS = 16
@@ -126,8 +127,12 @@ def _bake_options(members: Sequence[Described], size: Size | None) -> BakeOption
 def _job(options: Options, bake: BakeOptions, frames: Sequence[int], needs: Sequence[str]) -> BakeJob:
     """Leave out the options that the simulations cannot see, so that a job with another camera finds the same bake."""
     kept = ["blender", "scene", "allow_scripts", "saved_by", "home", "needs_file_map", "exact_simulations"]
-    kept.append("colors")  # textures can drive a simulation
+    kept += "colors", "addons"  # textures and add-ons can drive a simulation
     if bake.size:
         kept += options.wishes(None).keys() - {"size"}
     own = Options(**{name: getattr(options, name) for name in kept}, bake=bake, bakes_only=True)
-    return BakeJob(own, tuple(frames), (FLOWS,) * (FLOWS in needs))
+    return BakeJob(
+        own,
+        tuple(frames),
+        tuple(one for one in needs if one == FLOWS or is_for_addons(one)),
+    )

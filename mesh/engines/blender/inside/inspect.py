@@ -8,6 +8,7 @@ from typing import Any
 
 import bpy
 
+from . import addons
 from .animation import unresolved_paths
 from .bakes import missing_bakes
 from .datablocks import drivers, node_trees, strips
@@ -66,7 +67,7 @@ def look(
     """
     saved = SavedValues()
     with saved.reading() if mode == "live" else nullcontext():
-        open_file(file, scripts=False)  # whatever the job allows: nothing confines this process
+        open_file(file, scripts=False)  # whatever the job allows: this process may have no sandbox
     has_unkeyed = bool(saved.replaced())
     map_prefixes(mapped or {})
     scan = Scan()
@@ -76,6 +77,7 @@ def look(
     if wishes.get("view_layers"):
         problems.append(against_layers(scene))
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
+    of_addons = addons.renderers()
     moved, beside, output = {}, [], output_path(scene)
     try:
         check_camera(scene)
@@ -120,9 +122,10 @@ def look(
         "empty_layers": empty_layers(scene),
         "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,
         "renderers": renderers,
+        "addon_renderers": sorted(of_addons.keys() & renderers.values()),
         "unresolved": unresolved_paths(scene),
         "undefined": sorted(set(_undefined())),
-        "draws": any(renderer != "CYCLES" for renderer in renderers.values())
+        "draws": any(of_addons.get(renderer, renderer != "CYCLES") for renderer in renderers.values())
         or any(map(_has_grease_pencil, scenes_of(scene))),
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(one.kind == "FLUID" for one in used),

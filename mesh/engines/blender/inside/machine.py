@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import platform
+import sys
 from typing import Any
 
 import bpy
@@ -21,7 +22,10 @@ def version() -> dict[str, object]:
     import _cycles
 
     kind = platform.machine().lower()
+    system = platform.system().lower().replace("darwin", "macos")
+    family = {"x86_64": "x64", "amd64": "x64", "aarch64": "arm64"}.get(kind, kind)
     return {
+        "runtime": [f"{system}-{family}", f"cp3{sys.version_info.minor}"],
         "processor": ""
         if "AVX2" in _cycles.system_info()
         else {"x86_64": "sse", "amd64": "sse"}.get(kind, kind),

@@ -10,6 +10,7 @@ from typing import Any
 
 import bpy
 
+from .addons import is_in_profile
 from .datablocks import all_point_caches, editor_strips, may_show, node_trees
 from .volumes import WINDOWS, mapping_for, translated
 
@@ -91,6 +92,8 @@ def names(*, of_brushes: bool = False) -> Iterator[Name]:
     """Yield the names that can matter for rendering, or else those that belong to libraries of brushes. Libraries come first."""
     tools = _brush_libraries()
     for name in _all_names():
+        if is_in_profile(getattr(name.holder, name.field)):
+            continue
         if (name.holder in tools or getattr(name.owner, "library", None) in tools) == of_brushes:
             yield name
 

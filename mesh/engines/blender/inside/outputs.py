@@ -39,6 +39,12 @@ def frame_path(scene: Any, frame: int, view: str = "") -> str:
     folder = Path(os.path.normpath(os.path.dirname(bpy.path.abspath(scene.render.filepath))))
     missing = [one for one in (folder, *folder.parents) if not os.path.lexists(one)]
     path = str(scene.render.frame_path(frame=frame, view=view))
+    if scene.render.is_movie_format and not os.path.isdir(os.path.dirname(path)):
+        # Blender 5 leaves the name unfinished if it cannot create the folder, as in a sandbox.
+        saved = scene.render.filepath
+        scene.render.filepath = os.path.join(bpy.app.tempdir, saved.replace("\\", "/").rpartition("/")[2])
+        name = os.path.basename(scene.render.frame_path(frame=frame, view=view))
+        scene.render.filepath, path = saved, os.path.join(os.path.dirname(path), name)
     for one in missing:
         with suppress(OSError):
             one.rmdir()

@@ -1,6 +1,6 @@
 """Blender's side of the request protocol. Each request and each response is one line of JSON on a pipe.
 
-    {"do": "render", "with": {"frame": 12}}     a function of the module, and its arguments
+    {"do": "render", "with": {"frame": 12}}     a function of the module (or `other.function`), and its arguments
     {"tell": "progress", "what": 0.5}           any number of notifications while it runs (`tell`)
     {"done": {"files": [...]}}                  its result
     {"failed": "Error: ..."}                    or its exception; the traceback goes to standard error
@@ -77,7 +77,9 @@ def serve(requests: str, answers: str, module: str) -> NoReturn:
         while True:
             request, _answered = _take(), False
             try:
-                result = {"done": getattr(functions, request["do"])(**request["with"])}
+                other, _, name = request["do"].rpartition(".")
+                holder = import_module(f"inside.{other}") if other else functions
+                result = {"done": getattr(holder, name)(**request["with"])}
             except RuntimeError as error:  # Blender's operators raise this
                 result = {"failed": str(error).strip()}
             except Exception as error:  # noqa: BLE001 - told to who asked

@@ -7,6 +7,7 @@ from typing import Any
 
 import bpy
 
+from . import addons
 from .appearance import add_passes, set_colors
 from .overrides import override
 
@@ -48,6 +49,10 @@ def settle(
 ) -> Any:
     """The scene to be rendered, with these choices made in it. Raises RuntimeError for one that the file does not offer."""
     chosen = scene_called(scene)
+    if addons.sources:  # many add-ons work on the active scene, whichever one is rendered
+        for window in bpy.context.window_manager.windows:
+            if window.scene != chosen:
+                window.scene = chosen
     if camera:
         for marker in chosen.timeline_markers:
             marker.camera = None  # first, for Blender switches to that of another marker then

@@ -11,6 +11,7 @@ from typing import Any
 
 import bpy
 
+from . import addons
 from .rpc import tell
 from .settle import set_samples
 
@@ -48,6 +49,7 @@ def _installation() -> list[str]:
         *resources,
         *libraries,
         *searched,
+        *addons.sources,
         *sys.path,
         sys.prefix,
         sys.base_prefix,
