@@ -13,6 +13,7 @@ import pytest
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.movie import MissingSounds, scene_movie
+from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
 from mesh.media.frames import read_frame
@@ -108,7 +109,7 @@ def test_a_movie_has_the_scenes_settings_and_the_sound_of_a_nested_scene(film, b
 
     (tmp_path / "click.wav").unlink()
     with pytest.raises(MissingSounds, match=r"click\.wav"):
-        scene_movie(str(blender), wish(film, "Edit"), (1, 2), tmp_path)
+        scene_movie(Scanner(str(blender)), wish(film, "Edit"), (1, 2), tmp_path)
 
 
 @pytest.mark.needs("ffmpeg", "ffprobe")
