@@ -343,10 +343,14 @@ def _builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, .
 
 
 def _offline_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:
-    """The builds of machines that are off. There are none while an online node may still find the renderer."""
+    """The builds that machines that are off have, or that others would download. There are none while an online node may still find the renderer."""
     if any(node.exploring for node in mesh.nodes):
         return ()
-    found = (one for one in mesh.offline_renderers if one.engine == engine and not unmet(needs, one.offers))
+    found = (
+        one
+        for one in (*mesh.offline_renderers, *mesh.downloadable_renderers)
+        if one.engine == engine and not unmet(needs, one.offers)
+    )
     return tuple(dict.fromkeys(one.build for one in found))
 
 

@@ -412,6 +412,8 @@ class MeshStatus:
     """The size of the files that it has read from shared volumes instead."""
     live: tuple[LiveStatus, ...] = ()
     """The live sessions of the farm, this node's first."""
+    downloadable_renderers: tuple[OfflineRenderer, ...] = ()
+    """This machine's releases of Blender that other machines would download for a job."""
 
 
 @dataclass(frozen=True, slots=True)
