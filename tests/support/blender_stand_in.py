@@ -36,7 +36,7 @@ for line in requests:
     if request["do"] == "version":
         while (here / "wait").exists():
             time.sleep(0.02)
-        say(done={{"version": "4.5.1", "cycle": "release", "hash": "a1b2c3", "processor": ""}})
+        say(done={{"version": "{version}", "cycle": "release", "hash": "a1b2c3", "processor": "{processor}"}})
         continue
     if request["do"] in ("devices", "graphics", "denoises", "flows"):
         driver = dict(draws=True, software=False, name="A card")
@@ -86,9 +86,10 @@ for line in requests:
 """
 
 
-def write_stand_in(folder: Path) -> Path:
+def write_stand_in(folder: Path, build: str = "4.5.1") -> Path:
     """The program."""
+    version, _, processor = build.partition("-")
     program = folder / "blender"
-    program.write_text(_PROGRAM.format(python=sys.executable))
+    program.write_text(_PROGRAM.format(python=sys.executable, version=version, processor=processor))
     program.chmod(program.stat().st_mode | stat.S_IXUSR)
     return program

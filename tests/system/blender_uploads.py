@@ -36,6 +36,14 @@ with saved("film/shots/clip") as scene:
     scene.render.image_settings.file_format = "FFMPEG"
     scene.render.ffmpeg.format, scene.render.ffmpeg.codec = "MPEG4", "H264"
 
+for name, path in {
+    "beside": "//textures/Holz gr\u00fcn.png",
+    "drive": "C:\\Users\\anna\\wood.png",
+    "above": "//..\\..\\..\\Downloads\\wood.png",
+}.items():
+    with saved(name) as scene:
+        sky(scene, "private/green.png").filepath_raw = path
+
 with saved("private/library") as scene:
     sky(scene, "private/green.png")
 

@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import sys
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -115,6 +116,32 @@ def test_a_packed_blend_needs_nothing_else_and_an_upload_cannot_open_a_library_o
     assert refused.kind == "NotInUpload", refused.body
     assert "private/library.blend" in refused.json["error"]
     assert "green.png" not in refused.json["error"], "only the library names that file"
+
+
+@pytest.mark.parametrize(
+    ("name", "path"),
+    [
+        ("beside", "textures/Holz gr\u00fcn.png"),
+        ("drive", "C:/Users/anna/wood.png"),
+        ("above", "//../../../Downloads/wood.png"),
+    ],
+)
+def test_a_blend_without_its_texture_gets_its_own_path_and_the_advice_to_pack(ada, scenes, name, path):
+    with ada.connect() as client:
+        user = WebUser.of(client, "artist")
+    error = user.submit(f"{name}.blend", (scenes / f"{name}.blend").read_bytes()).json["error"]
+    assert f": {path}. Pack " in error.replace("\\", "/")
+    assert "zip of the whole project" in error
+
+
+def test_a_zip_from_a_mac_gets_no_note_about_names_that_look_the_same(ada, scenes, tmp_path):
+    with zipfile.ZipFile(tmp_path / "mac.zip", "w") as archive:
+        archive.write(scenes / "beside.blend", "beside.blend")
+        archive.write(scenes / "private/green.png", "textures/Holz gru\u0308n.png")
+    with ada.connect() as client:
+        user = WebUser.of(client, "artist")
+    answer = user.submit("mac.zip", (tmp_path / "mac.zip").read_bytes(), terms={"paused": True})
+    assert answer.json["notes"] == []
 
 
 def test_mesh_web_gives_the_browser_a_single_use_link_and_can_print_one(ada, tmp_path):

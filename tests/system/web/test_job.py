@@ -15,7 +15,15 @@ from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.movies import MovieRequest
 from mesh.model.status import JobState
 from tests.support.gltf_builder import little_room
-from tests.support.web_pages import PHONE, check_accessibility, choose, delayed, expect_notice, go
+from tests.support.web_pages import (
+    PHONE,
+    check_accessibility,
+    choose,
+    delayed,
+    expect_notice,
+    go,
+    log_in,
+)
 
 BLACK, MAGENTA = 3, 6
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -67,6 +75,22 @@ def downloaded(page, name):
     with page.expect_download() as download:
         page.get_by_role("link", name=name, exact=True).click()
     return download.value
+
+
+@pytest.mark.parametrize(("view", "image"), [("", ".tile img"), ("/frames/1", "img[src*='/image?']")])
+def test_pictures_that_failed_while_the_node_was_away_are_loaded_again(farm, pages, shot, view, image):
+    pages.allow("ERR_FAILED")
+    link, pictures = farm.link(), re.compile(r"/(thumbnail|image)\?")
+    page = pages.new(link)
+    page.route(pictures, lambda route: route.abort())
+    log_in(page, link, f"/jobs/{shot}{view}")
+    failure = page.get_by_text(re.compile("No preview|could not be loaded")).first
+    expect(failure).to_be_visible()
+
+    page.unroute(pictures)
+
+    expect(page.locator(image).first).to_have_js_property("naturalWidth", 64)
+    expect(failure).to_be_hidden()
 
 
 def test_thumbnails_appear_while_the_page_is_open(farm, pages, pictures):
