@@ -23,6 +23,7 @@ from mesh.system import locations
 if TYPE_CHECKING:
     from mesh.engines.bakes import BakeJob
     from mesh.engines.device_result import DeviceResult
+    from mesh.engines.installer import Installer
 
 
 class NoRoomForPasses(MeshError):
@@ -84,6 +85,11 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.install import install
 
         install(version, tell)
+
+    def installer(self) -> Installer:
+        from mesh.engines.blender.installer import BlenderInstaller
+
+        return BlenderInstaller()
 
     def how_to_install(self, build: str) -> str:
         from mesh.engines.blender.versions import how_to_install
