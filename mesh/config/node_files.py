@@ -21,7 +21,17 @@ def _databases(*names: str) -> list[str]:
 _WITH_PROJECTS = ("checkouts", "spool")
 NODE_ENTRIES = (
     *("identity", "identity.key", "control", "control.address", "control.token", "web", "format-1"),
-    *("join.json", "consent.json", "formats.json", "orders", "boot", "lock", "commands", "logs"),
+    *(
+        "join.json",
+        "consent.json",
+        "installs.json",
+        "formats.json",
+        "orders",
+        "boot",
+        "lock",
+        "commands",
+        "logs",
+    ),
     *("pending", "deliveries", "owners", "sources", "blocks", "engines", "kernels", "runtimes", "extension"),
     *(*_databases("records", "journal"), "records.sqlite.mesh", *_WITH_PROJECTS),
 )

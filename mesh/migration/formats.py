@@ -39,7 +39,7 @@ PARTS: Mapping[str, Part] = {
     "roster": Part(2, ("identity/roster",)),
     "peers": Part(2, ("identity/peers",)),
     "join": Part(2, ("join.json",)),
-    "consent": Part(2, ("consent.json",)),
+    "consent": Part(2, ("consent.json", "installs.json")),
     "pending": Part(2, ("pending/*",)),
     "deliveries": Part(2, ("deliveries/*", "owners/**/*")),
     "sources": Part(2, ("sources/*",)),

@@ -33,6 +33,7 @@ module, and `posix/` has what the first two share.
     busy         waiting for a file that another program has open
     changes      whether a file has changed
     child        helper processes
+    disk_image   copying from a .dmg, with the programs of macOS
     staging      temporary folders, and publishing a finished file or folder
     sync_guard   lets tests notice a sync on the event loop
 

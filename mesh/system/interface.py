@@ -128,6 +128,8 @@ class FileSystem(Protocol):
     def make_private(self, folder: Path) -> None:
         """Deny all other users access to an existing folder."""
 
+    def make_executable(self, file: Path) -> None: ...
+
     def create_private(self, path: Path) -> BinaryIO:
         """Create a file that only its owner can use, and open it for writing. The file must not exist."""
 
@@ -217,6 +219,12 @@ class UserInput(Protocol):
 
 
 class Keyboard(Protocol):
+    def is_foreground(self) -> bool:
+        """Return whether this process can read its terminal without being suspended."""
+
+    def read_line(self) -> str:
+        """Wait for a line, on any thread. Raises EOFError if the terminal is gone or belongs to another program."""
+
     def single_keys(self) -> AbstractContextManager[Callable[[float], str]]:
         """Within the block, the terminal on standard input delivers keys at once and does not echo them.
 

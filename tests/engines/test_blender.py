@@ -482,14 +482,13 @@ def test_a_blender_that_works_stays_where_the_new_one_does_not_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("MESH_HOME", str(tmp_path))
-    monkeypatch.setattr(install, "python_for", lambda *_: "python")
-    monkeypatch.setattr(install, "_run", lambda *_: None)
+    monkeypatch.setattr(install, "fetch_module", lambda *_: None)
     old = locations.python_of(discovery.environments() / "4.5")
     old.parent.mkdir(parents=True)
     old.write_text("works")
 
     with pytest.raises(install.NotInstalled, match="cannot be started"):
-        install.install("4.5", lambda _: None)
+        install.install("4.5", lambda _: None, "pypi")
 
     assert old.read_text() == "works"
     assert [one.name for one in discovery.environments().iterdir()] == ["4.5"]

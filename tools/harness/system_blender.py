@@ -28,7 +28,16 @@ def set_up(version: str = USUAL) -> Path:
     home = platformdirs.user_cache_path("mesh-tests") / "home"
     python = home / "engines" / "blender" / version / "bin" / "python"
     if not python.exists():
-        command = (sys.executable, "-m", "mesh.cli", "engines", "install", "blender", version)
+        command = (
+            sys.executable,
+            "-m",
+            "mesh.cli",
+            "engines",
+            "install",
+            "blender",
+            version,
+            "--source=pypi",
+        )
         environment = {**os.environ, "MESH_HOME": str(home)}
         done = subprocess.run(command, env=environment, stderr=subprocess.PIPE, text=True, check=False)
         if done.returncode and f"Blender {version} needs Python" in done.stderr:

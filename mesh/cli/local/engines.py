@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import click
 
 from mesh.api.errors import NoNode
 from mesh.cli.shared.common import connect, json_option, print_json, print_table, telling
 from mesh.cli.shared.completers import complete_engines
 from mesh.cli.shared.misuse import MeshCommand
+from mesh.config.installs import SOURCES
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.engines.device_check import DeviceReport, check_devices, known_problems
+from mesh.engines.installer import blender_installer
 from mesh.engines.registry import engine, engines
 from mesh.engines.sandbox.setting import offers_of
 from mesh.errors import ExitCode
@@ -30,7 +34,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
     \b
     Examples:
       mesh engines
-      mesh engines install blender 4.5   # from PyPI, into its own environment
+      mesh engines install blender 4.5
       mesh engines test
     """
     if ctx.invoked_subcommand is not None:
@@ -73,14 +77,28 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
 @engines_command.command(cls=MeshCommand)
 @click.argument("name", metavar="ENGINE", shell_complete=complete_engines)
 @click.argument("version")
-def install(name: str, version: str) -> None:
+@click.option(
+    "--source",
+    type=click.Choice(SOURCES),
+    help="Where to download Blender from. Default: `source` under [installs] in mesh.toml.",
+)
+def install(name: str, version: str, source: str | None) -> None:
     """Install a renderer on this machine.
 
+    Blender comes from PyPI, from blender.org or from your mirror. For other machines, use `mesh machine install`.
+
     \b
-    Example:
+    Examples:
       mesh engines install blender 4.5
+      mesh engines install blender 4.5 --source blender.org   # with smoke and liquids
     """
-    engine(name).install(version, lambda sentence: click.echo(sentence, err=True))
+    say = partial(click.echo, err=True)
+    if source is None:
+        engine(name).install(version, say)
+    elif name == "blender":
+        blender_installer().install(version, say, source)
+    else:
+        raise click.UsageError("--source applies only to blender.")
     click.echo(f"{name} {version} is installed. A node running on this machine will offer it within seconds.")
 
 

@@ -15,20 +15,34 @@ from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
 from mesh.system import locations
 
+RELEASE_SUFFIX = ".release"
+"""It marks the folder of an unpacked archive, as opposed to an environment with `bpy`."""
 _STEAM_LIBRARY = re.compile(r'^\s*"path"\s+"((?:/|[A-Za-z]:).*)"', re.MULTILINE)
 _IN_STEAM = f"steamapps/common/Blender/blender{locations.PROGRAM_SUFFIX}"
 _IN_FLATPAK = "app/org.blender.Blender/current/active/files/blender/blender"
 
 
 def environments() -> Path:
-    """Return the folder in which `mesh engines install` keeps one environment for each Blender."""
+    """Return the folder in which `mesh engines install` keeps one folder for each Blender."""
     return Paths.locate().home / "engines" / "blender"
+
+
+def program_in(release: Path) -> Path:
+    """Return the program of an unpacked archive."""
+    bundle = release / "Blender.app"
+    return (
+        bundle / "Contents/MacOS/Blender"
+        if bundle.is_dir()
+        else release / f"blender{locations.PROGRAM_SUFFIX}"
+    )
 
 
 def programs(configured: tuple[str, ...]) -> Iterator[str]:
     """Yield the programs of mesh.toml, those that mesh installed or that have its extension, and those in the usual places."""
     for program in configured:
         yield str(_behind_launcher(Path(program).expanduser()))
+    # Of two with the same version, the first is used. Only the archive has fluids.
+    yield from map(str, map(program_in, sorted(environments().glob(f"*{RELEASE_SUFFIX}"))))
     # These are links to one Python, so they must not be resolved.
     yield from map(str, map(locations.python_of, sorted(environments().glob("*.*[0-9]"))))
     yield from registered_blenders(Paths.locate().home)

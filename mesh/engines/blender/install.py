@@ -1,77 +1,114 @@
-"""Installs Blender from PyPI, where it is the module `bpy`, into a virtual environment of its own."""
+"""Installs Blender from PyPI, blender.org or the owner's mirror. `installing/` has the steps."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
 
-from mesh.engines.blender.builds import look, problem_of
-from mesh.engines.blender.discovery import environments
-from mesh.engines.blender.pythons import failure_of, python_for
-from mesh.engines.blender.versions import NEWEST_TO_INSTALL, OLDEST_TO_INSTALL, can_install, dotted, numbers
-from mesh.errors import ExitCode, MeshError
-from mesh.system import files, locations
-from mesh.system.staging import publish_folder
-
-_REQUIREMENTS = {(4, 2): ("3.11", "numpy<2"), (5, 1): ("3.13", "numpy>=2")}
-"""From each version on: its Python, and the NumPy that Blender's own scripts were written for."""
-
-
-class NoSuchVersion(MeshError):
-    """Blender {version!r} cannot be installed. Specify a version from {oldest} to {newest}, such as 4.5 for the latest 4.5 release or 4.5.4 for exactly that release."""
-
-    exit_code = ExitCode.USAGE
+from mesh.config.extension import runtime_name
+from mesh.config.installs import AUTO, BLENDER_ORG, PYPI
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.engines.blender.builds import FLOWS, look, prober_for
+from mesh.engines.blender.discovery import RELEASE_SUFFIX, environments, program_in
+from mesh.engines.blender.installing.pypi import fetch_module
+from mesh.engines.blender.installing.releases import fetch_release
+from mesh.engines.blender.installing.storage import Workspace, keep_permanently, workspace
+from mesh.engines.blender.installing.task import InstallFailed, InstallTask, SourceFailed
+from mesh.engines.blender.program import is_module
+from mesh.errors import MeshError
+from mesh.model.blender_releases import NoSuchVersion as NoSuchVersion  # noqa: PLC0414 - raised here
+from mesh.model.blender_releases import check_version, is_supported, matches, release_of
+from mesh.model.installs import InstallState
+from mesh.model.words import harmless
+from mesh.system import locations
 
 
 class NotInstalled(MeshError):
-    """Blender {version} could not be installed: {reason}. Nothing was changed. Fix the problem and run the command again."""
+    """Blender {version} could not be installed: {reason}. Fix the problem and run the command again, or install it from blender.org yourself, {places}."""
 
 
-class ReleaseNotFound(NotInstalled):
-    """Blender {version} could not be installed, because PyPI does not have it for this system or cannot be reached. PyPI has only some releases. Download this one from blender.org, and install it {places}."""
+def install(version: str, tell: Callable[[str], None], source: str | None = None) -> None:
+    """Install with the settings of mesh.toml, and report the progress as lines. Raises NoSuchVersion, NotInstalled."""
+    config, shown = load_config(Paths.locate().config_file), set[str]()
 
-    kind = "NotInstalled"
+    def progress(state: InstallState, percent: int) -> None:
+        is_downloading = state is InstallState.DOWNLOADING
+        line = f"Downloaded {percent // 20 * 20}%." if is_downloading else f"Installing in {environments()}."
+        if percent >= 20 and line not in shown:
+            shown.add(line)
+            tell(line)
+
+    installs = replace(config.installs, source=source or config.installs.source)
+    run_task(InstallTask(version, installs, config.engines.get("blender", {}), tell, progress))
 
 
-def install(version: str, tell: Callable[[str], None]) -> None:
-    """Raises NoSuchVersion, NoPython, NotInstalled."""
-    if not can_install(version):
-        raise NoSuchVersion(
-            version=version, oldest=dotted(OLDEST_TO_INSTALL), newest=dotted(NEWEST_TO_INSTALL)
-        )
-    python, numpy = _REQUIREMENTS[max(since for since in _REQUIREMENTS if since <= numbers(version))]
-    interpreter = python_for(version, python, tell)
-    target = environments() / version
-    if target.exists():
-        tell(f"Blender {version} is already installed and will be replaced by its latest release.")
-    unfinished = target.with_name(f"{version}.unfinished")
-    files.remove_tree(unfinished)
-    unfinished.mkdir(parents=True)
+def run_task(task: InstallTask) -> None:
+    """Raises NoSuchVersion, NotInstalled, BadConfig."""
+    check_version(task.version)
     try:
-        tell(f"Downloading Blender {version} from PyPI (about 400 MB) and installing it in {target}.")
-        _run((str(interpreter), "-P", "-m", "venv", str(unfinished)), version)
-        wanted = f"bpy=={version}" if numbers(version)[2:] else f"bpy=={version}.*"
-        pip = (
-            str(locations.python_of(unfinished)),
-            "-P",
-            "-m",
-            "pip",
-            "install",
-            "--quiet",
-            "--disable-pip-version-check",
-        )
-        _run((*pip, "--only-binary", ":all:", wanted, numpy), version)
-        if problem := problem_of(str(locations.python_of(unfinished))):
-            raise NotInstalled(version=version, reason=problem.rstrip("."))
-        publish_folder(unfinished, target)
-    except OSError as error:
-        raise NotInstalled(version=version, reason=f"{error.strerror} ({target})") from error
-    finally:
-        files.remove_tree(unfinished)
-    look({})  # now, so that the first job does not wait for it
+        with workspace(task) as work:
+            if task.if_missing and _is_present(task):
+                return
+            target = _install_from_any(task, work)
+        for found in look(task.settings):  # now, so that the first job does not wait for the probe
+            if found.problem and Path(found.program).is_relative_to(target):
+                raise InstallFailed(found.problem)
+    except (InstallFailed, OSError) as error:
+        reason = harmless(str(error)).rstrip(".")
+        raise NotInstalled(version=task.version, reason=reason, places=locations.BLENDER_PLACES) from error
 
 
-def _run(command: tuple[str, ...], version: str) -> None:
-    if reason := failure_of(command):
-        if "No matching distribution found for bpy" in reason:
-            raise ReleaseNotFound(version=version, places=locations.BLENDER_PLACES)
-        raise NotInstalled(version=version, reason=reason)
+def sources_for(task: InstallTask) -> tuple[str, ...]:
+    """Return the sources to try, in order."""
+    if task.config.source != AUTO:
+        return (task.config.source,)
+    if task.config.mirror or task.fluids:
+        return (BLENDER_ORG,)
+    # An environment that is made with Blender's own Python stops working when that Blender is removed.
+    return (BLENDER_ORG, PYPI) if runtime_name() else (PYPI, BLENDER_ORG)
+
+
+def _is_present(task: InstallTask) -> bool:
+    for found in look(task.settings):
+        lacks_fluids = task.fluids and FLOWS not in found.can and is_module(found.program)
+        if matches(release_of(found.version), task.version) and not lacks_fluids:
+            if not task.automatic:
+                keep_permanently(found.program)
+            return True
+    return False
+
+
+def _install_from_any(task: InstallTask, work: Workspace) -> Path:
+    failures: list[str] = []
+    for source in sources_for(task):
+        if failures:
+            task.say(f"Trying another source: {harmless(failures[-1])}.")
+        try:
+            return _install_from(source, task, work)
+        except SourceFailed as error:
+            failures.append(str(error))
+        except (InstallFailed, OSError):
+            work.discard_download()
+            raise
+    raise InstallFailed("; ".join(failures))
+
+
+def _install_from(source: str, task: InstallTask, work: Workspace) -> Path:
+    work.reset()
+    task.progress(InstallState.DOWNLOADING, 0)
+    (fetch_module if source == PYPI else fetch_release)(task, work)
+    task.progress(InstallState.INSTALLING, 100)
+    program = (locations.python_of if source == PYPI else program_in)(work.unfinished)
+    answer = prober_for(str(program), {}).outside().ask({"version": {}})["version"]
+    if answer.error:
+        raise InstallFailed(answer.error)
+    release = answer.value["version"]
+    if not (is_supported(release) and matches(release, task.version)):
+        raise InstallFailed(f"the download contains Blender {release}")
+    target = environments() / (task.version if source == PYPI else f"{release}{RELEASE_SUFFIX}")
+    if target.exists():
+        task.say(f"Replacing {target}.")
+    work.publish(target)
+    return target

@@ -26,6 +26,10 @@ def make_private(folder: Path) -> None:
     folder.chmod(PRIVATE_FOLDER)
 
 
+def make_executable(file: Path) -> None:
+    file.chmod(0o755)
+
+
 def create_private(path: Path) -> BinaryIO:
     return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, PRIVATE_FILE), "wb")
 

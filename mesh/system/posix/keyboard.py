@@ -16,6 +16,21 @@ _KEY = re.compile(r"\x1b[\[O][0-9;]*[A-Za-z~]|.", re.DOTALL)
 _NAMES = {"\x1b[A": "up", "\x1bOA": "up", "\x1b[B": "down", "\x1bOB": "down", "\x1b": "escape"}
 
 
+def is_foreground() -> bool:
+    try:
+        return os.tcgetpgrp(0) == os.getpgrp()
+    except OSError:
+        return False
+
+
+def read_line() -> str:
+    with suppress(OSError):
+        select.select([0], [], [])
+        if is_foreground() and (line := os.read(0, 256)):
+            return line.decode(errors="ignore")
+    raise EOFError
+
+
 @contextmanager
 def single_keys() -> Iterator[Callable[[float], str]]:
     typed: deque[str] = deque()

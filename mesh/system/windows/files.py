@@ -52,6 +52,10 @@ def make_private(folder: Path) -> None:
     access_lists.set_access_list(_long(folder), _only_for_user("OICI"))
 
 
+def make_executable(file: Path) -> None:
+    """The file extension decides that here."""
+
+
 def create_private(path: Path) -> BinaryIO:
     with access_lists.descriptor(_only_for_user("") + _HIDDEN_FROM_RENDERERS) as descriptor:
         security = SecurityAttributes(ctypes.sizeof(SecurityAttributes), descriptor)

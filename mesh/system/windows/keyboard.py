@@ -18,6 +18,23 @@ _NAMES = {0x26: "up", 0x28: "down", 0x1B: "escape", 0x0D: "\n"}
 _kernel32 = ctypes.WinDLL("kernel32")
 
 
+def is_foreground() -> bool:
+    return True
+
+
+def read_line() -> str:
+    """A blocking read of standard input would also block other threads that use that descriptor."""
+    line = ""
+    with single_keys() as read:
+        while (key := read(3600)) != "\n":
+            if len(key) == 1:
+                line = line[:-1] if key == "\b" else line + key
+                msvcrt.putwch(key)
+    for key in "\r\n":
+        msvcrt.putwch(key)
+    return line
+
+
 @contextmanager
 def single_keys() -> Iterator[Callable[[float], str]]:
     """Reading input records neither waits for a line nor echoes, so the console's mode can stay as it is."""

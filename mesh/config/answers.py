@@ -1,0 +1,34 @@
+"""Saves the owner's answers to yes-or-no questions in the data folder, because mesh never edits mesh.toml."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from mesh.errors import MeshError
+from mesh.system import files
+
+
+class AnswerNotSaved(MeshError):
+    """Your answer cannot be saved in {file}: {reason}. Make that folder writable, and try again."""
+
+    kind = "AnswerNotSaved"
+
+
+def read_answer(file: Path, key: str) -> bool | None:
+    """Return None if there is no answer, or if the file is damaged."""
+    try:
+        answer = json.loads(file.read_bytes())[key]
+    except (OSError, ValueError, KeyError, TypeError, RecursionError):
+        return None
+    return answer if isinstance(answer, bool) else None
+
+
+def save_answer(file: Path, key: str, *, allow: bool) -> None:
+    """Raises AnswerNotSaved."""
+    try:
+        file.parent.mkdir(mode=files.PRIVATE_FOLDER, parents=True, exist_ok=True)
+        files.write(file, json.dumps({key: allow}).encode())
+        files.sync(file)
+    except OSError as error:
+        raise AnswerNotSaved(file=file, reason=error.strerror) from error

@@ -1,0 +1,76 @@
+"""Gets a release from blender.org, or from a mirror with the same layout:
+
+Blender4.5/blender-4.5.4.sha256
+Blender4.5/blender-4.5.4-linux-x64.tar.xz
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from pathlib import Path
+
+from mesh.engines.blender.installing.download import download, read_text
+from mesh.engines.blender.installing.storage import Workspace
+from mesh.engines.blender.installing.task import InstallTask, SourceFailed
+from mesh.engines.blender.installing.unpack import unpack
+from mesh.engines.blender.versions import dotted, numbers
+from mesh.model.blender_releases import own_platform
+from mesh.model.installs import InstallState
+from mesh.system import files, locations
+
+OFFICIAL = "https://download.blender.org/release"
+_EXTENSIONS = {"linux": "tar.xz", "windows": "zip", "macos": "dmg"}
+
+
+def archive_suffix() -> str:
+    """Return how the names of this machine's archives end, such as `linux-x64.tar.xz`."""
+    return f"{own_platform()}.{_EXTENSIONS[locations.SYSTEM]}"
+
+
+def fetch_release(task: InstallTask, work: Workspace) -> None:
+    """Unpack the release into `work.unfinished`. Raises InstallFailed, OSError."""
+    folder = f"{task.config.mirror or OFFICIAL}/Blender{dotted(numbers(task.version)[:2])}/"
+    release = task.version if numbers(task.version)[2:] else _latest(folder, task.version)
+    name = f"blender-{release}-{archive_suffix()}"
+    checksum = _checksum(f"{folder}blender-{release}.sha256", name)
+    archive = work.download(name)
+
+    def progress(done: int, total: int) -> None:
+        work.check_space(max(done, total), written=done)
+        task.progress(InstallState.DOWNLOADING, min(100 * done // total, 100) if total else 0)
+
+    task.say(f"Downloading {folder}{name}.")
+    # What an earlier attempt has left may be damaged, so only a download from the start proves the source wrong.
+    attempts = 2 if archive.exists() else 1
+    is_intact = archive.exists() and _sha256(archive) == checksum
+    while attempts and not is_intact:
+        download(folder + name, archive, progress)
+        attempts, is_intact = attempts - 1, _sha256(archive) == checksum
+        if not is_intact:
+            files.remove(archive)
+    if not is_intact:
+        raise SourceFailed(f"{folder}{name} does not match its SHA-256 checksum")
+    task.progress(InstallState.INSTALLING, 100)
+    unpack(archive, work)
+
+
+def _latest(folder: str, series: str) -> str:
+    name = rf"blender-({re.escape(series)}\.[0-9]{{1,3}})-{re.escape(archive_suffix())}(?![.\w])"
+    releases: list[str] = re.findall(name, read_text(folder))
+    if not releases:
+        raise SourceFailed(f"{folder} lists no release for this system ({archive_suffix()})")
+    return max(releases, key=numbers)
+
+
+def _checksum(place: str, name: str) -> str:
+    line = rf"^[ \t]*([0-9a-fA-F]{{64}})[ \t]+\*?(?:\./)?{re.escape(name)}[ \t\r]*$"
+    found = re.search(line, read_text(place), re.MULTILINE)
+    if found is None:
+        raise SourceFailed(f"{place} has no checksum for {name}")
+    return found[1].lower()
+
+
+def _sha256(file: Path) -> str:
+    with file.open("rb") as stream:
+        return hashlib.file_digest(stream, "sha256").hexdigest()
