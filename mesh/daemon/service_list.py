@@ -32,6 +32,8 @@ def services_of(node: Node, api: NodeService, *, stays: bool) -> Iterator[Servic
         yield Service("cloud machines", CloudPool(node, monitoring.journal, api.administration).run)
     if config.site.cloud.temporary:
         yield Service("stopping when idle", partial(stop_when_idle, node, api.machines))
+    if stays:
+        yield Service("installing Blender", api.machines.installer.run)
     yield Service("missing files", api.supplier.run)
     yield Service("extension builds", api.extensions.run)
     yield Service("uploads", api.projects.run)

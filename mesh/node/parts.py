@@ -132,10 +132,10 @@ class NodeParts(ABC):
     def _create_presence(self) -> None:
         """Find the installed engines, and describe this node."""
         self.permission = OwnersPermission(self.paths, self.config, self._permission_changed)
-        self._engine_discovery = EngineDiscovery(
+        self.engine_discovery = EngineDiscovery(
             settings=self.config.engines, without=self.permission.withheld, offer=self._offer
         )
-        self.presence = NodeMetadata(self.config, self._engine_discovery.installed)
+        self.presence = NodeMetadata(self.config, self.engine_discovery.installed)
 
     def _create_trust(self, identity: Identity) -> None:
         """Load the keys and the roster, which determine who is a member."""
@@ -221,7 +221,7 @@ class NodeParts(ABC):
             spool=self.paths.spool,
             threads=self.config.render_threads,
             environment=node_environment(self.paths, self.config.engines),
-            engines=self._engine_discovery.installed,
+            engines=self.engine_discovery.installed,
             answer=self.feed,
             warn=self.event_formatter.warn,
             rendered=self.presence.rendered,
@@ -232,7 +232,7 @@ class NodeParts(ABC):
         self._announcer = Announcer(
             self.presence,
             self.core,
-            self._engine_discovery,
+            self.engine_discovery,
             self.rendering,
             self._stores,
             self.credentials,
@@ -429,7 +429,7 @@ class NodeParts(ABC):
         self._announcer.room_changed()
 
     def _permission_changed(self) -> None:
-        self._offer(self._engine_discovery.withhold(self.permission.withheld))
+        self._offer(self.engine_discovery.withhold(self.permission.withheld))
 
     def _offer(self, engines: Sequence[Installed]) -> None:
         self._announcer.offer(engines)

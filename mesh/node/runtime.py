@@ -76,7 +76,7 @@ class Node(NodeParts):
             "housekeeping": self._every_second,
             "network checks": self._look_around,
             "certificate renewal": self._renewer.run,
-            "finding renderers": self._engine_discovery.run,
+            "finding renderers": self.engine_discovery.run,
             "machine orders": partial(self.orders.run, self.leave),
         }
         if self.config.keep_awake:

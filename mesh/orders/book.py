@@ -17,7 +17,7 @@ from mesh.wire.orders import SHARDS, SHORT_HASH, MachineOrder, MachineProfile, O
 MAX_HISTORY = 24
 """Replaced orders that are kept for each target and author."""
 MAX_REGISTERS = 24
-"""For each target and author. This release has nine."""
+"""For each target and author. This release has nine, and one for each series of Blender."""
 
 WORK, PROCESS, OWNER = "work", "process", "owner"
 _REGISTERS = {

@@ -43,6 +43,14 @@ class Whereabouts:
 
 
 @dataclass(frozen=True, slots=True)
+class AutoInstallChanged:
+    """Whether this machine downloads Blender for jobs. The progress of a download is the event `InstallReport`."""
+
+    enabled: bool = False
+    processor: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class UsageSample:
     input_age: float | None
     """Seconds since the last keyboard or mouse input, or None if none is known."""
@@ -101,6 +109,8 @@ class OrdersLearned:
     """The book has new records. `orders` is empty if only profiles are new."""
 
     orders: tuple[MachineOrder, ...]
+    profiles: tuple[NodeId, ...] = ()
+    """The machines whose profiles are new."""
 
 
 @dataclass(frozen=True, slots=True)

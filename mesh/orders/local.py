@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from datetime import tzinfo
 from typing import Any
@@ -9,11 +10,13 @@ from typing import Any
 from mesh.config.machine import SETTABLE
 from mesh.config.overrides import overridden, own_value
 from mesh.config.settings import NodeConfig
+from mesh.model.installs import VERSION_FORM
 from mesh.model.machines import Hold
 from mesh.orders.authority import Authority, is_authorized, short_hash
 from mesh.orders.book import OWNER, PROCESS, WORK, rank, register_of
 from mesh.orders.events import HoldChanged, UsageSample
 from mesh.orders.idle import IdleRule
+from mesh.orders.installs import install_setting
 from mesh.wire.orders import AppliedOrder, MachineOrder, OrderKind
 
 EXPIRES_MS = 24 * 3_600_000
@@ -104,6 +107,10 @@ class LocalOrders:
             order.kind is OrderKind.SET and order.setting not in SETTABLE
         ):
             return "its release does not have that order"
+        if order.kind is OrderKind.INSTALL:
+            version = order.value or ""
+            if not re.fullmatch(VERSION_FORM, version) or order.setting != install_setting(version):
+                return "it does not name a version of Blender"
         if order.kind is OrderKind.SET and order.value is not None:
             try:
                 SETTABLE[order.setting](order.value)

@@ -11,10 +11,12 @@ from enum import Enum
 from mesh.config.machine import MAX_TAGS
 from mesh.config.settings import NodeConfig
 from mesh.model.ids import NodeId
+from mesh.model.installs import InstallReport
 from mesh.orders import events as ev
 from mesh.orders.authority import Authority, is_authorized, is_genuine, name_of, signed
 from mesh.orders.book import OrderBook
 from mesh.orders.exchange import OrderExchange
+from mesh.orders.installs import InstallQueue
 from mesh.orders.local import LocalOrders
 from mesh.wire.effects import Effect, MessageReceived, Notify, SetTimer, TimerFired
 from mesh.wire.orders import (
@@ -75,6 +77,8 @@ class Orders:
         before = self.book.profile(self._me) or MachineProfile(site=config.site.path)
         self._where = ev.Whereabouts(before.site, before.adapters)
         self._refused, self._engines = before.refused, before.engines
+        self._installs = InstallQueue(before.installs, self.local.applied)
+        self._auto_install = ev.AutoInstallChanged(before.auto_install, before.processor)
         self._unix_ms: int | None = None
         self._overrides = self.local.overrides
         self._timers: set[Clock] = set()
@@ -110,6 +114,8 @@ class Orders:
                 self._where = ev.Whereabouts(site, adapters or self._where.adapters)
                 self._engines = self._engines if engines is None else engines
                 self._publish(now)
+            case InstallReport() | ev.AutoInstallChanged():
+                self._on_install(event, now)
             case ev.IssueOrders(drafts=drafts):
                 self._issue(drafts, now)
             case ev.Met(node=node) if self._unix_ms is not None and self._understands(node):
@@ -178,7 +184,8 @@ class Orders:
     ) -> None:
         if not orders and not profiles:
             return
-        self._out.append(Notify(ev.OrdersLearned(tuple(orders))))
+        machines = tuple(self._authority.node_of(one.key) for one in profiles)
+        self._out.append(Notify(ev.OrdersLearned(tuple(orders), machines)))
         self._exchange.add_rumours((*orders, *profiles))
         self._set(Clock.SPREAD, now + SPREAD_SECONDS)
         self._set(Clock.SAVE, now + SAVE_SECONDS)
@@ -191,7 +198,10 @@ class Orders:
             self._publish(now, waiting=authors)
 
     def _apply(self, order: MachineOrder, now: float) -> None:
-        if reason := self.local.apply(order, self._unix_ms or 0, now):
+        reason = self.local.apply(order, self._unix_ms or 0, now)
+        if not reason and order.kind is OrderKind.INSTALL:
+            reason = self._installs.order(order.value or "")
+        if reason:
             self._refused = (*self._refused, name_of(order))[-MAX_REFUSED:]
             self._out.append(Notify(ev.OrderRefused(order, reason)))
 
@@ -238,6 +248,9 @@ class Orders:
             receipts=tuple(receipts.items())[:MAX_RECEIPTS],
             refused=self._refused,
             engines=self._engines,
+            installs=self._installs.reports,
+            auto_install=self._auto_install.enabled,
+            processor=self._auto_install.processor,
         )
 
     def _save(self) -> None:
@@ -268,6 +281,15 @@ class Orders:
                 self._out += self._exchange.ask_any()
 
     # --- this machine ---------------------------------------------------------------------------------
+
+    def _on_install(self, event: InstallReport | ev.AutoInstallChanged, now: float) -> None:
+        if isinstance(event, InstallReport):
+            self._installs.update(event)
+        else:
+            self._auto_install = event
+        orders = (one.order for one in self.local.applied if one.order.kind is OrderKind.INSTALL)
+        self._publish(now, waiting=[self._authority.node_of(one.author) for one in orders])
+        self._out.append(Notify(ev.OrdersLearned((), (self._me,))))
 
     def _on_workload(self, work: ev.Workload, now: float) -> None:
         if work.rendering or not self.awaits_work:

@@ -9,8 +9,10 @@ from dataclasses import dataclass
 from typing import Annotated
 
 from mesh.model.bounds import SITE_FORM, AtMost, Range, Time
-from mesh.model.extensible import Extensible, OpenEnum
+from mesh.model.extensible import Extensible, OpenEnum, added
+from mesh.model.features import Feature
 from mesh.model.ids import NodeId
+from mesh.model.installs import MAX_INSTALLS, InstallReport
 from mesh.wire.base import Message
 from mesh.wire.fields import Counter
 from mesh.wire.gossip import MOST_BUILDS, EngineBuild, Signature
@@ -42,6 +44,8 @@ class OrderKind(OpenEnum):
     BUSY = "busy"
     """Only the machine itself may sign this, and FREE."""
     FREE = "free"
+    INSTALL = "install", Feature.INSTALL_ORDERS
+    """`value` is a version of Blender."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +108,11 @@ class MachineProfile(Extensible):
     engines: Annotated[tuple[EngineBuild, ...], AtMost(MOST_BUILDS)] = ()
     """Its renderers, so that a job can be queued while it is off."""
     signature: Signature = b""
+    installs: Annotated[tuple[InstallReport, ...], AtMost(MAX_INSTALLS)] = added(())
+    auto_install: bool = added(False)
+    """It downloads the Blender that a waiting job needs."""
+    processor: Annotated[str, AtMost(16, r"[a-z0-9_]*")] = added("")
+    """With `auto_install`, how the names of those builds would end, such as `arm64`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,10 +27,12 @@ from tools import wheelhouse
 pytestmark = pytest.mark.needs("pipx", "git", "curl", "jq")
 
 README, INSTALLING = page("README.md"), page("docs/install.md")
-APT, FROM_GIT, GET_BLENDER, FIRST_RENDER = README.section("Render mesh").commands()
+APT, FROM_GIT, FIRST_RENDER = README.section("Render mesh").commands()
 (FROM_WHEEL,) = (code for code in README.inline_code() if code.endswith(".whl"))
 REPOSITORY_URL = f"file://localhost{ROOT}"
 """Debian 12's pipx refuses a git URL without a host."""
+ADD_PYAV = " && pipx inject render-mesh av"
+"""The second machine leaves this out, to test the advice about it."""
 FRAMES = 24
 
 Machines = tuple[Computer, ...]
@@ -41,6 +43,8 @@ def make_new(machine: Computer, wheels: Path) -> None:
     home = machine.home
     (home / ".config/mesh").mkdir(parents=True)
     (home / "mesh.toml").rename(home / ".config/mesh/mesh.toml")
+    with (home / ".config/mesh/mesh.toml").open("a") as settings:
+        settings.write('[installs]\nsource = "pypi"\n')
     machine.folder = home / "film"
     machine.folder.mkdir()
     machine.environment = {
@@ -73,19 +77,23 @@ def share_blender(source: Computer, target: Computer) -> None:
 
 
 @pytest.fixture(scope="module")
-def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+def installed(tmp_path_factory: pytest.TempPathFactory, blender: Path) -> Iterator[Machines]:
     folder, wheels = tmp_path_factory.mktemp("manual"), wheelhouse.prepare()
     (build,) = (command for command in INSTALLING.commands() if "--wheel" in command)
     from_wheel = [
         f"git clone REPOSITORY_URL clone && cd clone && {build} && mv dist/*.whl .. && rm -rf ../clone",
-        FROM_GIT.replace("pipx install git+REPOSITORY_URL", FROM_WHEEL),
+        FROM_GIT.replace("pipx install git+REPOSITORY_URL", FROM_WHEEL).replace(ADD_PYAV, ""),
     ]
     with computers(folder, "first", "second") as machines:
         for machine in machines:
             make_new(machine, wheels)
         with ThreadPoolExecutor() as pool:
             list(pool.map(install, machines, ([FROM_GIT], from_wheel)))
-        machines[0].does(GET_BLENDER)
+        save_shot(blender, machines[0].folder, 1)
+        first_render = machines[0].starts(FIRST_RENDER)
+        first_render.until("Download it")
+        first_render.press(ENTER)
+        assert first_render.ended().code == 0, first_render
         share_blender(*machines)
         yield machines
     shutil.rmtree(folder)  # several gigabytes
@@ -130,9 +138,8 @@ def test_the_readme_leads_from_installing_to_frames_from_two_machines(
 ) -> None:
     first, second = machines
     create, invite, join, submit, status = README.section("Add a second machine").commands()
-    # when one machine renders alone
-    save_shot(blender, first.folder, 1)
-    first.does(FIRST_RENDER)
+    # when one machine has downloaded Blender and rendered alone
+    first.does("mesh encode renders -o shot.mp4 --fps 24")
     assert green_frames(first.folder / "renders") == ["shot.0001.png"]
 
     # and then, with a second one, a longer shot

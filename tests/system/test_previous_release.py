@@ -33,7 +33,9 @@ def nodes(tmp_path_factory):
         old = start_node("old", folder / "old", "--create", *LOOPBACK, python=install_release(PREVIOUS))
         stack.callback(old.end)
         old.connect().close()
-        new = start_node("new", folder / "new", *LOOPBACK, code=does(old, "invite").strip())
+        (folder / "new").mkdir()
+        (folder / "new/mesh.toml").write_text(f"[installs]\nmirror = '{folder}'")
+        new = start_node("new", folder / "new", *LOOPBACK, code=does(old, "invite", "--role=admin").strip())
         stack.callback(new.end)
         for node in (old, new):
             wait_for_members(node, 2)
@@ -148,3 +150,14 @@ def test_the_edits_of_the_job_graph_do_no_harm_on_the_old_node(nodes, tmp_path):
         assert not [one for one in events if "refused" in one.kind]
     warnings = [line for line in nodes["old"].log()[logged:].splitlines() if "WARNING" in line]
     assert not [line for line in warnings if "edit" in line or "refus" in line]
+
+
+def test_it_still_reads_the_profile_of_a_machine_that_installs_blender(nodes):
+    assert (
+        "Blender 4.5.4 could not"
+        in types(nodes["new"], "machine", "install", "local", "--blender=4.5.4").stderr
+    )
+    assert "new is resumed" in does(nodes["old"], "machine", "resume", "new")
+    assert (
+        "cannot install Blender" in types(nodes["new"], "machine", "install", "old", "--blender=4.5").stderr
+    )

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import json
+
 from mesh.api.bodies.machines import (
+    AutoInstallStatus,
     BusyRequest,
+    InstallMachinesRequest,
     MachineEntry,
     MachineList,
     MachineRequest,
@@ -38,6 +42,18 @@ class MachineClient(BaseClient):
 
     def set_machines(self, request: SetMachinesRequest) -> tuple[OrderResult, ...]:
         return self._order("set", request)
+
+    def install_machines(self, request: InstallMachinesRequest) -> tuple[OrderResult, ...]:
+        """Return once the machines have accepted the order. `machines` shows their progress."""
+        return self._order("install", request)
+
+    def auto_install(self) -> AutoInstallStatus:
+        """Get whether this machine downloads the Blender that a waiting job needs."""
+        return self._get(AutoInstallStatus, "/v1/auto-install")
+
+    def set_auto_install(self, *, allow: bool) -> AutoInstallStatus:
+        body = json.dumps({"allow": allow}).encode()
+        return self._read(AutoInstallStatus, self._request("PUT", "/v1/auto-install", body))
 
     def busy(self, seconds: float = 0.0, *, now: bool = True) -> OrderResult:
         """Stop rendering on this machine for so many `seconds`, or until `free`."""

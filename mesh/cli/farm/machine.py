@@ -11,18 +11,21 @@ from typing import Any
 import click
 
 from mesh.api.bodies.machines import (
+    InstallMachinesRequest,
     MachineEntry,
     MachineRequest,
     MachineSettings,
     OrderResult,
     SetMachinesRequest,
 )
+from mesh.cli.farm.install_progress import follow_installs
 from mesh.cli.shared.common import connect, json_option, print_json, print_table, telling
 from mesh.cli.shared.completers import complete_nodes, complete_sites, complete_tags
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.numbers import Whole
 from mesh.control.client import Client
 from mesh.errors import ExitCode
+from mesh.model.installs import InstallState
 
 Send = Callable[[Client], Sequence[OrderResult]]
 _UNITS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
@@ -52,12 +55,18 @@ def machine() -> None:
     Examples:
       mesh machine drain render3
       mesh machine restart --tag gpu --now
+      mesh machine install --all --blender 4.5.4
       mesh machine set --site paris --schedule "Mon-Fri 19:00-08:00, Sat-Sun"
     """
 
 
-def _order(name: str, *, timed: bool) -> Callable[[Callable[..., Send]], click.Command]:
-    """Make a subcommand from a function that takes a `MachineRequest` and its own options."""
+def _order(
+    name: str, *, timed: bool, follow: Callable[..., Sequence[OrderResult]] | None = None
+) -> Callable[[Callable[..., Send]], click.Command]:
+    """Make a subcommand from a function that takes a `MachineRequest` and its own options.
+
+    `follow` gets the client, the confirmations and those options, and returns the final results.
+    """
 
     def make(function: Callable[..., Send]) -> click.Command:
         @wraps(function)
@@ -71,8 +80,11 @@ def _order(name: str, *, timed: bool) -> Callable[[Callable[..., Send]], click.C
             **options: Any,
         ) -> int:
             send = function(MachineRequest(_split(names), _split(tag), site or "", every, now), **options)
-            with connect() as client, telling("Waiting for the machines to confirm."):
-                results = send(client)
+            with connect() as client:
+                with telling("Waiting for the machines to confirm."):
+                    results = send(client)
+                if follow is not None:
+                    results = follow(client, results, **options)
             _print(results, as_json)
             return ExitCode.REFUSED if any(one.failed for one in results) else ExitCode.DONE
 
@@ -203,6 +215,34 @@ def _set(
     return lambda client: client.set_machines(SetMachinesRequest(**asdict(request), settings=settings))
 
 
+def _follow(
+    client: Client, results: Sequence[OrderResult], blender: str, detach: bool
+) -> Sequence[OrderResult]:
+    return results if detach else follow_installs(client, results, blender)
+
+
+@_order("install", timed=False, follow=_follow)
+@click.option(
+    "--blender",
+    required=True,
+    metavar="VERSION",
+    help="A release such as 4.5.4, or 4.5 for any of that series.",
+)
+@click.option("--detach", is_flag=True, help="Return once the machines have accepted the order.")
+def _install(request: MachineRequest, blender: str, **_others: Any) -> Send:
+    """Install a version of Blender on machines.
+
+    Each machine that lacks it downloads it from PyPI, blender.org or its owner's mirror, and keeps rendering meanwhile.
+    The command shows their progress. They continue if you press Ctrl-C.
+
+    \b
+    Examples:
+      mesh machine install --all --blender 4.5.4
+      mesh machine install render3 --blender 5.3 --detach
+    """
+    return lambda client: client.install_machines(InstallMachinesRequest(**asdict(request), blender=blender))
+
+
 @machine.command("list", cls=MeshCommand)
 @json_option
 def _list(as_json: bool) -> None:
@@ -237,6 +277,8 @@ def _notes(one: MachineEntry) -> str:
         "no remote control" * (not one.remote_control),
         f"set: {', '.join(changed)}" * bool(changed),
         f"pending: {', '.join(one.pending)}" * bool(one.pending),
+        "downloads Blender for jobs" * one.auto_install,
+        *(install.message for install in one.installs if install.state != InstallState.DONE),
     )
     return "; ".join(filter(None, notes))
 

@@ -15,6 +15,7 @@ from click.core import ParameterSource
 
 from mesh.api.errors import NoNode
 from mesh.cli.local.admission import Admitted, Wanted, admit
+from mesh.cli.local.auto_install import offer_auto_install, overridden_by_file, send_auto_install
 from mesh.cli.local.consent import answer_running_node, ask_once, describe_answer
 from mesh.cli.local.earlier import recall, recalled, remember, settings_of
 from mesh.cli.shared.misuse import MeshCommand, slips
@@ -22,6 +23,7 @@ from mesh.cli.shared.numbers import Whole
 from mesh.cli.shared.solo import is_farm_member
 from mesh.config.aside import clear_way, make_folder
 from mesh.config.consent import save_consent
+from mesh.config.installs import save_auto_install
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig, RelayDuty
@@ -121,6 +123,12 @@ class _Endpoint(click.ParamType[str]):
     help="Whether to render with Blender and other programs if this system cannot sandbox them, as on Windows. "
     "The answer is saved, and a running node gets it at once. Default: ask once.",
 )
+@click.option(
+    "--auto-install/--no-auto-install",
+    default=None,
+    help="Whether to download the Blender that a waiting job needs. The answer is saved, and a running node gets it at once. "
+    "Default: off; a new machine asks.",
+)
 @click.option("--headless", is_flag=True, help="Log to standard error and never prompt.")
 @click.option(
     "--config",
@@ -147,6 +155,7 @@ def join(
     at: str | None,
     found: bool,
     allow_unconfined: bool | None,
+    auto_install: bool | None,
     headless: bool,
     config_file: Path | None,
     solo: bool,
@@ -175,11 +184,8 @@ def join(
     """
     paths = Paths.locate()
     mistakes = slips()
-    if allow_unconfined is not None and _only_answers(ctx) and not mistakes:
-        counts = answer_running_node(paths, allow=allow_unconfined)
-        if counts is not None:
-            click.echo(describe_answer(paths, given=allow_unconfined, counts=counts))
-            return
+    if _only_answers(ctx) and not mistakes and _answer_node(paths, allow_unconfined, auto_install):
+        return
     _refuse_second(paths)
     flags = {**settings_of(described), "headless": headless or None, "control.port": 0 if solo else None}
     with mistakes:
@@ -200,6 +206,11 @@ def join(
         save_consent(paths, allow=allow_unconfined)
     elif sys.stdin.isatty() and not config.headless:
         ask_once(paths, config)
+    if auto_install is not None:
+        save_auto_install(paths.home, allow=auto_install)
+        if config.installs.automatic not in (None, auto_install):
+            _say(config, overridden_by_file(paths))
+    is_new = not (solo or ephemeral or config.headless or is_farm_member(paths))
     life = Life(solo=solo, ephemeral=ephemeral)
 
     def started() -> None:
@@ -208,6 +219,10 @@ def join(
             _say(config, f"Using saved options: {earlier}; `mesh join --reset` forgets them.")
         if not solo:
             remember(ctx, paths)
+        if not config.headless:
+            _say(config, "Watch the mesh with `mesh status`; stop with Ctrl-C.")
+        if is_new:
+            offer_auto_install(paths, config)
 
     if code is not None:
         click.echo(_CODE_IS_VISIBLE, err=True)
@@ -221,7 +236,20 @@ def join(
 def _only_answers(ctx: click.Context) -> bool:
     """A running node could not apply any other option."""
     given = [name for name in ctx.params if ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE]
-    return given == ["allow_unconfined"]
+    return bool(given) and set(given) <= {"allow_unconfined", "auto_install"}
+
+
+def _answer_node(paths: Paths, allow_unconfined: bool | None, auto_install: bool | None) -> bool:
+    """Give the answers to the running node. Returns False if there is none."""
+    if allow_unconfined is not None:
+        if (counts := answer_running_node(paths, allow=allow_unconfined)) is None:
+            return False
+        click.echo(describe_answer(paths, given=allow_unconfined, counts=counts))
+    if auto_install is not None:
+        if (result := send_auto_install(paths, allow=auto_install)) is None:
+            return False
+        click.echo(result)
+    return True
 
 
 def _run(
@@ -281,8 +309,6 @@ def _serve(
             _say(config, admitted.news)
         _say(config, f"This node is {config.name} at {write_endpoint(address)}.")
         started()
-        if not config.headless:
-            _say(config, "Watch the mesh with `mesh status`; stop with Ctrl-C.")
 
     if run_node(config, paths, admitted.identity, peers, life, say_ready):
         _say(config, f"{config.name} is restarting.")

@@ -28,8 +28,17 @@ from mesh.jobs.planning.planner import Planner
     is_flag=True,
     help="Check everything and print the jobs that would be submitted, but submit nothing.",
 )
+@click.option(
+    "--install-blender",
+    is_flag=True,
+    help="Download the Blender of a .blend file if this machine lacks it. Default: ask, in a terminal.",
+)
 def submit(
-    scene: tuple[Path, ...], dry_run: bool, job_options: list[str] | None = None, **_given: Any
+    scene: tuple[Path, ...],
+    dry_run: bool,
+    install_blender: bool = False,
+    job_options: list[str] | None = None,
+    **_given: Any,
 ) -> None:
     """Render a scene on the mesh and save the frames here.
 
@@ -53,7 +62,7 @@ def submit(
       {examples}
     """
     context, mistakes, notes = click.get_current_context(), slips(), list[PlanNote]()
-    with Planner(command_caller(notes, is_dry_run=dry_run)) as planner:
+    with Planner(command_caller(notes, is_dry_run=dry_run, install_blender=install_blender)) as planner:
         if job_options is None:
             jobs = planner.plan(typed_spec(*scene), mistakes)
             check_together(jobs, mistakes)

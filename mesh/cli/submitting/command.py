@@ -29,6 +29,7 @@ from mesh.jobs.spec.keys import Key
 from mesh.jobs.spec.options import ARCHIVE, keys_for
 
 _DRY_RUN = "--dry-run"
+_INSTALL = "--install-blender"
 
 
 class SubmitCommand(Sectioned):
@@ -43,6 +44,7 @@ class SubmitCommand(Sectioned):
                 files, options = split_job_files(args)
                 if files:  # the options are parsed for each job, because they depend on its renderer
                     ctx.params = {"scene": files, "job_options": options, "dry_run": _DRY_RUN in options}
+                    ctx.params["install_blender"] = _INSTALL in options
                     return []
             return super().parse_args(ctx, args)
         except KeyboardInterrupt:
@@ -68,7 +70,10 @@ class SubmitCommand(Sectioned):
 
     def get_params(self, ctx: click.Context) -> list[click.Parameter]:
         scene, *own = super().get_params(ctx)
-        return [scene, *_options(chosen_engine(ctx)), *own]
+        options = _options(chosen_engine(ctx))
+        if any(_INSTALL in one.opts for one in options):  # an engine's own option wins
+            own = [one for one in own if _INSTALL not in one.opts]
+        return [scene, *options, *own]
 
     def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         renderer = chosen_engine(ctx)

@@ -17,6 +17,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.plan import PlannedJob, steps_of
 from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.submission import JobWish
 from mesh.migration.formats import check_formats
 from mesh.model.words import harmless, size
 from mesh.scenes.pack import counted
@@ -33,12 +34,20 @@ def detach_flag(spec: JobSpec) -> str:
     return "--deliver" if spec.deliver else "--detach"
 
 
-def command_caller(notes: list[PlanNote], *, is_dry_run: bool) -> Caller:
+def command_caller(notes: list[PlanNote], *, is_dry_run: bool, install_blender: bool) -> Caller:
     """The notes about the whole request are printed, and added to `notes`."""
 
     def note(one: PlanNote) -> None:
         notes.append(one)
         print_notes([one])
+
+    offered: set[str] = set()
+
+    def before_scan(spec: JobSpec, job: JobWish) -> None:
+        if job.engine.name == "blender" and (install_blender or not (is_dry_run or spec.as_json)):
+            from mesh.cli.submitting.blender_download import offer_blender
+
+            offer_blender(job.wish, offered, agreed=install_blender)
 
     return Caller(
         Paths.locate(),
@@ -47,6 +56,7 @@ def command_caller(notes: list[PlanNote], *, is_dry_run: bool) -> Caller:
         lambda message: click.echo(message, err=True),
         telling,
         is_dry_run=is_dry_run,
+        before_scan=before_scan,
     )
 
 

@@ -46,3 +46,5 @@ class Caller:
     read_subtitles: SubtitleReader = read_tracks
     how_to_fetch: str = ""
     """How the user gets a movie that stays on the farm, if not with `mesh collect`."""
+    before_scan: Callable[[JobSpec, JobWish], None] = lambda _spec, _wish: None
+    """May install the renderer that a scene needs."""

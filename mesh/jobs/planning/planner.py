@@ -126,6 +126,8 @@ class Planner:
                     raise FramesUnknown(scene=file.name)
                 job_name(wish)
                 return replace(scene, is_late=True)
+            if not mistakes:
+                self.caller.before_scan(spec, wish)
             with self.caller.working(f"Scanning {file.name}."):
                 prepared = (self.caller.prepare or prepare)(wish)
             # The node must not add files from a working copy by itself, because that may hold another revision by then.

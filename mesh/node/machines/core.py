@@ -22,6 +22,7 @@ from mesh.gossip import events as gossip
 from mesh.gossip.keyring import Keyring, MembersCompared, OlderKeys, OldSeal, RotateKey
 from mesh.gossip.membership import Membership
 from mesh.model.ids import NodeId
+from mesh.model.installs import InstallReport
 from mesh.model.status import Stage
 from mesh.orders import events as orders
 from mesh.orders.machine import Orders
@@ -156,7 +157,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
         (orders.Start, orders.WallClock, orders.IssueOrders, orders.Whereabouts, orders.UsageSample),
         MachineKind.ORDERS,
     ),
-    orders.ServesOneCommand: MachineKind.ORDERS,
+    **dict.fromkeys((orders.ServesOneCommand, orders.AutoInstallChanged, InstallReport), MachineKind.ORDERS),
     RotateKey: MachineKind.KEYS,
     OlderKeys: MachineKind.KEYS,
     roster.Start: MachineKind.ROSTER,

@@ -28,6 +28,8 @@ def describe_order(order: MachineOrder, name: Callable[[NodeId], str]) -> str:
             return f"{author} reset {order.setting} on {target}"
         case OrderKind.SET:
             return f"{author} set {order.setting} to {order.value or 'none'} on {target}"
+        case OrderKind.INSTALL:
+            return f"{author} ordered {target} to install Blender {order.value}"
         case OrderKind.BUSY:
             until = f" until {moment(order.until_ms, order.at_ms)}" if order.until_ms else ""
             return f"{target} was marked as busy by its user{until}"

@@ -39,6 +39,9 @@ class EngineDiscovery:
         self._scans = count()
         self.installed = installed_engines(settings, without)
         """The engine builds found so far."""
+        self.found = self.installed
+        """The same, including the engines that are left out."""
+        self._scanning = trio.Lock()
         self.done = False
         """Whether the first scan has finished."""
 
@@ -57,19 +60,26 @@ class EngineDiscovery:
 
     async def run(self) -> None:
         while True:
-            settings, without = self._settings, self._without
-            found = await trio.to_thread.run_sync(self._explore, abandon_on_cancel=True)
-            if settings is not self._settings or without != self._without:
-                continue
+            await self.scan()
+            await trio.sleep(_AGAIN_SECONDS)
+
+    async def scan(self) -> None:
+        """Return once the renderers that are installed now are offered."""
+        async with self._scanning:
+            while True:
+                settings, without = self._settings, self._without
+                found = await trio.to_thread.run_sync(self._explore, abandon_on_cancel=True)
+                if settings is self._settings and without == self._without:
+                    break
             if not self.done or found != self.installed:
                 self.done, self.installed = True, found
                 self._offer(found)
-            await trio.sleep(_AGAIN_SECONDS)
 
     def _explore(self) -> tuple[Installed, ...]:
         for engine in engines():
             engine.explore(self._settings.get(engine.name, {}))
         found = installed_engines(self._settings, self._without)
+        self.found = installed_engines(self._settings) if self._without else found
         # Listing the problems searches for every renderer again, which an idle node should rarely do.
         if next(self._scans) % _SCANS_PER_REPORT == 0 or found != self.installed:
             for problem in known_problems(self._settings):

@@ -153,6 +153,8 @@ class NodeSource:
         elif isinstance(news, OrdersLearned):
             for order in news.orders:
                 self._mark_machine(order.target)
+            for node in news.profiles:
+                self._machines.mark(node)
         elif isinstance(news, RosterChanged):
             for node in known_machine_ids(self._node) | self._node.roster.standing.removed.keys():
                 self._mark_machine(node)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from mesh.api.bodies.consent import ConsentAnswer
 from mesh.api.bodies.machines import (
+    AutoInstallStatus,
     BusyRequest,
+    InstallMachinesRequest,
     MachineList,
     MachineRequest,
     OrderResult,
@@ -26,6 +29,15 @@ async def _busy(call: Call) -> OrderResult:
 
 async def _free(call: Call) -> OrderResult:
     return call.service.machines.free()
+
+
+async def _auto_install(call: Call) -> AutoInstallStatus:
+    return call.service.machines.installer.setting()
+
+
+async def _set_auto_install(call: Call) -> AutoInstallStatus:
+    await call.service.machines.installer.decide(allow=call.body.allow)
+    return await _auto_install(call)
 
 
 def _order(kind: OrderKind, about: str, body: type = MachineRequest) -> Route:
@@ -65,6 +77,30 @@ MACHINE_ROUTES = (
     _order(OrderKind.RESTART, "Order machines to restart their nodes."),
     _order(OrderKind.WAKE, "Have a node on each machine's network send it a Wake-on-LAN packet."),
     _order(OrderKind.SET, "Change the settings of machines.", SetMachinesRequest),
+    _order(
+        OrderKind.INSTALL,
+        "Order machines to download a version of Blender. The list of machines shows the progress.",
+        InstallMachinesRequest,
+    ),
+    Route(
+        "auto_install",
+        "GET",
+        "/v1/auto-install",
+        "Get whether this machine downloads the Blender that a waiting job needs.",
+        _auto_install,
+        AutoInstallStatus,
+        web=Web.NEVER,
+    ),
+    Route(
+        "set_auto_install",
+        "PUT",
+        "/v1/auto-install",
+        "Turn automatic downloads of Blender on or off for this machine. The answer is saved, and applies at once.",
+        _set_auto_install,
+        AutoInstallStatus,
+        body=ConsentAnswer,
+        web=Web.NEVER,
+    ),
     Route(
         "busy",
         "POST",

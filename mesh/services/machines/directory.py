@@ -59,6 +59,11 @@ class KnownMachine:
         return self.member is not None and not self.member.meta.features & Feature.MACHINE_ORDERS
 
     @property
+    def can_install(self) -> bool:
+        """The release of a machine that is off may be unknown. An older one refuses the order when it returns."""
+        return self.member is None or bool(self.member.meta.features & Feature.INSTALL_ORDERS)
+
+    @property
     def forbids(self) -> bool:
         return self.profile is not None and not self.profile.remote_control
 

@@ -4,11 +4,20 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from mesh.api.bodies.machines import BusyRequest, MachineEntry, MachineRequest, OrderResult
+from mesh.api.bodies.machines import AutoInstallStatus, BusyRequest, MachineEntry, MachineRequest, OrderResult
 from mesh.wire.orders import OrderKind
 
 
+class AutoInstallControl(Protocol):
+    def setting(self) -> AutoInstallStatus: ...
+
+    async def decide(self, *, allow: bool) -> None: ...
+
+
 class MachineControl(Protocol):
+    @property
+    def installer(self) -> AutoInstallControl: ...
+
     def entries(self) -> tuple[MachineEntry, ...]: ...
 
     async def order(self, kind: OrderKind, request: MachineRequest) -> tuple[OrderResult, ...]: ...

@@ -11,6 +11,8 @@ import trio
 from mesh.api.bodies.machines import (
     MAX_ORDER_WAIT,
     BusyRequest,
+    InstallMachinesRequest,
+    InstallStatus,
     MachineEntry,
     MachineRequest,
     OrderOutcome,
@@ -19,13 +21,15 @@ from mesh.api.bodies.machines import (
 )
 from mesh.errors import BadOption, MeshError, Mistakes
 from mesh.identity.roles import Right
+from mesh.model.blender_releases import check_version
 from mesh.model.features import UNANNOUNCED_RELEASE
 from mesh.model.ids import NodeId, short
 from mesh.model.machines import Hold, hold_text, moment
 from mesh.model.status import NodeState, Stage
-from mesh.model.words import listed
+from mesh.model.words import harmless, listed
 from mesh.node.runtime import Node
 from mesh.orders.book import Receipt, register_of
+from mesh.orders.installs import install_setting
 from mesh.services.jobs.finding import removed_names
 from mesh.services.machines.directory import (
     KnownMachine,
@@ -35,6 +39,7 @@ from mesh.services.machines.directory import (
     wakers_for,
     word_for,
 )
+from mesh.services.machines.installer import InstallService
 from mesh.services.machines.settings import setting_texts
 from mesh.wire.orders import MachineOrder, MachineProfile, OrderKind
 
@@ -54,6 +59,7 @@ class MachineService:
     def __init__(self, node: Node) -> None:
         self._node = node
         self._book = node.order_book
+        self.installer = InstallService(node)
 
     def entries(self) -> tuple[MachineEntry, ...]:
         return tuple(map(self._entry, known_machines(self._node)))
@@ -73,6 +79,10 @@ class MachineService:
         if isinstance(request, SetMachinesRequest):
             with mistakes:
                 changes = setting_texts(request.settings)
+        if isinstance(request, InstallMachinesRequest):
+            with mistakes:
+                check_version(request.blender)
+                changes = {install_setting(request.blender): request.blender}
         mistakes.tell()
         if chosen.keys() != {node.me} and not node.identity.may(Right.MANAGE):
             admins = sorted(map(node.directory.node_name, node.trust.issuers.values()))
@@ -141,6 +151,12 @@ class MachineService:
             return _answer(
                 target, OrderOutcome.TOO_OLD, f"runs release {release}, which cannot obey orders. Upgrade it"
             )
+        if kind is OrderKind.INSTALL and not target.can_install:
+            return _answer(
+                target,
+                OrderOutcome.TOO_OLD,
+                "runs a release that cannot install Blender on an order. Upgrade it",
+            )
         if target.forbids and target.node != self._node.me:
             return _answer(target, OrderOutcome.REFUSED, "refuses: its owner has set remote_control = false")
         draft = MachineOrder(kind, target.node, now=now, boot=member.boot if member else 0)
@@ -200,6 +216,8 @@ class MachineService:
                 return f"{order.kind}s{after or ' now'}"
             case OrderKind.SET:
                 return f"now has {'; '.join(map(_setting_text, orders))}"
+            case OrderKind.INSTALL:
+                return f"installs Blender {order.value}. `mesh machine list` shows the progress"
             case _:
                 return "is resumed"
 
@@ -231,12 +249,23 @@ class MachineService:
             renders=bool(member.meta.slots) or member.meta.stage == Stage.EXPLORING
             if member
             else bool(profile.engines),
-            pending=tuple(f"{one.kind} {one.setting}".strip() for one in pending),
+            pending=tuple(map(_pending_name, pending)),
+            can_install=machine.can_install,
+            auto_install=profile.auto_install,
+            installs=tuple(
+                InstallStatus(one.version, one.state.value, one.percent, harmless(str(one)))
+                for one in profile.installs
+            ),
         )
 
 
 def _answer(machine: KnownMachine, outcome: OrderOutcome, text: str) -> OrderResult:
     return OrderResult(machine.node.hex(), machine.name, outcome, f"{machine.name} {text}.")
+
+
+def _pending_name(order: MachineOrder) -> str:
+    subject = f"Blender {harmless(order.value or '')}" if order.kind is OrderKind.INSTALL else order.setting
+    return f"{order.kind} {subject}".strip()
 
 
 def _pending_text(target: KnownMachine, order: MachineOrder, word: str) -> str:
