@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import click
@@ -193,6 +193,8 @@ class _Run:
         if status.outdated:
             report.note(f"{status.name} is outdated: {status.outdated}")
             is_whole &= following.receipt is None  # `mesh collect` fetches the job that the user has named
+        if status.mix_builds:  # the status that comes with results does not list the builds
+            status = replace(status, builds=following.client.job(status.job).status.builds)
         report.close(Closing(status, written, collector.shown_pattern, time.monotonic() - self._started))
         if not (is_whole and (following.selection or status.state is JobState.DONE)):
             self.code = ExitCode.FRAMES_FAILED

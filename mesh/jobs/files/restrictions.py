@@ -50,7 +50,7 @@ def confine_plan(
             one for one in outside if not (one.by_hand and one.local not in named and is_installed(one.local))
         ]
     if outside:
-        names = listed([os.path.abspath(file.local) for file in outside])
+        names = listed([file.as_written or os.path.abspath(file.local) for file in outside])
         raise OutsideFolder(file=wish.scene.name, folder=folder, count=counted(outside, "file"), names=names)
     if plan.file_map is None or is_inside(paths.native(plan.file_map.project)):
         return plan
