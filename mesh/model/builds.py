@@ -42,12 +42,6 @@ def series_of(engine: str, build: str) -> str:
     return found[1] if found else ""
 
 
-def is_installable(build: str) -> bool:
-    """Whether mesh can install the release of this Blender build."""
-    series = series_of(BLENDER, build)
-    return bool(series) and INSTALLABLE[0] <= tuple(map(int, series.split("."))) <= INSTALLABLE[1]
-
-
 def is_same_series(manifest: Manifest, build: str) -> bool:
     return series_of(manifest.engine, build) == series_of(manifest.engine, manifest.build) != ""
 

@@ -35,7 +35,7 @@ def _alike(core: Core, job: Job) -> Iterator[tuple[PeerInfo, Sequence[NodeId]]]:
     named = named_nodes(job)
     for info in filter(None, map(core.peers.get, sorted(named))):
         yield info, (info.node,)
-    for group in core.peers.groups():
+    for group in core.peers.groups(by_memory=bool(job.policy.memory_bytes or job.facts.failures.memory)):
         nodes = [node for node in group if node not in named] if named else group
         if nodes and (example := core.peers.get(nodes[0])):
             yield example, nodes

@@ -13,12 +13,13 @@ from mesh.model.builds import accepts, build_for, with_mixing
 from mesh.model.extensible import features_of
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, Digest, NodeId
+from mesh.model.installs import InstallReport, InstallState
 from mesh.model.policy import JobPolicy
 from mesh.model.tolerance import Tolerance
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 from mesh.node.previews.sheet import Sheet
-from mesh.node.status.fixes import InstallTargets
+from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import ActOnJob, PeerInfo, PeerUp, SetCapacity
@@ -26,6 +27,7 @@ from mesh.sched.state.constraints import obstacle
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import Entry, ResultFact
+from mesh.wire.orders import MachineProfile
 from tests.support.sched_bench import ME, A, B, Bench
 from tools.sim.farm import ENGINE, manifest
 
@@ -34,6 +36,11 @@ SHOT = replace(
     manifest(frames=4), engine="blender", build="4.5.9", picture=CUT, traits=Traits(), options=pack(Options())
 )
 MIXED = replace(with_mixing(SHOT), features=int(Feature.MIXED_BUILDS))
+PROFILES = {
+    b"private": MachineProfile(remote_control=False),
+    b"auto": MachineProfile(auto_install=True),
+    b"failed": MachineProfile(auto_install=True, installs=(InstallReport("4.5.9", InstallState.FAILED),)),
+}
 
 
 def blenders(*builds, offers=()):
@@ -55,9 +62,11 @@ def farm_of(*peers):
 def machines(*peers, job=SHOT, policy=None, is_admin=True):
     bench = farm_of(*peers)
     job, views = bench.submit(job, policy), bench.machine.views
-    targets = InstallTargets(ME, is_admin, lambda node: b"private" not in node, lambda node: b"mac" in node)
     reasons = WaitReasons(lambda node: node.decode().strip(), views.job)
-    return job_machines(views.job(job), views.node_groups(job), reasons, targets)
+    advisor = InstallAdvisor(
+        ME, is_admin, lambda node: PROFILES.get(node.strip()), lambda node: b"mac" in node, reasons.subject
+    )
+    return job_machines(views.job(job), views.node_groups(job), reasons, advisor)
 
 
 @pytest.mark.parametrize(
@@ -122,6 +131,8 @@ def test_the_status_names_each_reason_and_proposes_what_reaches_more_machines():
         (peer("pc", "5.2.0"), {}, ["Install Blender 4.5.9 on pc"]),
         (peer("pc"), {"is_admin": False}, ["Install Blender 4.5.9 on pc (run this on an admin node)"]),
         (peer("private"), {}, ["Run `mesh engines install blender 4.5.9` on private"]),
+        (peer("auto"), {}, ["Blender 4.5.9 will be installed automatically on auto"]),
+        (peer("failed"), {}, ["Install Blender 4.5.9 on failed"]),
         (peer("mac"), {}, ["Install Blender 4.5.9 on mac, and then mix builds"]),
         (peer("mac"), {"job": MIXED}, ["Install Blender 4.5.9 on mac"]),
         (peer("mac", "4.5.9-arm64"), {"job": replace(SHOT, frames=(1,))}, []),
@@ -135,12 +146,12 @@ def test_only_fixes_that_would_work_are_proposed(other, given, fixes):
 
 def test_a_missing_device_is_named_with_the_engines_advice():
     found = machines(peer("pc", "4.5.9"), job=replace(SHOT, needs=("optix",)))
-    assert found.reasons == "1 of 2 machines can render it: pc has no optix"
+    assert found.reasons == "1 of 2 machines can render it: pc has no support for optix"
     assert "--device cpu" in found.fixes[0].text
 
 
 def test_a_large_farm_is_examined_by_kind_and_reported_briefly():
-    peers = [peer(f"pc{number}") for number in range(100)]
+    peers = [peer(f"pc{number}", memory_bytes=number) for number in range(100)]
     bench = farm_of(*peers)
     assert len(bench.machine.views.node_groups(bench.submit(SHOT))) == 2
     found = machines(*peers)

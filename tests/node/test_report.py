@@ -59,9 +59,10 @@ class DeskNode:
         )
         self.core = SimpleNamespace(
             scheduler=bench.machine,
-            orders=SimpleNamespace(book=SimpleNamespace(profiles=tuple)),
+            orders=SimpleNamespace(book=SimpleNamespace(profiles=tuple, profile={}.get)),
             membership=SimpleNamespace(members=lambda: (me,), view=lambda _node: me),
         )
+        self.order_book, self.engine_discovery = self.core.orders.book, SimpleNamespace(found=())
         nobody = judge(b"", {})
         self.trust = Trust(b"", lambda: nobody)
         self.directory = Directory(ME, me.name, self.core.membership, bench.machine.views, self.trust)

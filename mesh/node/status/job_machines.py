@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from mesh.model.builds import BLENDER, mixes, series_of
+from mesh.model.builds import BLENDER, is_same_series, mixes, series_of
 from mesh.model.ids import NodeId
 from mesh.model.job_machines import MAX_LISTED, JobMachines, UnableMachines
 from mesh.model.words import listed, plural
-from mesh.node.status.fixes import Fixes, InstallTargets, missing_needs
+from mesh.node.status.fixes import Fixes, missing_needs
+from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.wait_reasons import WaitReasons, gigabytes
 from mesh.sched.eligibility import NodeGroup
 from mesh.sched.view_types import JobView, Obstacle
 
 
 def job_machines(
-    view: JobView, groups: Sequence[NodeGroup], reasons: WaitReasons, targets: InstallTargets
+    view: JobView, groups: Sequence[NodeGroup], reasons: WaitReasons, advisor: InstallAdvisor
 ) -> JobMachines:
     alike: dict[tuple[Obstacle, str], list[NodeId]] = {}
     for group in groups:
@@ -35,7 +36,7 @@ def job_machines(
         total,
         f"{able} of {plural(total, 'machine')} can render it" if total else "no render machine is online",
         tuple(sorted(unable, key=lambda one: (-one.count, one.text))),
-        Fixes(view, groups, reasons, targets).all() if unable else (),
+        Fixes(view, groups, reasons, advisor).all() if unable else (),
     )
 
 
@@ -43,11 +44,12 @@ def _equipment(view: JobView, group: NodeGroup) -> str:
     """Return what the machines have or lack, as text that follows `has`. It is empty for the other obstacles."""
     manifest = view.manifest
     if group.obstacle is Obstacle.NEEDS:
-        return f"no {' or '.join(missing_needs(manifest, group))}"
+        return f"no support for {listed(missing_needs(manifest, group))}".replace("|", " or ")
     if group.obstacle is Obstacle.MEMORY:
         return f"less than {gigabytes(view.memory)} GB of memory"
     if group.obstacle not in (Obstacle.ENGINE, Obstacle.BUILD) or manifest.engine != BLENDER:
         return ""
     builds = [one.build for one in group.example.engines if one.name == BLENDER]
+    builds = [build for build in builds if is_same_series(manifest, build)] or builds
     wanted = series_of(BLENDER, manifest.build) if mixes(manifest) else manifest.build
     return f"Blender {listed(builds)} instead of {wanted}" if builds else "no Blender"

@@ -37,7 +37,8 @@ from mesh.model.words import duration, listed
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status import transfers
-from mesh.node.status.fixes import InstallTargets
+from mesh.node.status.downloadable import downloadable_renderers
+from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.relations import with_relations
@@ -88,6 +89,7 @@ def mesh_status(node: Node) -> MeshStatus:
         frames_a_minute=pace(jobs),
         alone=node.network_monitor.alone,
         offline_renderers=offline_renderers(node),
+        downloadable_renderers=downloadable_renderers(node),
     )
 
 
@@ -341,16 +343,14 @@ def job_status(
 
 
 def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:
-    def takes_orders(one: NodeId) -> bool:
-        profile = node.core.orders.book.profile(one)
-        return profile is None or profile.remote_control
-
     def is_mac(one: NodeId) -> bool:
         member = node.core.membership.view(one)
         return member is not None and system_name(member.meta.system) == "macOS"
 
-    targets = InstallTargets(node.me, node.identity.may(Right.MANAGE), takes_orders, is_mac)
-    return job_machines(view, node.core.scheduler.views.node_groups(view.job), told, targets)
+    advisor = InstallAdvisor(
+        node.me, node.identity.may(Right.MANAGE), node.core.orders.book.profile, is_mac, told.subject
+    )
+    return job_machines(view, node.core.scheduler.views.node_groups(view.job), told, advisor)
 
 
 def _job(node: Node, job: JobId) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 from bisect import bisect_left, insort
 from collections.abc import Iterable
+from dataclasses import replace
 
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.model.weights import mixed
@@ -36,7 +37,7 @@ class Peers:
         self._order: list[NodeId] = []
         self._places: dict[NodeId, int] = {}
         self._row: list[bytes] = []
-        self._groups: list[list[NodeId]] | None = None
+        self._groups: dict[bool, list[list[NodeId]]] = {}
         self.version = 0
         """Grows when somebody comes, goes or changes what it can do."""
         for info in infos:
@@ -55,8 +56,8 @@ class Peers:
         known = self._infos.get(peer.node)
         if known is None or abilities(known) != abilities(peer):
             self.version += 1
-        if self._groups is not None and (known is None or _kind(known) != _kind(peer)):
-            self._groups = None
+        if self._groups and (known is None or _kind(known) != _kind(peer)):
+            self._groups.clear()
         if known is None:
             self._places[peer.node] = len(self._order)
             self._order.append(peer.node)
@@ -70,7 +71,7 @@ class Peers:
         known = self._infos.pop(node, None)
         if known is not None:
             self.version += 1
-            self._groups = None
+            self._groups.clear()
             self._leave_row(known)
             place, last = self._places.pop(node), self._order.pop()
             if last != node:
@@ -91,14 +92,19 @@ class Peers:
     def infos(self) -> Iterable[PeerInfo]:
         return self._infos.values()
 
-    def groups(self) -> list[list[NodeId]]:
-        """The peers, grouped so that a job's constraints can tell the members of a group apart only by their IDs."""
-        if self._groups is None:
+    def groups(self, *, by_memory: bool) -> list[list[NodeId]]:
+        """The peers, grouped so that a job's constraints can tell the members of a group apart only by their IDs.
+
+        Few machines have exactly the same memory, so it counts only if `by_memory` is set.
+        """
+        if by_memory not in self._groups:
             kinds: dict[object, list[NodeId]] = {}
             for peer in self._infos.values():
-                kinds.setdefault(_kind(peer), []).append(peer.node)
-            self._groups = list(kinds.values())
-        return self._groups
+                kinds.setdefault(_kind(peer if by_memory else replace(peer, memory_bytes=0)), []).append(
+                    peer.node
+                )
+            self._groups[by_memory] = list(kinds.values())
+        return self._groups[by_memory]
 
     def row(self, low: bytes, high: bytes) -> list[bytes]:
         """The keys of peers in a stretch of the row of all nodes."""

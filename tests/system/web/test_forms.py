@@ -131,7 +131,7 @@ def test_revoking_a_link_logs_an_open_page_out_and_a_new_link_logs_it_in_again(f
     pages.allow("status of 401")
     link = farm.client.web_link(WebLinkRequest(label="Short visit"))
     page = pages.open(link.url, "/access")
-    expect(page.locator("main")).to_contain_text('listen = "*:7443"')
+    expect(page.locator("main")).to_contain_text("mesh web sharing on")
     farm.client.revoke_web_links(link.link.id)
     expect(page.get_by_role("alert")).to_have_text("Your login has expired or was revoked.")
     page.goto(link.url)

@@ -63,8 +63,12 @@ export function open(signal) {
   function drawSharing() {
     if (!session.shared_url) {
       return [
-        h("p", {}, "Only this machine can open the page. To share it, add this to mesh.toml and restart the node:"),
-        copyable("setting", '[web]\nlisten = "*:7443"'),
+        h(
+          "p",
+          {},
+          "Only this machine can open the page. To share it, press “Share a Link” in Blender, or run this there:",
+        ),
+        copyable("command", "mesh web sharing on"),
       ];
     }
     const roles = ROLES.filter(may).map((role) => /** @type {[string, string]} */ ([role, describeRole(role)]));

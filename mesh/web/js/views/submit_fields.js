@@ -195,5 +195,6 @@ export function inWordsOfTheForm(message) {
     .replace("If you trust the archive, add --allow-scripts.", scripts)
     .replace(/--preset, .* need --movie FILE\./, "A frame rate and a sound need a format in the field “Movie”.")
     .replace("captions need --movie, --dcp or --imf", "captions need a format in the field “Movie”")
+    .replaceAll("add the add-on with --addon", "tick the add-on under “Add-ons”")
     .replaceAll("use --allow-missing", `tick “${MISSING}”`);
 }
