@@ -1,15 +1,13 @@
-"""Identifies the add-on in a Python file, a folder or a zip, and packs it. Its code is parsed, but never run."""
+"""Identifies the add-on in a Python file, a folder or a zip, and packs it. Its code is never run."""
 
 from __future__ import annotations
 
-import ast
 import io
 import lzma
 import os
 import re
 import stat
 import tomllib
-import warnings
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -17,7 +15,6 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Any
 from zipfile import BadZipFile, ZipFile, ZipInfo
 
 from mesh.errors import MeshError
@@ -30,6 +27,7 @@ EXTENSIONS_SINCE = (4, 2)
 _MAX_SOURCE_BYTES = 10_000_000
 _NAME = re.compile(r"\w[\w-]*")
 _VERSION = re.compile(r"[0-9A-Za-z.+-]{1,31}")
+_STATED_VERSION = re.compile(r"""[^}]*?["']version["']\s*:\s*[(\["']([\d\s,.]*)""")
 _SKIPPED = re.compile(r"__pycache__|__MACOSX|Thumbs\.db|desktop\.ini|\.(?!(dy)?libs$).*")
 """Hidden files often hold credentials. Python packages keep their libraries in the two exceptions."""
 _WHAT_TO_GIVE = "Give the add-on's own .py file, folder or .zip"
@@ -238,22 +236,12 @@ def _has_info(file: _File) -> bool:
     return re.search(rb"\bbl_info\s*[:=]", _source(file)) is not None
 
 
-def _info(file: _File) -> dict[str, Any]:
-    """Parse only the assignment, because the rest may be written for a newer Python than ours."""
-    text = _source(file).decode("utf-8-sig", "replace")
-    start = re.search(r"^bl_info\b[^=\n]*=\s*", text, re.MULTILINE)
-    value = text[start.end() :][:20_000] if start else ""
-    for end in islice(re.finditer("}", value), 20):
-        try:
-            with warnings.catch_warnings(action="ignore"):
-                return dict(ast.literal_eval(value[: end.end()]))
-        except (SyntaxError, ValueError, TypeError, MemoryError):
-            continue
-    return {}
-
-
 def _legacy(path: Path, module: str, file: _File) -> Addon:
-    version = ".".join(map(str, _numbers(_info(file).get("version")))) or "0"
+    """The source is only searched, because it may be written for a newer Python than ours."""
+    text = re.sub(r"(?m)(^|\s)#.*", "", _source(file).decode("utf-8-sig", "replace"))
+    start = re.search(r"(?m)^bl_info\b", text)
+    stated = start and _STATED_VERSION.match(text, start.end(), start.end() + 20_000)
+    version = ".".join(map(str, _numbers(stated and stated[1]))) or "0"
     return _checked(Addon(re.sub(r"[^\w-]", "_", module), version, path))
 
 
