@@ -11,7 +11,7 @@ from mesh.model.extensible import OpenEnum
 VERSION_FORM = r"[1-9][0-9]?(\.(0|[1-9][0-9]{0,2})){1,2}"
 """All that another machine can specify about an installation: `4.5` or `4.5.4`."""
 MAX_INSTALLS = 8
-MAX_REASON = 400
+MAX_REASON = 320
 
 
 class InstallState(OpenEnum):

@@ -76,7 +76,7 @@ class Orders:
         self._exchange = OrderExchange(self.book, lambda: [one for one in others() if understands(one)], rng)
         before = self.book.profile(self._me) or MachineProfile(site=config.site.path)
         self._where = ev.Whereabouts(before.site, before.adapters)
-        self._refused, self._engines = before.refused, before.engines
+        self._refused, self._engines = before.refused, before.all_engines
         self._installs = InstallQueue(before.installs, self.local.applied)
         self._auto_install = ev.AutoInstallChanged(before.auto_install, before.processor)
         self._unix_ms: int | None = None
@@ -247,7 +247,8 @@ class Orders:
             overrides=tuple(self.local.settings()),
             receipts=tuple(receipts.items())[:MAX_RECEIPTS],
             refused=self._refused,
-            engines=self._engines,
+            engines=tuple(replace(one, more_offers=()) for one in self._engines),
+            more_offers=tuple(one.more_offers for one in self._engines),
             installs=self._installs.reports,
             auto_install=self._auto_install.enabled,
             processor=self._auto_install.processor,

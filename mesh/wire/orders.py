@@ -5,7 +5,8 @@ They are sent only to nodes that have `Feature.MACHINE_ORDERS`.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import chain, repeat
 from typing import Annotated
 
 from mesh.model.bounds import SITE_FORM, AtMost, Range, Time
@@ -31,6 +32,7 @@ _MAX_SAVED = 1 << 22
 PublicKey = Annotated[bytes, AtMost(32)]
 ShortHash = Annotated[bytes, AtMost(SHORT_HASH)]
 SettingName = Annotated[str, AtMost(32, r"[a-z0-9_]*")]
+_Offers = Annotated[tuple[Annotated[str, AtMost(96)], ...], AtMost(32)]
 SettingText = Annotated[str, AtMost(320)]
 
 
@@ -113,6 +115,14 @@ class MachineProfile(Extensible):
     """It downloads the Blender that a waiting job needs."""
     processor: Annotated[str, AtMost(16, r"[a-z0-9_]*")] = added("")
     """With `auto_install`, how the names of those builds would end, such as `arm64`."""
+    more_offers: Annotated[tuple[_Offers, ...], AtMost(MOST_BUILDS)] = added(())
+    """That field of each of `engines`. Release 0.2.0 would drop it there, and then reject the signature."""
+
+    @property
+    def all_engines(self) -> tuple[EngineBuild, ...]:
+        """`engines`, with all their offers."""
+        pairs = zip(self.engines, chain(self.more_offers, repeat(())), strict=False)
+        return tuple(replace(one, more_offers=more) for one, more in pairs)
 
 
 @dataclass(frozen=True, slots=True)

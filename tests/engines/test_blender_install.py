@@ -27,6 +27,7 @@ from mesh.engines.blender.installer import BlenderInstaller, missing_version
 from mesh.engines.blender.installing import download, pypi, releases, storage
 from mesh.engines.blender.installing.task import InstallTask
 from mesh.engines.blender.probing import Answer, BlenderProber
+from mesh.engines.blender.pythons import failure_of
 from mesh.errors import BadConfig
 from mesh.model.blender_releases import NoSuchVersion
 from mesh.system import locations
@@ -140,6 +141,20 @@ def test_nothing_is_run_without_a_matching_checksum(mirror):
     archive.with_name("blender-4.5.4.sha256").write_text("<html>Log in to this network</html>")
     fails("4.5.4", "has no checksum")
     assert (len(mirror.downloads), mirror.started) == (1, [])
+
+
+def test_a_wheel_must_match_the_checksum_of_the_index(mirror, monkeypatch):
+    def run_with_our_pip(command, environment):
+        index = ("--index-url", mirror.url, "--dry-run", "--isolated")
+        return "" if "venv" in command else failure_of((sys.executable, *command[1:], *index), environment)
+
+    wheel = mirror.folder / "bpy/bpy-4.5.4-py3-none-any.whl"
+    wheel.parent.mkdir()
+    wheel.write_bytes(b"changed")
+    wheel.with_name("index.html").write_text(f'<a href="{wheel.name}#sha256={"0" * 64}">{wheel.name}</a>')
+    monkeypatch.setenv("PIP_CONFIG_FILE", os.devnull)
+    monkeypatch.setattr(pypi, "failure_of", run_with_our_pip)
+    fails("4.5.4", "does not match its checksum", source="pypi")
 
 
 def test_a_damaged_archive_or_another_version_is_refused(mirror):

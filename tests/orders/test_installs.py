@@ -7,11 +7,13 @@ import pytest
 from mesh.config.machine import SETTABLE, MachineConfig
 from mesh.config.settings import NodeConfig
 from mesh.engines.blender.versions import can_install
-from mesh.model.extensible import without_additions
+from mesh.model.extensible import features_of, without_additions
 from mesh.model.installs import MAX_INSTALLS, MAX_REASON, InstallReport, InstallState
 from mesh.orders.book import MAX_REGISTERS, Receipt
+from mesh.orders.events import Whereabouts
 from mesh.orders.installs import install_setting
 from mesh.wire.codec import encode_record
+from mesh.wire.gossip import EngineBuild
 from mesh.wire.orders import OrderKind
 from tests.orders.test_machine import ARTIST, ME, Desk
 
@@ -75,12 +77,15 @@ def test_an_order_outlasts_the_failure_of_an_automatic_download():
 
 def test_the_list_stays_small_enough_for_older_releases():
     desk = Desk()
+    engines = (EngineBuild("blender", "4.5.4", (), ("x" * 92,) * 4),)
+    desk.tell(Whereabouts("", (), engines))
     *_, last = (order(desk, f"4.5.{100 + patch}") for patch in range(MAX_INSTALLS + 1))
     assert desk.machine.book.receipt(last) is Receipt.REFUSED
     for one in installs(desk):
         desk.tell(replace(one, state=InstallState.FAILED, reason="x" * MAX_REASON))
     order(desk, "4.5.4")
     profile = desk.machine.book.profile(ME.node)
+    assert (profile.all_engines, features_of(profile.engines)) == (engines, 0)
     assert profile.installs[-1] == WAITING
     assert len(encode_record(profile)) - len(encode_record(without_additions(profile))) < 1024
 

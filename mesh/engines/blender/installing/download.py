@@ -87,7 +87,7 @@ def _open(place: str, start: int) -> tuple[BinaryIO, int, int]:
 
 
 class _SecureRedirects(HTTPRedirectHandler):
-    def redirect_request(self, req: Request, fp: Any, *details: Any) -> Request | None:  # type: ignore[override]
+    def redirect_request(self, req: Request, fp: Any, *details: Any) -> Request | None:
         request = super().redirect_request(req, fp, *details)
         if request is not None and request.type not in ("https", req.type):
             fp.close()

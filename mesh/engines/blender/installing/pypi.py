@@ -55,6 +55,8 @@ def _run(work: Workspace, *command: str) -> None:
     if reason := failure_of(command, {"TMPDIR": str(work.scratch)}):
         if "No matching distribution found for bpy" in reason:
             reason = "PyPI does not have it for this system, or cannot be reached"
+        elif "DO NOT MATCH THE HASHES" in reason:
+            reason = "a file from PyPI does not match its checksum"
         raise SourceFailed(reason)
 
 
