@@ -42,3 +42,8 @@ def test_each_line_names_tests_of_real_processes(row: list[str]) -> None:
         assert any(
             start in text for start in ("running_mesh(", "subprocess.run(", "with_cards(", "FrameDecoder(")
         ), f"{file} starts no process"
+
+
+def test_the_tests_that_it_names_in_other_folders_exist() -> None:
+    for file, test in re.findall(r"`(tests/[^`]+)::([^`]+)`", DOCUMENT):
+        assert f"def {test}(" in (HERE.parents[1] / file).read_text(), f"{file} has no {test}"

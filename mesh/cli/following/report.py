@@ -84,6 +84,9 @@ class EventFilter:
         """The filters of one command share `shown`, so that an event about the farm appears once."""
         self._seen: int | None = None
         self._shown = set() if shown is None else shown
+        self._failures: dict[tuple[str | None, str], str] = {}
+        """The first message for each node and reason."""
+        self._is_repeating = False
 
     def fresh(self, events: tuple[EventStatus, ...], job: JobStatus) -> list[EventStatus]:
         newest = max((event.number for event in events), default=0)
@@ -96,6 +99,17 @@ class EventFilter:
         ]
         self._shown.update(one.number for one in found)
         self._seen = max(newest, self._seen)
+        return found
+
+    def distinct(self, events: tuple[EventStatus, ...], job: JobStatus) -> list[EventStatus]:
+        """Like `fresh`, for people. If a node fails many frames for one reason, only the first is returned."""
+        found = []
+        for one in self.fresh(events, job):
+            if one.kind == "unit-failed":
+                failure = one.node, one.text.partition(": ")[2]
+                self._is_repeating = self._failures.setdefault(failure, one.text) != one.text
+            if not (self._is_repeating and one.kind in ("unit-failed", "frame-failed")):
+                found.append(one)
         return found
 
 

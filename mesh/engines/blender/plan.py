@@ -250,6 +250,11 @@ def _notes(facts: Any, options: Options) -> Iterator[str]:
             f"the simulation of {listed(facts['scripts_may_show'])} is hidden, so the farm does not bake it. "
             "If one of the file's scripts shows it, it will look wrong: bake it in Blender"
         )
+    if options.addons and facts["addons_run_each_frame"] and not options.sampling:
+        yield (
+            "an add-on runs at every frame, and the farm renders frames in any order. "
+            "If it builds on the frame before, as a simulation does, bake its result first"
+        )
     if facts["missing_bakes"]:
         yield (
             f"the geometry nodes bake is missing for {listed(facts['missing_bakes'])}, so the nodes are "

@@ -62,6 +62,10 @@ def is_in_profile(path: str) -> bool:
     return path.startswith(tuple(_profiles))
 
 
+def run_each_frame() -> bool:
+    return bool(sources and (bpy.app.handlers.frame_change_pre or bpy.app.handlers.frame_change_post))
+
+
 def renderers() -> dict[str, bool]:
     """Return the render engines that add-ons have registered, each with whether it draws with the graphics driver."""
     kinds: list[Any] = bpy.types.RenderEngine.__subclasses__()

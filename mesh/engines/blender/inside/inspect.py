@@ -122,6 +122,7 @@ def look(
         "empty_layers": empty_layers(scene),
         "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,
         "renderers": renderers,
+        "addons_run_each_frame": addons.run_each_frame(),
         "addon_renderers": sorted(of_addons.keys() & renderers.values()),
         "unresolved": unresolved_paths(scene),
         "undefined": sorted(set(_undefined())),
