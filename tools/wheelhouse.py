@@ -8,7 +8,6 @@ import shutil
 import subprocess
 import sys
 import tomllib
-from importlib import metadata
 from pathlib import Path
 
 import platformdirs
@@ -17,6 +16,7 @@ import mesh
 from mesh.bundling.downloads import WheelCache
 from mesh.bundling.platforms import AddonPlatform
 from mesh.bundling.targets import PYTHONS, WheelTarget
+from mesh.bundling.wheels import requirements
 from tools.harness.system_blender import USUAL
 
 ROOT = Path(mesh.__file__).parent.parent
@@ -55,5 +55,5 @@ def prepare_extension() -> Path:
     cache = WheelCache(folder, print)
     for platform in AddonPlatform:
         for python in PYTHONS:
-            cache.resolve(metadata.requires("render-mesh") or (), WheelTarget(platform, python))
+            cache.resolve(requirements(), WheelTarget(platform, python))
     return folder

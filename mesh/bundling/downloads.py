@@ -1,33 +1,28 @@
 """Finds the wheels that the node needs on a target, and downloads those that are not cached.
 
-pip does the downloading, so the user's index, proxy and certificate settings apply. It cannot follow the dependencies
-for another platform, so this module does that, one level at a time.
+pip cannot follow the dependencies for another platform, so this module does that, one level at a time.
 """
 
 from __future__ import annotations
 
-import re
-import subprocess
-import sys
 import zipfile
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from importlib import metadata
-from importlib.util import find_spec
 from pathlib import Path
 
 from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name, parse_wheel_filename
 
+from mesh.bundling.pip import PipFailed, run_pip
 from mesh.bundling.targets import WheelTarget
 from mesh.errors import MeshError
-from mesh.system import files, locations
+from mesh.system import files
 from mesh.system.staging import staging_folder
 
 LEFT_OUT = frozenset({"numba", "dracopy", "apprise", "numpy", "opencolorio", "fonttools", "ttconv"})
 """The libraries of the built-in renderer, notification URLs, colour spaces and subtitles, and NumPy, which every Blender has."""
-_OFFLINE = re.compile("NewConnectionError|NameResolutionError|ProxyError|SSLError|TimeoutError|ProtocolError")
 
 
 class IndexUnreachable(MeshError):
@@ -71,10 +66,12 @@ class WheelCache:
         return found
 
     def _pinned(self, name: str, requirement: Requirement) -> Requirement:
-        """Every target gets the same version, which is the installed one if there is one."""
+        """Every target gets the same version, which is the installed one if that is suitable."""
         requirement.marker = None
         with suppress(metadata.PackageNotFoundError):
-            requirement.specifier = SpecifierSet(f"=={self._versions.get(name) or metadata.version(name)}")
+            version = self._versions.get(name) or metadata.version(name)
+            if requirement.specifier.contains(version, prereleases=True):
+                requirement.specifier = SpecifierSet(f"=={version}")
         return requirement
 
     def _cached(self, requirement: Requirement, target: WheelTarget) -> Path | None:
@@ -93,37 +90,19 @@ class WheelCache:
         )
         # Only whole files may appear in the cache.
         with staging_folder(self._folder) as folder:
-            _run(
-                target,
-                *(self._python_with_pip(target), "-I", "-m", "pip", "download", "--dest", str(folder)),
-                *("--quiet", "--no-input", "--disable-pip-version-check", "--retries", "2"),
-                *("--no-deps", "--only-binary", ":all:", "--python-version", target.python_version),
-                *(f"--platform={platform}" for platform in target.wheel_platforms),
-                *map(str, requirements),
-            )
+            try:
+                run_pip(
+                    self._folder,
+                    *("download", "--dest", str(folder), "--python-version", target.python_version),
+                    *(f"--platform={platform}" for platform in target.wheel_platforms),
+                    *map(str, requirements),
+                )
+            except PipFailed as error:
+                if error.is_offline:
+                    raise IndexUnreachable(platform=target.platform.label) from error
+                raise WheelsUnavailable(platform=target.platform.label, reason=error) from error
             for wheel in folder.glob("*.whl"):
                 files.replace(wheel, self._folder / wheel.name)
-
-    def _python_with_pip(self, target: WheelTarget) -> str:
-        """The environments that uv and the extension create have no pip."""
-        if find_spec("pip"):
-            return sys.executable
-        environment = self._folder / "pip"
-        python = locations.python_of(environment)
-        if not (python.exists() and (environment / "complete").exists()):
-            _run(target, sys.executable, "-I", "-m", "venv", "--clear", str(environment))
-            (environment / "complete").touch()
-        return str(python)
-
-
-def _run(target: WheelTarget, *command: str) -> None:
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
-    if done.returncode:
-        output = (done.stdout + done.stderr).decode(errors="replace").strip()
-        if _OFFLINE.search(output):
-            raise IndexUnreachable(platform=target.platform.label)
-        reason = output.rpartition("\n")[2].removeprefix("ERROR: ").rstrip(".")
-        raise WheelsUnavailable(platform=target.platform.label, reason=reason or "pip gave no reason")
 
 
 def _requirements_of(wheel: Path) -> list[str]:

@@ -8,7 +8,6 @@ import os
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from importlib import metadata
 from pathlib import Path
 
 import mesh
@@ -38,7 +37,7 @@ platforms = ["{platform}"]
 [permissions]
 network = "Exchanges scenes and frames with the other machines of the farm"
 files = "Sends scenes, writes frames, and installs the farm's program"
-clipboard = "Copies invite codes and commands"
+clipboard = "Copies invite codes, links and commands"
 """
 
 
@@ -58,7 +57,7 @@ def _build(platform: AddonPlatform, cache: Path, report: Callable[[str], None]) 
     targets = [WheelTarget(platform, python) for python in PYTHONS]
     downloads, libraries = WheelCache(cache / "wheels", report), defaultdict(list)
     for target in targets:
-        for name, wheel in downloads.resolve(metadata.requires(wheels.DISTRIBUTION) or (), target).items():
+        for name, wheel in downloads.resolve(wheels.requirements(), target).items():
             libraries[name].append(wheel)
     own = wheels.own_files()
     build = _digest(own, (wheel.name for found in libraries.values() for wheel in found))

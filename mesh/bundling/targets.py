@@ -11,8 +11,8 @@ from packaging.requirements import Requirement
 
 from mesh.bundling.platforms import AddonPlatform
 
-PYTHONS = ((3, 11), (3, 13))
-"""Blender 4.2 to 5.0 have the first, and later versions the second."""
+PYTHONS = ((3, 11), (3, 13), (3, 14))
+"""Blender 4.2 to 5.0 have the first, and later versions the second. Linux distributions also build Blender with the third."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,13 +20,18 @@ from mesh.bundling.addon_files import files_below, write_zip
 
 DISTRIBUTION = "render-mesh"
 _UNUSED = re.compile(
-    r"""PIL/_(avif|imagingft)\..* | .*/lib(avif|harfbuzz|freetype)[-.][^/]*  # AVIF, and fonts for a movie's burn-in
+    r"""PIL/_avif\..* | .*/libavif[-.][^/]*
     | OpenImageIO/(include/.* | lib/.*\.(lib|a) | bin/(oiiotool|maketx|idiff)(\.exe)?)  # for C++ and the shell
     | zstandard/_cffi\..*  # for PyPy
     | trio/(_core/)?_tests/.*""",
     re.VERBOSE,
 )
-"""Large files that a node without PyAV never loads."""
+"""Large files that a node never loads."""
+
+
+def requirements() -> list[str]:
+    """pip is included for the node's own downloads, because the Python of a Linux distribution's Blender has none."""
+    return [*(metadata.requires(DISTRIBUTION) or ()), "pip>=25.3"]
 
 
 def own_files() -> dict[str, bytes]:

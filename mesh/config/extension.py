@@ -17,6 +17,11 @@ def runtime_name() -> str:
     return os.path.basename(sys.prefix) if os.path.exists(os.path.join(sys.prefix, "runtime.json")) else ""
 
 
+def added_libraries() -> Path:
+    """Return the folder of the libraries that the user has downloaded. All runtimes import from it, so it survives upgrades."""
+    return Path(sys.prefix).parents[1] / "engines" / "site-packages"
+
+
 def builds_folder(home: Path) -> Path:
     """Return the folder of the extensions that were built here, and of their wheels."""
     return home / "extension"

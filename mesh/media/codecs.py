@@ -8,10 +8,10 @@ from enum import StrEnum
 from importlib import metadata
 from typing import Literal
 
-from mesh.config.extension import FULL_INSTALLATION, runtime_name
+from mesh.config.extension import runtime_name
 
 HOW_TO_INSTALL = (
-    f"The Blender extension does not include PyAV. {FULL_INSTALLATION}"
+    "In Blender, press “Download the Movie Encoder” in the Render Mesh panel."
     if runtime_name()
     else "Install PyAV with `pipx inject render-mesh av`, or with pip if you installed mesh that way, and restart the node."
 )

@@ -20,6 +20,7 @@ from mesh.cli import handover
 from mesh.cli.local.admission import CodeNeeded
 from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
+from tools.harness.processes import running_mesh
 
 
 def extension(folder, version, build="a", pythons=("3.11", "3.13")):
@@ -85,6 +86,22 @@ def test_a_blender_with_another_python_gets_an_explanation(tmp_path):
 
     with pytest.raises(CannotInstall, match=r"needs 2\.7\. Use a Blender from blender\.org"):
         runtimes.prepare({})
+
+
+def test_a_blender_with_another_python_uses_an_installed_mesh(tmp_path, monkeypatch):
+    def run(*words):
+        installation = BundledInstallation(extension=extension(tmp_path, "0.2.0", pythons=["2.7"]))
+        return installation.upgrade("") or installation.run(words)
+
+    with running_mesh(tmp_path, ("ada",)) as nodes:
+        for name, value in (("MESH_HOME", nodes["ada"].home), ("HOME", tmp_path), ("PATH", tmp_path)):
+            monkeypatch.setenv(name, str(value))
+        assert run("jobs") == ""
+    with pytest.raises(CannotInstall):
+        run("--version")
+    (tmp_path / ".local").mkdir()
+    (tmp_path / ".local/bin").symlink_to(Path(sys.executable).parent)
+    assert run("--version") == ""
 
 
 def test_commands_are_copied_in_a_form_that_the_terminal_runs(tmp_path, monkeypatch):

@@ -7,12 +7,15 @@ import shutil
 import subprocess
 import sys
 import time
+from contextlib import suppress
 
 from . import system
-from .runtime import HERE, Runtimes
+from .node import Node, NoNode, Refused
+from .runtime import HERE, CannotInstall, Runtimes
 
 LOOK = 0.05
 """Seconds between two checks of a command's output."""
+_CLI = ("-P", "-m", "mesh.cli")
 _PREFIX = "mesh: "
 """Every error message starts with this."""
 
@@ -56,7 +59,7 @@ class Installation:
         """Start a command. Call it from a thread. Raises OSError, CannotInstall."""
         return system.start_detached(self._command(words), env=self._environment(), **options)
 
-    def run(self, words, hear, note, wanted):
+    def run(self, words, hear=None, note=lambda _line: None, wanted=lambda: True):
         """Run a command to its end, and return its error message or an empty string. Raises as `start` does.
 
         `hear` receives each JSON object that it prints, and `note` each progress line. It is stopped once `wanted` returns False.
@@ -66,7 +69,7 @@ class Installation:
             process = self.start(words, stdin=subprocess.DEVNULL, stdout=events.writer, stderr=lines.writer)
             while True:
                 ended = process.poll() is not None
-                for line in events.fresh():
+                for line in events.fresh() if hear else ():
                     hear(json.loads(line))
                 for line in lines.fresh():
                     if complaints or line.startswith(_PREFIX):
@@ -81,6 +84,21 @@ class Installation:
         if process.returncode and not complaints:
             complaints.append(f"`mesh {words[0]}` exited with code {process.returncode}.")
         return " ".join(complaints)
+
+    def run_module(self, python, module):
+        """Run a module of the program in `python`, and return its error message or an empty string. Raises OSError."""
+        with Output() as output:
+            process = system.start_detached(
+                [python, "-P", "-m", module],
+                env=self._environment(),
+                cwd=os.path.expanduser("~"),
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=output.writer,
+            )
+            if process.wait():
+                return output.error() or f"{module} exited with code {process.returncode}. Try again."
+        return ""
 
     def _command(self, words):
         return [self.program, *words]
@@ -101,6 +119,8 @@ class BundledInstallation(Installation):
     def __init__(self, blender="", extension=HERE):
         """`blender` is empty if Blender is the Python module `bpy`."""
         super().__init__()
+        # A Blender that the desktop has started may lack pipx's folder in its PATH.
+        self._installed = self.program or shutil.which("mesh", path=os.path.expanduser("~/.local/bin"))
         self.program = sys.executable
         blender = blender or sys.executable
         self.runtimes = Runtimes(os.path.dirname(self.control), blender, extension)
@@ -118,25 +138,33 @@ class BundledInstallation(Installation):
         Returns an error message, or an empty string. Raises as `start` does.
         """
         before = self.runtimes.current()
+        if before is None and not self.runtimes.fits_python:
+            return ""
         runtime = self.runtimes.prepare(self._environment())
         if runtime == before and running in ("", runtime.name):
             return ""
-        with Output() as output:
-            process = system.start_detached(
-                [runtime.python, "-P", "-m", "mesh.cli.handover"],
-                env=self._environment(),
-                cwd=os.path.expanduser("~"),
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL,
-                stderr=output.writer,
-            )
-            if process.wait():
-                return output.error() or "The new version of the farm could not take over on this machine."
+        if trouble := self.run_module(runtime.python, "mesh.cli.handover"):
+            return trouble
         self.runtimes.remove_unused()
         return ""
 
     def _command(self, words):
-        return [self.runtimes.prepare(self._environment()).python, "-P", "-m", "mesh.cli", *words]
+        try:
+            return [self.runtimes.prepare(self._environment()).python, *_CLI, *words]
+        except CannotInstall:
+            if self.runtimes.fits_python or not (other := self._other_program()):
+                raise
+            return [*other, *words]
+
+    def _other_program(self):
+        """Return the command of another mesh on this machine, for a Blender whose Python cannot run the extension's."""
+        with suppress(NoNode, Refused, KeyError):  # nodes up to 0.2.0 do not name their Python
+            return [Node(self.control).get("/v1/program")["python"], *_CLI]
+        if self._installed:
+            return [self._installed]
+        return next(
+            ([one.python, *_CLI] for one in reversed(self.runtimes.installed()) if one.is_usable), None
+        )
 
 
 class Output:

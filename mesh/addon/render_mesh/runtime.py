@@ -22,6 +22,7 @@ from . import system
 HERE = os.path.dirname(os.path.abspath(__file__))
 _ABANDONED_SECONDS = 3600
 """An incomplete runtime that is older than this is no longer being unpacked."""
+_PYTHON = "{}.{}".format(*sys.version_info)
 _installing = threading.Lock()
 
 
@@ -66,6 +67,11 @@ class Runtimes:
         self._extension = extension
         with open(os.path.join(extension, "bundle.json"), encoding="utf-8") as file:
             self._bundle = json.load(file)
+
+    @property
+    def fits_python(self):
+        """Whether the extension has libraries for this Blender's Python."""
+        return _PYTHON in self._bundle["pythons"]
 
     def installed(self):
         """Return the complete runtimes, the newest last."""
@@ -119,10 +125,9 @@ class Runtimes:
                 file.write(program)
 
     def _install(self, environment):
-        python = "{}.{}".format(*sys.version_info)
-        if python not in self._bundle["pythons"]:
+        if not self.fits_python:
             raise CannotInstall(
-                f"This Blender has Python {python}, but the extension needs {' or '.join(self._bundle['pythons'])}. "
+                f"This Blender has Python {_PYTHON}, but the extension needs {' or '.join(self._bundle['pythons'])}. "
                 "Use a Blender from blender.org, or ask your farm's admin for a newer extension."
             )
         # The name is new, so neither another Blender nor a file that Windows keeps open can be in the way.

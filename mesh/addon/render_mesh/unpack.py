@@ -35,6 +35,12 @@ def unpack(extension, runtime, *library_folders):
         for folder in library_folders:
             file.write(f"import os; os.path.isdir({folder!a}) and os.add_dll_directory({folder!a})\n")
 
+    # See `mesh.config.extension.added_libraries`. Python ignores a folder that does not exist when it starts.
+    added = os.path.join(os.path.dirname(os.path.dirname(runtime)), "engines", "site-packages")
+    os.makedirs(added, exist_ok=True)
+    with open(os.path.join(packages, "added.pth"), "w", encoding="ascii") as file:
+        file.write(f"{os.path.relpath(added, packages)}\n")
+
     with open(os.path.join(extension, "bundle.json"), encoding="utf-8") as file:
         about = {**json.load(file), "python": os.path.realpath(sys._base_executable)}
     marker = os.path.join(runtime, "runtime.json")
