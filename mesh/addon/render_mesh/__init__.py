@@ -20,20 +20,25 @@ bl_info = {
 def _parts():
     """In the order in which they need each other."""
     from . import (
+        addons,
         autostart_switch,
         baking,
         busy_switch,
         caption,
         consent,
         edits,
+        encoder,
         joining,
+        machines,
         missing_files,
         operators,
         panel,
         progressive,
         session,
         settings,
+        sharing,
         web_page,
+        widgets,
         window,
         writes,
     )
@@ -54,7 +59,12 @@ def _parts():
         consent,
         missing_files,
         web_page,
+        widgets,
+        encoder,
         panel,
+        sharing,
+        machines,
+        addons,
         progressive,
         controls,
     )

@@ -49,6 +49,9 @@ class Animation(Sending):
                 self.stage = "the remaining frames will arrive when the farm runs on this machine again"
                 time.sleep(AGAIN)
                 continue
+            if self._take_successor(job):
+                self._cursor = 0
+                continue
             self._look(job)
             self.stage = ", ".join(filter(None, (self.stage, delivery_words(job))))
             self._take_frames(delivery)

@@ -3,7 +3,7 @@
 
 import bpy
 
-from . import session
+from . import session, widgets
 from .autostart import Autostart, AutostartErrand
 
 _known = {}
@@ -20,10 +20,7 @@ def _autostart():
 
 
 def draw(layout):
-    is_on = _autostart().is_on
-    row = layout.row()
-    row.enabled, row.alignment = is_on is not None, "LEFT"
-    row.operator("render_mesh.autostart", icon="CHECKBOX_HLT" if is_on else "CHECKBOX_DEHLT", emboss=False)
+    widgets.switch(layout, "render_mesh.autostart", _autostart().is_on)
 
 
 class RENDER_MESH_OT_autostart(bpy.types.Operator):

@@ -10,7 +10,7 @@ import shutil
 
 import bpy
 
-from . import attach, edits, session
+from . import attach, edits, session, widgets
 from .errands import Errand
 from .operators import Sender, file_name
 from .words import for_blender, unsaved_words
@@ -140,6 +140,7 @@ class RENDER_MESH_OT_bake(Sender, bpy.types.Operator):
             del words[words.index("--device") : words.index("--device") + 2]
         bake = _bakes[bpy.data.filepath] = Bake(session.session.farm, words, scene, start)
         session.session.when_over(bake, lambda: _arrived(bake))
+        return bake
 
 
 class RENDER_MESH_OT_attach_bake(bpy.types.Operator):
@@ -176,22 +177,21 @@ class RENDER_MESH_OT_discard_bake(bpy.types.Operator):
         return {"FINISHED"}
 
 
-def draw(layout, tell):
-    """`tell(text, icon)` draws a message on as many lines as it needs."""
+def draw(context, layout):
     layout.operator(RENDER_MESH_OT_bake.bl_idname, icon="PHYSICS")
     if (bake := current()) is None:
         return
     if not bake.is_over:
-        tell(f"{bake.name}: {bake.stage}", "SORTTIME")
+        widgets.message(context, layout, f"{bake.name}: {bake.stage}", "SORTTIME")
     for note in bake.notes:
-        tell(note, "INFO")
+        widgets.note(context, layout, note)
     if bake.question:
-        tell(bake.question, "QUESTION")
+        widgets.message(context, layout, bake.question, "QUESTION")
         row = layout.row(align=True)
         row.operator(RENDER_MESH_OT_attach_bake.bl_idname)
         row.operator(RENDER_MESH_OT_discard_bake.bl_idname)
     if bake.trouble:
-        tell(bake.trouble, "ERROR")
+        widgets.message(context, layout, bake.trouble, "ERROR")
 
 
 CLASSES = (RENDER_MESH_OT_bake, RENDER_MESH_OT_attach_bake, RENDER_MESH_OT_discard_bake)

@@ -3,7 +3,7 @@
 
 import bpy
 
-from . import session
+from . import session, widgets
 
 
 def _this_machine():
@@ -18,9 +18,7 @@ def draw(layout):
     if me is None:
         return
     busy = me["hold"] == "busy"
-    row = layout.row()
-    row.alignment = "LEFT"
-    row.operator("render_mesh.busy", icon="CHECKBOX_DEHLT" if busy else "CHECKBOX_HLT", emboss=False)
+    widgets.switch(layout, "render_mesh.busy", not busy)
     if me["hold"] and (not busy or me["hold_until_ms"]):
         layout.label(text=me["hold_text"][0].upper() + me["hold_text"][1:], icon="PAUSE")
 

@@ -3,7 +3,7 @@
 
 import bpy
 
-from . import session
+from . import session, widgets
 from .errands import Errand
 
 
@@ -27,10 +27,7 @@ def draw_question(layout, write):
 def draw_switch(layout):
     consent = _consent()
     if consent and consent["answer"] is not None:
-        row = layout.row()
-        row.alignment = "LEFT"
-        icon = "CHECKBOX_HLT" if consent["answer"] else "CHECKBOX_DEHLT"
-        row.operator("render_mesh.consent", icon=icon, emboss=False).allow = not consent["answer"]
+        widgets.switch(layout, "render_mesh.consent", consent["answer"]).allow = not consent["answer"]
 
 
 class Answering(Errand):

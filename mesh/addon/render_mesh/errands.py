@@ -40,6 +40,8 @@ class Errand:
         """Somebody does."""
         self.shown_pass = "Combined"
         """At which. All buckets come again where that changes."""
+        self.answer = None
+        """What the node has answered, if the errand is a request."""
         self.is_over = False
         self._farm = farm
         self._unwanted = False
@@ -183,6 +185,18 @@ class Sending(Errand):
         if for_blender(text) not in self.notes:
             self.notes.append(for_blender(text))
 
+    def _take_successor(self, job):
+        """Follow the job that has replaced this one, such as one for another Blender. Returns whether there is one."""
+        if not job.get("successor"):
+            return False
+        self.job, self.content = job["successor"], self.content and {**self.content, "replaced": True}
+        self.arrived = Arrived(
+            self._words[0]
+        )  # it may show another state of the file, so F12 does not use it
+        if self._history:
+            self._history.add(self.job)
+        return True
+
     def _look(self, job):
         self.stage, self.fraction = at_words(job), job["fraction"]
 
@@ -193,6 +207,9 @@ class Sending(Errand):
         while True:
             # The node itself is asked, so that it is an error where it or the job is gone.
             job = self._farm.node.get(f"/v1/jobs/{self.job}")["status"]
+            if self._take_successor(job):
+                seen, due = 0, []
+                continue
             self._look(job)
             if job["state"] == "done":
                 break
@@ -289,11 +306,20 @@ class Upgrading(Errand):
 class Asking(Errand):
     """Something that the node is to do, such as to cancel a job."""
 
-    def __init__(self, farm, name, path, body=None):
+    def __init__(self, farm, name, request):
         super().__init__(farm, name)
-        self.answer = None
-        self._path = path
-        self._body = body
+        self._request = request
 
     def do(self):
-        self.answer = self._farm.node.post(self._path, self._body)
+        self.answer = self._request()
+
+
+class Running(Errand):
+    """A command that the node has proposed."""
+
+    def __init__(self, farm, words):
+        super().__init__(farm, words[0])
+        self._words = words
+
+    def do(self):
+        return self._farm.installation.run(self._words)

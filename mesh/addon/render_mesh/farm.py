@@ -16,6 +16,8 @@ PAUSE = 0.2
 """The minimum time between two such requests, because a busy farm changes all the time."""
 AGAIN = 1.0
 """Seconds between two attempts to find a node."""
+LOOKUP = 2.0
+"""Seconds between two requests for what the panel shows besides the status."""
 START = 60.0
 """Seconds that a node may take to start."""
 
@@ -46,9 +48,14 @@ class Farm:
         """Makes a button that is pressed during an upgrade wait for it."""
         self._changed = threading.Condition()
         self._left = threading.Event()
+        self._answers = {}
+        self._wanted = set()
+        """The paths that were looked up since their answers last changed. A hidden panel thus stops its requests."""
+        self._stale = threading.Event()
 
     def watch(self):
         threading.Thread(target=self._watch, name="render mesh", daemon=True).start()
+        threading.Thread(target=self._poll, name="render mesh lookups", daemon=True).start()
 
     def leave(self):
         self._left.set()
@@ -71,6 +78,32 @@ class Farm:
         """Return the status of the job with this id, or None if it is unknown."""
         jobs = self.status["jobs"] if self.status else ()
         return next((job for job in jobs if job["job"] == name), None)
+
+    def lookup(self, path):
+        """Return the node's latest answer at `path` without waiting. It is None at first, and if the node is too old."""
+        self._wanted.add(path)
+        if path not in self._answers:
+            self._answers[path] = None
+            self.refresh()
+        return self._answers[path] if self.status else None
+
+    def refresh(self):
+        """Update the answers of `lookup` at once."""
+        self._stale.set()
+
+    def _poll(self):
+        while not self._left.is_set():
+            self._stale.wait(LOOKUP)
+            self._stale.clear()
+            for path in self._wanted.copy():
+                answer = None
+                with suppress(NoNode, Refused, OSError, ValueError, KeyError):
+                    answer = self.node.get(path)
+                if answer != self._answers.get(path):
+                    self._wanted.discard(path)
+                    with self._changed:
+                        self._answers[path] = answer
+                        self.news += 1
 
     def has_added_files(self, name):
         """Whether a job uses files that its plan did not list. They may have changed since, so its frames are not reused."""

@@ -1,11 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The buttons that join or create a farm, and the check of Blender's "Allow Online Access"."""
 
+from contextlib import suppress
+
 import bpy
 
-from . import session
+from . import addons, session, widgets
 from .errands import Errand
+from .node import Refused
 
+AUTO_INSTALL = "Download Blender When Needed"
+ABOUT_AUTO_INSTALL = (
+    "If a waiting job needs a Blender that this machine lacks, download it from PyPI or blender.org. "
+    "Each version takes about 1 GB"
+)
+_MOVE = (
+    "Jobs that you sent from this machine move into the new farm, whose members can read their scenes, add-ons and frames. "
+    "To keep a job private, first press “Start Again” and delete it on the web page."
+)
 _OFFLINE = "The farm uses the network, so it needs “Allow Online Access” in Blender's preferences"
 
 
@@ -18,6 +30,25 @@ def check_online_access():
     """Raises RuntimeError if no node may be started."""
     if needs_online_access():
         raise RuntimeError(_OFFLINE)
+
+
+def refuses_offline(operator):
+    """Report an error, and return True, if the network may not be used."""
+    if needs_online_access():
+        operator.report({"ERROR"}, _OFFLINE)
+    return needs_online_access()
+
+
+def draw_move(layout):
+    """Warn in a dialog that takes an invite code, if this machine has been in a farm before."""
+    if session.session.farm.installation.is_member:
+        widgets.explain(layout, _MOVE, "ERROR")
+
+
+def before_start(code):
+    """The artist has agreed to upload add-ons only to the previous farm."""
+    if code and session.session.farm.installation.is_member:
+        addons.choices().forget_all()
 
 
 def draw_online_access(context, layout):
@@ -42,28 +73,46 @@ def draw(context, layout, write):
         column.operator("render_mesh.join", text="Join Another Farm…", icon="LINKED")
     else:
         column.operator("render_mesh.join", text="Join a Farm…", icon="LINKED")
-        column.operator("render_mesh.create", icon="ADD")
+        column.operator("render_mesh.create", text="Start a New Farm…", icon="ADD")
 
 
 class Joining(Errand):
-    def __init__(self, farm, **how):
+    def __init__(self, farm, auto_install=None, **how):
         super().__init__(farm, "start")
+        self._auto_install = auto_install
         self._how = how
 
     def do(self):
         self._farm.start_node(**self._how)
+        if self._auto_install:
+            self._farm.node.put("/v1/auto-install", {"allow": True})
+        elif self._auto_install is not None:
+            with suppress(Refused):  # an older node never downloads anything
+                self._farm.node.put("/v1/auto-install", {"allow": False})
+
+
+class NewMember(widgets.Dialog):
+    """The part of the dialog that joining and creating a farm share."""
+
+    auto_install: bpy.props.BoolProperty(
+        name=AUTO_INSTALL, description=ABOUT_AUTO_INSTALL, options={"SKIP_SAVE"}
+    )
+
+    def draw(self, _context):
+        self.layout.prop(self, "auto_install")
+        widgets.explain(self.layout, "This machine also renders for the farm, even after you close Blender.")
 
 
 def _start(operator, **how):
-    if needs_online_access():
-        operator.report({"ERROR"}, _OFFLINE)
+    if refuses_offline(operator):
         return {"CANCELLED"}
+    before_start(how.get("code"))
     session.session.word = ""
     session.session.wait_for(Joining(session.session.farm, **how))
     return {"FINISHED"}
 
 
-class RENDER_MESH_OT_join(bpy.types.Operator):
+class RENDER_MESH_OT_join(NewMember, bpy.types.Operator):
     """Add this machine to a farm, with an invite code from one of its admins"""
 
     bl_idname = "render_mesh.join"
@@ -78,33 +127,30 @@ class RENDER_MESH_OT_join(bpy.types.Operator):
         options={"SKIP_SAVE"},
     )
 
-    def invoke(self, context, _event):
-        return context.window_manager.invoke_props_dialog(self, width=520)
-
-    def draw(self, _context):
+    def draw(self, context):
         self.layout.prop(self, "code")
         self.layout.prop(self, "address")
-        text = self.layout.column(align=True)
-        text.label(text="The address is needed only if the farm is on another network.", icon="INFO")
-        text.label(
-            text="This machine also renders for the farm, even after you close Blender.", icon="BLANK1"
-        )
+        widgets.explain(self.layout, "The address is needed only if the farm is on another network.")
+        NewMember.draw(self, context)
+        draw_move(self.layout)
 
     def execute(self, _context):
         if not self.code.strip():
             self.report({"ERROR"}, "Paste the invite code. An admin of the farm can create one for you")
             return {"CANCELLED"}
-        return _start(self, code=self.code.strip(), address=self.address.strip())
+        return _start(
+            self, code=self.code.strip(), address=self.address.strip(), auto_install=self.auto_install
+        )
 
 
-class RENDER_MESH_OT_create(bpy.types.Operator):
+class RENDER_MESH_OT_create(NewMember, bpy.types.Operator):
     """Create a farm with this machine as its admin. You can then invite other machines"""
 
     bl_idname = "render_mesh.create"
     bl_label = "Start a New Farm"
 
     def execute(self, _context):
-        return _start(self, create=True)
+        return _start(self, create=True, auto_install=self.auto_install)
 
 
 class RENDER_MESH_OT_start(bpy.types.Operator):

@@ -7,12 +7,15 @@ import time
 
 import bpy
 
-from . import edits, joining, session, system
+from . import addons, edits, encoder, joining, session, system, widgets
 from .frames import frame_set, output_pattern
 from .window import LOOK, hand_back
 from .words import unsaved_words
 
 _FROM_THE_MESH = "This frame was rendered on the farm. Use Render > Render Image to render it locally"
+_ADDONS_ARE_CODE = (
+    "This file's jobs bring add-ons. Tick “Run Scripts” in the Render Mesh panel, or leave them out"
+)
 _REPLACED = (
     "The file on disk has changed since it was opened or saved here. "
     "Use File > Revert to load that version, or File > Save to overwrite it with yours"
@@ -68,7 +71,7 @@ class Sender:
         farm = session.session.farm
         self.start = farm.looked and farm.status is None and farm.installation.program is not None
         if self.start:
-            return context.window_manager.invoke_props_dialog(self, width=420)
+            return context.window_manager.invoke_props_dialog(self, width=widgets.DIALOG)
         return self.execute(context)
 
     def draw(self, context):
@@ -81,6 +84,8 @@ class Sender:
         )
         self.layout.prop(self, "code")
         self.layout.label(text="Leave the code empty unless you were invited to a farm.", icon="INFO")
+        if self.code.strip():
+            joining.draw_move(self.layout)
         if joining.needs_online_access():
             joining.draw_online_access(context, self.layout)
 
@@ -95,9 +100,15 @@ class Sender:
         try:
             if self.start:
                 joining.check_online_access()
+                joining.before_start(self.code.strip())
+            if addons.words() and not context.window_manager.render_mesh.allow_scripts:
+                raise RuntimeError(_ADDONS_ARE_CODE)
             save = self.always_saves or scene.render_mesh.save_first
             words = [*scene_words(scene, save), "--scene", scene.name, *scene.render_mesh.words()]
-            self.send(scene, words, {"start": self.start, "code": self.code.strip()})
+            errand = self.send(
+                scene, [*words, *addons.words()], {"start": self.start, "code": self.code.strip()}
+            )
+            errand.notes += addons.notes(scene)
         except (RuntimeError, OSError) as error:
             self.report({"ERROR"}, str(error))
             return {"CANCELLED"}
@@ -113,7 +124,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
     def send(self, scene, words, start):
         words += ["--frames", str(scene.frame_current), "--file-format", "exr-layers"]
         words += scene.render_mesh.progressive_words()
-        session.session.send_frame(file_name(), words, scene, **start)
+        return session.session.send_frame(file_name(), words, scene, **start)
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
@@ -122,11 +133,16 @@ class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
     bl_idname = "render_mesh.animation"
     bl_label = "Render Animation on the Farm"
 
+    @classmethod
+    def poll(cls, context):
+        cls.poll_message_set("Wait until the movie encoder is downloaded")
+        return not (encoder.is_downloading() and context.scene.render.is_movie_format)
+
     def send(self, scene, words, start):
         words += ["--frames", frame_set(scene.frame_start, scene.frame_end, scene.frame_step)]
         output = output_pattern(lambda frame: scene.render.frame_path(frame=frame))
-        words += scene.render_mesh.package_words(output)
-        session.session.send_animation(file_name(), words, output, scene, **start)
+        words += scene.render_mesh.animation_words(output)
+        return session.session.send_animation(file_name(), words, output, scene, **start)
 
 
 class Finder:

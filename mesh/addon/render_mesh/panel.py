@@ -5,31 +5,38 @@ Render, too."""
 import os
 import time
 from functools import partial
-from itertools import zip_longest
 
 import bpy
 
-from . import autostart_switch, baking, busy_switch, consent, edits, joining, session
+from . import (
+    addons,
+    autostart_switch,
+    baking,
+    busy_switch,
+    consent,
+    edits,
+    encoder,
+    joining,
+    machines,
+    session,
+)
 from .missing_files import draw_missing
 from .settings import checkbox
+from .widgets import SubPanel, message, note, write
 from .words import (
     SETTINGS,
     at_words,
+    counted,
     delivery_words,
     ended_words,
     farm_words,
     job_icon,
-    lines_of,
     listed_jobs,
-    options_in,
     unsaved_words,
-    with_commands,
 )
 
 SHOWN = 6
 """Jobs at most."""
-LETTER = 7
-"""Pixels of an average letter, to break lines: labels do not do that themselves."""
 
 
 class RENDER_PT_mesh(bpy.types.Panel):
@@ -43,11 +50,14 @@ class RENDER_PT_mesh(bpy.types.Panel):
         status = mesh.farm.status
         if status:  # with room for its pace, or all buttons would move when the first frame comes
             longest = farm_words({**status, "frames_a_minute": 100})
-            _write(context, layout, farm_words(status), icon="NETWORK_DRIVE", room_for=longest)
+            write(context, layout, farm_words(status), icon="NETWORK_DRIVE", room_for=longest)
         else:
-            _write(context, layout, _why_none(mesh), icon="NETWORK_DRIVE")
-        joining.draw(context, layout, partial(_write, context, layout))
-        consent.draw_question(layout, partial(_write, context))
+            write(context, layout, _why_none(mesh), icon="NETWORK_DRIVE")
+        joining.draw(context, layout, partial(write, context, layout))
+        consent.draw_question(layout, partial(write, context))
+        addons.draw_questions(context, layout)
+        if context.scene.render.is_movie_format:
+            encoder.draw(context, layout)
         buttons = layout.column(align=True)
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
@@ -55,16 +65,19 @@ class RENDER_PT_mesh(bpy.types.Panel):
         if bpy.data.filepath:
             layout.prop(context.scene.render_mesh, "save_first")
         if images := edits.unsaved_images():
-            _write(context, layout, unsaved_words(images), icon="ERROR")
+            write(context, layout, unsaved_words(images), icon="ERROR")
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
         column = layout.column()
         column.prop(context.scene.render_mesh, "wait")
+        column.prop(context.scene.render_mesh, "reuse")
         column.operator("render_mesh.show", icon="IMAGE_DATA")
-        column.operator("render_mesh.web", icon="URL")
-        baking.draw(column, partial(_tell, context, layout))
+        row = column.row(align=True)
+        row.operator("render_mesh.web", icon="URL")
+        row.operator("render_mesh.share", text="Share a Link…", icon="LINKED")
+        baking.draw(context, column)
         busy_switch.draw(layout)
         if mesh.word:
-            _write(context, layout, mesh.word, icon="INFO")
+            write(context, layout, mesh.word, icon="INFO")
         for sending in mesh.sent:
             if sending is mesh.sent[0] or not sending.is_over:
                 self._draw_sending(context, sending)
@@ -73,22 +86,20 @@ class RENDER_PT_mesh(bpy.types.Panel):
         """What is told of a job from here beside what the mesh knows."""
         job = session.session.farm.job(sending.job)
         if not (job or sending.is_over):
-            _write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
+            write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
         if sending.trouble and not (job and job["state"] == "failed"):
-            _tell(context, self.layout, sending.trouble, "ERROR")
+            message(context, self.layout, sending.trouble, "ERROR")
         if job and not listed_jobs([job]):
             _draw_warnings(context, self.layout, job)
-        for note in sending.notes:
-            _tell(context, self.layout, f"{sending.name}: {note}", "INFO", sending.folder)
+        column = self.layout.column(align=True)
+        for text in sending.notes:
+            note(context, column, f"{sending.name}: {text}", folder=sending.folder)
         if sending.folder and sending.is_over:
             _draw_folders(context, self.layout, sending)
 
 
-class RENDER_PT_mesh_jobs(bpy.types.Panel):
+class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
     bl_label = "Jobs"
-    bl_parent_id = "RENDER_PT_mesh"
-    bl_space_type = "PROPERTIES"
-    bl_region_type = "WINDOW"
 
     @classmethod
     def poll(cls, _context):
@@ -115,21 +126,26 @@ class RENDER_PT_mesh_jobs(bpy.types.Panel):
             button = row.operator("render_mesh.act", text="", icon=icon, emboss=False)
             button.job, button.action = job["job"], action
         if state in ("done", "cancelled"):
-            _write(context, column, ended_words(job, time.time()), icon="BLANK1")
+            write(context, column, ended_words(job, time.time()), icon="BLANK1")
         else:
             words = at_words(job)
             if state == "running" and hasattr(column, "progress"):  # since Blender 4.0
                 column.progress(factor=job["fraction"], text=words)
             else:
-                _write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
+                write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
-                _tell(context, column, failure, "ERROR")
-        draw_missing(column, job, partial(_write, context, column))
+                message(context, column, failure, "ERROR")
+        machines.draw_for_job(context, column, job)
+        if job.get("reuse_summary"):
+            note(context, column, job["reuse_summary"], "FILE_REFRESH")
+        if builds := [f"{one['build']}: frames {one['frames']}" for one in job.get("builds") or ()]:
+            note(context, column, f"Rendered with {counted(len(builds), 'build')}", "BLENDER", details=builds)
+        draw_missing(column, job, partial(write, context, column))
         _draw_warnings(context, column, job)
         if words := delivery_words(job):
-            _write(context, column, words, icon="BLANK1")
+            write(context, column, words, icon="BLANK1")
         if job.get("delivery_waiting"):
-            _tell(context, column, job["delivery_waiting"], "ERROR" if job["delivery"] == "held" else "INFO")
+            note(context, column, job["delivery_waiting"], "ERROR" if job["delivery"] == "held" else "INFO")
 
 
 _ACTIONS = {
@@ -142,17 +158,16 @@ _ACTIONS = {
 }
 
 
-class RENDER_PT_mesh_options(bpy.types.Panel):
+class RENDER_PT_mesh_options(SubPanel, bpy.types.Panel):
     bl_label = "Options"
-    bl_parent_id = "RENDER_PT_mesh"
-    bl_space_type = "PROPERTIES"
-    bl_region_type = "WINDOW"
+    bl_order = 1
     bl_options = {"DEFAULT_CLOSED"}
 
     def draw(self, context):
         settings, column = context.scene.render_mesh, self.layout.column()
         for option in SETTINGS:
             column.prop(*checkbox(context.scene, option))
+        column.prop(settings, "mix_builds")
         column = self.layout.column()
         column.use_property_split = True
         column.use_property_decorate = False  # nobody animates these
@@ -165,14 +180,12 @@ class RENDER_PT_mesh_options(bpy.types.Panel):
         if session.session.farm.status:
             autostart_switch.draw(self.layout)
             consent.draw_switch(self.layout)
-            column = self.layout.column(align=True)
-            column.operator("render_mesh.invite", icon="ADD")
-            column.operator("render_mesh.leave", icon="QUIT")
+            self.layout.operator("render_mesh.leave", icon="QUIT")
 
 
 def _draw_warnings(context, layout, job):
     for warning in job.get("warnings", ())[:3]:
-        _tell(context, layout, f"Warning from {warning}", "ERROR")
+        note(context, layout, f"Warning from {warning}", "ERROR")
 
 
 def _draw_folders(context, layout, sending):
@@ -181,7 +194,7 @@ def _draw_folders(context, layout, sending):
     words = f"{'The frames are' if is_whole else 'The frames received so far are'} in {sending.folder}"
     if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
         words += f", and the files of File Output nodes are in its subfolders: {', '.join(others)}"
-    _write(context, layout, words, icon="FILE_FOLDER")
+    note(context, layout, words, "FILE_FOLDER")
     layout.operator("wm.path_open", text="Open Folder").filepath = sending.folder
 
 
@@ -193,27 +206,6 @@ def _why_none(mesh):
     if mesh.farm.has_run:
         return "The farm has stopped on this machine"
     return "The farm is not running on this machine yet" if mesh.farm.looked else "Looking for the farm"
-
-
-def _tell(context, layout, text, icon, folder=""):
-    """What the mesh says, above the checkboxes that it names and a button for each command that it proposes."""
-    words, commands = with_commands(text, folder)
-    _write(context, layout, words, icon)
-    for option in options_in(text):
-        layout.prop(*checkbox(context.scene, option))
-    for command in commands:
-        label = f"Copy “{command}”" if command in words else "Copy Command"
-        layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
-
-
-def _write(context, layout, text, icon="NONE", room_for=""):
-    """A text of several lines, where the panel is narrow; as many at least as that other text has."""
-    width = max(20, int(context.region.width / (LETTER * context.preferences.system.ui_scale)) - 6)
-    column = layout.column(align=True)
-    column.scale_y = 0.8
-    for line, _ in zip_longest(lines_of(text, width), lines_of(room_for, width), fillvalue=""):
-        column.label(text=line, icon=icon)
-        icon = "BLANK1" if icon != "NONE" else icon
 
 
 def _draw_menu(self, _context):

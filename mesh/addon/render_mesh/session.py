@@ -6,6 +6,7 @@ import os
 import tempfile
 import traceback
 from contextlib import contextmanager
+from functools import partial
 
 import bpy
 
@@ -32,6 +33,8 @@ class Session:
         """Newest first."""
         self.word = ""
         """What came of the last request, where that is worth a word."""
+        self.link = None
+        """The link that was shared last."""
         self._states = {}
         """What the scene was at each sending: see `edits.state`."""
         self._awaited = []
@@ -60,6 +63,7 @@ class Session:
             **start,
         )
         self._begin_frame(sending, scene)
+        return sending
 
     def continue_still(self, earlier, limits, scene):
         """Add samples to a progressive still that has stopped. Raises RuntimeError if Blender refuses."""
@@ -98,6 +102,7 @@ class Session:
         self._remember(sending, scene)
         if scene.render_mesh.wait:
             self._wait_for_images(sending)
+        return sending
 
     def _wait_for_images(self, sending):
         window.open_ahead()
@@ -174,12 +179,18 @@ class Session:
 
     def ask(self, name, path, body=None, then=lambda _answer: None):
         """Have the node do something; `then` gets its answer."""
-        asking = Asking(self.farm, name, path, body).begin()
-        self._then(asking, lambda: then(asking.answer))
+        self.wait_for(Asking(self.farm, name, partial(self.farm.node.post, path, body)), then)
 
-    def wait_for(self, errand):
-        """Begin an errand, and show its error in the panel if it fails."""
-        self._then(errand.begin(), lambda: None)
+    def put(self, path, body):
+        """Change a setting of the node."""
+        self.wait_for(Asking(self.farm, path, partial(self.farm.node.put, path, body)))
+
+    def wait_for(self, errand, then=lambda _answer: None):
+        """Begin an errand, and show its error in the panel if it fails. Otherwise `then` gets its answer."""
+        self._awaited.append((errand.begin(), lambda: then(errand.answer)))
+
+    def is_waiting_for(self, kind):
+        return any(isinstance(errand, kind) and not errand.is_over for errand, _ in self._awaited)
 
     def when_over(self, errand, do):
         """Begin an errand that shows its own error, and call `do` when it has ended in any way."""
@@ -190,9 +201,6 @@ class Session:
             self.ask(sending.name, f"/v1/jobs/{sending.job}/cancel")
         else:
             sending.cancel()
-
-    def _then(self, errand, do):
-        self._awaited.append((errand, do))
 
     @contextmanager
     def telling(self):
@@ -212,6 +220,7 @@ class Session:
         over = [one for one in self._awaited if one[0].is_over]
         self._awaited = [one for one in self._awaited if one not in over]
         for errand, do in over:
+            self.farm.refresh()
             self.word = errand.trouble
             if not errand.trouble:
                 with self.telling():

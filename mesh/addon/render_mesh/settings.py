@@ -110,8 +110,24 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         items=PACKAGES,
     )
 
+    reuse: bpy.props.BoolProperty(
+        name="Reuse Unchanged Frames",
+        description="Render Animation takes the frames that your changes have not affected from an earlier job",
+    )
+    mix_builds: bpy.props.BoolProperty(
+        name="Mix Builds",
+        description=(
+            "Let other patch releases and processor families of this Blender version render frames of an animation. "
+            "Their pixels may differ slightly"
+        ),
+    )
+
+    def animation_words(self, output):
+        """The arguments of `mesh submit` that apply only to an animation."""
+        return [*["--reuse"] * self.reuse, *["--mix-builds"] * self.mix_builds, *self.package_words(output)]
+
     def package_words(self, output):
-        """The arguments of `mesh submit` that apply only to an animation. The package of an unsaved file goes beside `output`."""
+        """The package of an unsaved file goes beside `output`."""
         if self.package == "none":
             return []
         folder, file = os.path.split(bpy.data.filepath)

@@ -70,6 +70,31 @@ def lines_of(text, width):
     return lines
 
 
+def first_line(text, width):
+    """Shorten a text to one line."""
+    text = " ".join(text.split())
+    return text if len(text) <= width else f"{text[: width - 1].rstrip()}…"
+
+
+def encodes_movies(status):
+    """Whether a machine of the farm does. A movie waits for one that is off."""
+    here = [node for node in status["nodes"] if node["state"] in ("alive", "suspect")]
+    engines = [one.partition(" ")[0] for node in here for one in node["engines"]]
+    return "movie" in engines + [one["engine"] for one in status.get("offline_renderers", ())]
+
+
+def blender_words(machine, node):
+    """Describe the Blenders of an entry of `/v1/machines`. `node` is its entry in the status, if it has one."""
+    if not (node and machine["online"]):
+        return machine["state"]
+    if not machine.get("renders", True):
+        return "does not render"
+    builds = [one.removeprefix("blender ") for one in node["engines"] if one.startswith("blender ")]
+    if builds:
+        return f"Blender {', '.join(builds)}"
+    return "looking for Blender" if node["exploring"] else "no Blender"
+
+
 def unforeseen(error):
     """For an error that nobody has a sentence for."""
     return (

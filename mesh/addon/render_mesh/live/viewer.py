@@ -7,7 +7,7 @@ import time
 
 import bpy
 
-from .. import caption, edits
+from .. import addons, caption, edits
 from ..operators import file_name
 from ..words import for_blender, unsaved_words
 from .link import Link
@@ -88,7 +88,8 @@ class Viewer:
 
     def _check_settings(self, scene, view_layer, space):
         # An upload that failed is tried again when the node is back, or when an option has changed.
-        settings = scene_settings(scene, view_layer), scene.render_mesh.words(), self.farm.status is None
+        options = scene.render_mesh.words(), addons.words()
+        settings = scene_settings(scene, view_layer), options, self.farm.status is None
         if self._settings not in (None, settings):
             self.refresh(QUIET_SECONDS)
         self._settings = settings
@@ -109,7 +110,14 @@ class Viewer:
         self._copy_due, self._trouble = None, ""
         file = bpy.data.filepath
         words = [file if os.path.exists(file) else copy, "--snapshot", copy]
-        words += ["--scene", scene.name, "--view-layer", view_layer.name, *scene.render_mesh.words()]
+        words += [
+            "--scene",
+            scene.name,
+            "--view-layer",
+            view_layer.name,
+            *scene.render_mesh.words(),
+            *addons.words(),
+        ]
         self.link.send_scene(words, self._tracker.restart(view_layer.depsgraph, space))
 
     def _describe(self, is_paused):
