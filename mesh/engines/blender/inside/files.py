@@ -130,7 +130,7 @@ class Scan:
                 )
         elif name.kind == "tiles":
             for tile in name.holder.tiles:
-                self._add(_tile(path, tile.number))
+                self._add(tile_path(path, tile.number))
         elif name.kind == "strip":
             for picture in name.holder.elements:
                 self._add(os.path.join(path, picture.filename))
@@ -221,7 +221,7 @@ def _listed_by_blender() -> Iterator[str]:
             yield path
 
 
-def _tile(path: str, number: int) -> str:
+def tile_path(path: str, number: int) -> str:
     down, right = divmod(number - 1001, 10)
     return path.replace("<UDIM>", str(number)).replace("<UVTILE>", f"u{right + 1}_v{down + 1}")
 
