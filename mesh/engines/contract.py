@@ -27,6 +27,7 @@ from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
 from mesh.model.look import Look
 from mesh.model.previews import NO_PHASES, UnitPhases
+from mesh.model.reuse import FrameReuse
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
@@ -218,6 +219,8 @@ class Files:
     """How long it took before the first sample and after the last one, if the renderer can tell."""
     lineage: bytes = b""
     """Required if the job is `Traits.chained`: see `mesh/model/lineage.py`."""
+    reuse: FrameReuse | None = None
+    """Set by our Blender engine if the job is `Traits.reuses`."""
 
 
 class InputFrame(Protocol):

@@ -45,6 +45,8 @@ class How:
     """Of the help: it begins with this option."""
     read: Callable[[str], Any] | None
     """For what is written in a way of its own; raises ValueError with a sentence's end: `'x' is no layer`."""
+    negatable: bool = False
+    """A switch that also has a flag with `no-`, because its default depends on a setting."""
 
 
 def option(
@@ -56,6 +58,7 @@ def option(
     section: str = "",
     read: Callable[[str], Any] | None = None,
     feature: Feature | None = None,
+    negatable: bool = False,
 ) -> Any:
     """A field of an engine's options, with its default.
 
@@ -63,7 +66,7 @@ def option(
     only on nodes that know it, and all other jobs keep their bytes. An engine from another package changes the names of
     its builds instead.
     """
-    how = How(help, metavar, flag, section, read)
+    how = How(help, metavar, flag, section, read, negatable)
     added = {} if feature is None else feature_metadata(feature)
     return dataclasses.field(default=default, metadata={_HOW: how, **added})
 

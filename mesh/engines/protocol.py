@@ -20,12 +20,14 @@ from enum import StrEnum
 from typing import IO, Annotated, Any, BinaryIO
 
 from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages, ReadViewTable
+from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.model.bounds import AtMost, Range
 from mesh.model.lineage import Lineage
 from mesh.model.look import Look, Remark
 from mesh.model.manifest import Manifest
 from mesh.model.previews import NO_PHASES, UnitPhases
+from mesh.model.reuse import FrameReuse
 from mesh.model.traits import MAX_OPTIONS, MAX_PIECES, Picture
 from mesh.model.units import Unit
 from mesh.scenes.findings import Findings
@@ -136,6 +138,7 @@ class Done(Message):
     log: Annotated[bytes, AtMost(MAX_FRAME_LOG)] = b""
     phases: UnitPhases = NO_PHASES
     lineage: Lineage = b""
+    reuse: FrameReuse | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -348,6 +351,8 @@ _TYPES: tuple[type[Message], ...] = (
     MergeImages,
     ImageMade,
     ReadViewTable,
+    FindEarlier,
+    Earlier,
 )
 _NUMBERS = {cls: number for number, cls in enumerate(_TYPES)}
 

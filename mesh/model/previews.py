@@ -86,6 +86,10 @@ class FrameTile:
     """The seconds that each phase took."""
     builds: tuple[str, ...] = ()
     """If the job mixes builds, the one that rendered the frame. There are several if machines raced to finish it."""
+    unchanged: bool | None = None
+    """With `--reuse`: whether it equals an earlier result. It is null if there was none to compare it with."""
+    change: str = ""
+    """Why it was not reused, such as `the material Floor changed`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -328,6 +328,12 @@ class JobStatus:
     """Other patch releases and processor families than `build` may render whole frames."""
     builds: tuple[BuildFrames, ...] = ()
     """If it mixes builds, the frames that each one has rendered."""
+    frames_reused: int = 0
+    """With `--reuse`: the frames that were found unchanged, including those that were rendered as a spot check."""
+    reuse_saved_seconds: float = 0.0
+    """The render time that this has saved, summed over all machines."""
+    reuse_summary: str = ""
+    """Such as `212 of 240 frames unchanged, 5 h saved`, or why nothing was reused."""
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:

@@ -81,3 +81,5 @@ class Traits(Extensible):
     chained: bool = added(False, Feature.BAKES)
     """The job is `in_order`, and two runs of it may differ. Each result states its lineage (`mesh/model/lineage.py`), so that
     frames of different runs are never mixed."""
+    reuses: bool = added(False, Feature.REUSE)
+    """A frame may be copied from an earlier result of the same submitter (docs/design/reuse.md)."""

@@ -55,6 +55,7 @@ from mesh.node.network.transport import Transport
 from mesh.node.orders.agent import OrderAgent
 from mesh.node.presence.announcer import Announcer
 from mesh.node.presence.metadata import NodeMetadata
+from mesh.node.rendering.earlier_results import EarlierResults
 from mesh.node.rendering.engine_discovery import EngineDiscovery
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.installed import Installed
@@ -227,6 +228,7 @@ class NodeParts(ABC):
             rendered=self.presence.rendered,
             cancelled=self.core.scheduler.views.cancelled,
             room=self._stores.room,
+            earlier=EarlierResults(self.me, self.disk, self.blob_waiters, self.core.scheduler.reuse_advice),
         )
         traffic = RelayTraffic(self._rate_with_other_sites, lambda: self._transport.flows)
         self._announcer = Announcer(

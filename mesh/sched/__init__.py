@@ -27,6 +27,7 @@ settled (`settling.py`), always in the same order, since each step builds on tho
 
 A frame may have a last step, such as denoising, after all its buckets: `stealing/last_steps.py` has somebody do it.
 A job may read the results of another job: `sources.py` follows that job, and `stealing/dispatch.py` assigns the ready units.
+`reuse.py` finds the earlier result that an unchanged frame is copied from.
 `graph.py` derives which jobs belong together, and which are outdated.
 
 **Folders.** Each may import only from the lines below it. Modules beside the folders may import from all, except those in

@@ -10,6 +10,7 @@ from mesh.sched.progressive.merging import SumMerger
 from mesh.sched.recovery.imports import Imports
 from mesh.sched.recovery.migration import Migration
 from mesh.sched.recovery.restore import Recovery
+from mesh.sched.reuse import ReuseAdvisor
 from mesh.sched.rights import Rights
 from mesh.sched.roll_call import RollCall
 from mesh.sched.running.failing import Failing
@@ -54,6 +55,7 @@ class Components:
         self.part_copies = PartCopies(core, self.parts, self.replication.watch)
         self.scenes = Scenes(core, self.recorder, self.parts, self.replication.watch)
         self.copies = Copies(core, self.recorder)
+        self.reuse = ReuseAdvisor(core, self.copies.unpublished, self.replication.watch)
         self.audits = Audits(core, self.recorder, self.convictions, rights)
         self.scrub = Scrub(core, self.recorder, self.copies)
         self.availability = Availability(core, self.recorder)

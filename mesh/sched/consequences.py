@@ -36,6 +36,7 @@ class Consequences:
         if change.result is not None:
             self._rendered(job, change.result)
             self._copy_log(job, author, change.result.log)
+            self._copy_log(job, author, change.result.reuse.parts if change.result.reuse else None)
         elif entry.holder is not None and author == core.me:
             held = job.facts.result_of(entry.holder.pixels)
             if held is not None:

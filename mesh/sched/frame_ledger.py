@@ -79,6 +79,13 @@ class FrameLedger:
         results = (self.facts.results[index] for index in self._valid(frame))
         return [(node, fact.unit) for node, fact in results]
 
+    def reuse(self, frame: int) -> tuple[bool | None, str]:
+        """Return whether the frame was unchanged, or None if it was not compared, and why it was rendered."""
+        found = [one for index in self._valid(frame) if (one := self.facts.results[index][1].reuse)]
+        if any(one.outcome.is_unchanged for one in found):
+            return True, ""
+        return next(((False, one.reason) for one in found if one.reason), (None, ""))
+
     def builds(self, frame: int) -> set[str]:
         """Return `ResultFact.build` of the frame's current results. If two nodes raced, either may have been delivered."""
         return {self.facts.results[index][1].build for index in self._valid(frame)}

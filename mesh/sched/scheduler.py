@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterable, Sequence
 from typing import assert_never
 
-from mesh.model.ids import Boot, NodeId
+from mesh.model.ids import Boot, JobId, NodeId
 from mesh.sched import events as ev
 from mesh.sched.alarms import Alarms
 from mesh.sched.answers import Answers
@@ -20,6 +20,7 @@ from mesh.sched.inbox import Inbox
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.presence import Presence
 from mesh.sched.recovery.sifting import bearable, written
+from mesh.sched.reuse import Advice
 from mesh.sched.rights import AllowAll, Rights
 from mesh.sched.settling import Settling
 from mesh.sched.state.alarm import Alarm
@@ -218,6 +219,10 @@ class Scheduler:
     def convictions(self) -> ConvictionBook:
         """What is held against nodes: to be asked only."""
         return self._components.convictions
+
+    def reuse_advice(self, job: JobId, frame: int, key: bytes) -> Advice:
+        """Return the results that a frame with this key may be copied from. It changes nothing."""
+        return self._components.reuse.advise(job, frame, key)
 
     def check(self) -> None:
         """The invariants; raises AssertionError. For tests and simulations: it is not cheap."""

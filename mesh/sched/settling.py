@@ -62,6 +62,7 @@ class Settling:
         self._components.dispatch.assign(job)
         self._components.replication.count_workers(job)
         self._components.scenes.want(job)
+        self._components.reuse.follow(job)
         self._components.scenes.make_durable(job)
         self._components.part_copies.spread(job)
         if core.keeps(job):

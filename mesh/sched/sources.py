@@ -130,8 +130,8 @@ class SourceTracker:
     def _redo_invalid(self, job: Job, inputs: Inputs, source: Job) -> None:
         """Catch what epochs miss: an audit that rejects a source frame, and two rerenders that cross each other."""
         theirs, ours = source.facts, job.facts
-        state = (source.logs.count, source.edits.brief(), len(theirs.verdicts.convicted), len(ours.results))
-        if not (theirs.rerenders or theirs.verdicts.convicted) or self._checked.get(job.id) == state:
+        state = (source.logs.count, source.edits.brief(), theirs.rejections, len(ours.results))
+        if not (theirs.rerenders or theirs.rejections) or self._checked.get(job.id) == state:
             return
         self._checked[job.id] = state
         units = []

@@ -12,6 +12,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.progressive import Progressive, StillStage, StopReason
 from mesh.model.provenance import SourceRevision
+from mesh.model.reuse import ReuseSummary
 from mesh.model.status import JobState
 from mesh.model.units import Unit
 from mesh.sched.notifications import JobResult
@@ -251,6 +252,7 @@ class JobView:
     unlisted: bool = False
     source: SourceRevision | None = None
     ticket: str = ""
+    reuse: ReuseSummary | None = None
     rerendered: bool = False
     """Whether a user has asked to render frames again. Only nodes with that feature render the job from then on."""
     missing: tuple[MissingView, ...] = ()

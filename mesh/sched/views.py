@@ -228,7 +228,7 @@ class Views:
     def false_results(self, job_id: JobId) -> tuple[Digest, ...]:
         """Pixels that are in the ledger and not to be believed."""
         job = self._core.jobs.get(job_id)
-        if job is None or not job.facts.verdicts.convicted:
+        if job is None or not job.facts.rejections:
             return ()
         facts = job.facts
         true = {fact.pixels for author, fact in facts.results if facts.is_true(author, fact)}
@@ -399,6 +399,9 @@ class Views:
             unlisted=job.edits.number(EditName.UNLISTED) == 1,
             source=job.edits.source(),
             ticket=job.edits.ticket(),
+            reuse=facts.reuse.summary(facts.rerenders)
+            if facts.reuse.outcomes and (follows or facts.complete)
+            else None,
             rerendered=bool(facts.rerenders),
             missing=self.missing(job.id),
             has_added_files=job.has_added_files,

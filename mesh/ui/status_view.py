@@ -177,7 +177,8 @@ def _reason(job: JobStatus) -> str:
         return f"{job.name} is not delivered yet: {job.delivery_waiting}"
     if job.outdated:
         return f"{job.name} is outdated: {job.outdated}"
-    return machines_note(job) and f"{job.name}: {machines_note(job)}"
+    notes = ". ".join(filter(None, (job.reuse_summary, machines_note(job))))
+    return notes and f"{job.name}: {notes}"
 
 
 def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:

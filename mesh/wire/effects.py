@@ -14,6 +14,7 @@ from typing import Any, NewType
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.previews import NO_PHASES, UnitPhases
+from mesh.model.reuse import FrameReuse
 from mesh.model.scene_parts import ALL_PARTS, FileSelection, SceneParts
 from mesh.model.tolerance import EXACT, Tolerance
 from mesh.model.units import Unit
@@ -114,6 +115,7 @@ class RenderDone:
     lineage: bytes = b""
     build: str = ""
     """As in `ResultFact`."""
+    reuse: FrameReuse | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from mesh.model.extensible import Extensible, added
 from mesh.model.features import Feature
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.previews import NO_PHASES, ImageStatistics, UnitPhases
+from mesh.model.reuse import FrameReuse
 from mesh.model.units import Unit
 from mesh.wire.base import Message
 from mesh.wire.fields import Counter, PartMask, Seconds, Sentence, Size, Spans
@@ -88,6 +89,7 @@ class ResultFact:
     merged: MergedSum | None = added(None, Feature.PROGRESSIVE)
     build: BuildName = added("")
     """The build that rendered it, if the job mixes builds and this is not the manifest's."""
+    reuse: FrameReuse | None = added(None, Feature.REUSE)
 
 
 @dataclass(frozen=True, slots=True)

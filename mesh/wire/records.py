@@ -12,6 +12,7 @@ from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.previews import NO_PHASES, UnitPhases
+from mesh.model.reuse import FrameReuse
 from mesh.model.units import Unit
 from mesh.wire.fields import Counter, Seconds, Size
 from mesh.wire.jobs import MOST_REPLACED, Edit, Edits
@@ -74,6 +75,7 @@ class StoredRecord:
     merged: MergedSum | None = added(None, Feature.PROGRESSIVE)
     build: BuildName = added("")
     """As in `ResultFact`."""
+    reuse: FrameReuse | None = added(None, Feature.REUSE)
 
 
 @dataclass(frozen=True, slots=True)

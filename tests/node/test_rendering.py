@@ -66,6 +66,7 @@ def rendering(tmp_path: Path, events: list[object], wrong: MeshError | None = No
         lambda _buckets, _of_frame: None,
         lambda _job: False,
         cast(FreeSpaceMonitor, RoomyDisk()),
+        earlier=None,
     )
 
 

@@ -12,6 +12,7 @@
     trials     the verdict on one recipe, and the reduction of a failure
     runs       judges many scenes, and resumes
     live/      the same method for live views, with generated edits
+    retakes/   the same method for reused frames, with generated edits
     report     the log of results, pair coverage and shares
 
 Nothing that runs in Blender imports `mesh`. docs/design/differential.md explains the method.

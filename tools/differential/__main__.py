@@ -16,6 +16,7 @@ from tools.differential.farm import THIS_PYTHON
 from tools.differential.live.command import try_edits, try_seeds
 from tools.differential.live.trials import running_live_bench
 from tools.differential.recipes import CHOICES, BadRecipe, is_possible, parse
+from tools.differential.retakes import trials as retakes
 from tools.differential.trials import Bench, Verdict, running_bench
 from tools.harness import dataclass_cache, fork_server
 from tools.harness.system_blender import USUAL, NoPythonForBlender
@@ -63,6 +64,12 @@ def _parser() -> argparse.ArgumentParser:
     sequences.add_argument("seeds", nargs="?", type=_seeds, help="such as 1000-1049")
     sequences.add_argument("--edits", nargs="+", metavar="EDIT", help="try these, and keep the pictures")
     live.add_argument("--no-reduce", action="store_true", help="do not reduce failures")
+    retake = commands.add_parser(
+        "retakes", parents=[common], help="edit shots, and check what --reuse reuses"
+    )
+    retake.add_argument(
+        "seeds", type=_seeds, help=f"such as 1000-1049; each makes {len(retakes.KINDS)} edits"
+    )
     commands.add_parser("choices", help="list the choices")
     return parser
 
@@ -124,6 +131,13 @@ def _live(options: argparse.Namespace, blender: Blender) -> bool:
         return try_seeds(bench, options.seeds, command, reduces=not options.no_reduce)
 
 
+def _retakes(options: argparse.Namespace, blender: Blender) -> bool:
+    if options.release:
+        raise BadRecipe("Retakes are tried with this checkout.")
+    with closing(retakes.RetakeBench(blender, _folder(options))) as bench:
+        return retakes.try_seeds(bench, options.seeds, blender.abilities)
+
+
 def _list_choices() -> None:
     for slot, choices in CHOICES.items():
         print(slot.name.lower())
@@ -140,13 +154,8 @@ def main(arguments: Sequence[str]) -> int:
         return 0
     try:
         with closing(Blender(find_blender(options.blender), _folder(options) / "blender.log")) as blender:
-            return (
-                0
-                if {"run": _run, "scene": _scene, "report": _report, "live": _live}[options.command](
-                    options, blender
-                )
-                else 1
-            )
+            commands = {"run": _run, "scene": _scene, "report": _report, "live": _live, "retakes": _retakes}
+            return 0 if commands[options.command](options, blender) else 1
     except (BadRecipe, BlenderFailed, NoPythonForBlender) as error:
         print(error, file=sys.stderr)
         return 2

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
@@ -31,6 +32,13 @@ def differences(reference: Path, delivered: Path, *, is_exact: bool = True) -> I
         problems = _movies(one, other) if name.endswith(_MOVIES) else _images(one, other, is_exact=is_exact)
         if problem := next(problems, None):
             yield f"{name}: {problem}"
+
+
+def pixels_in(folder: Path) -> bytes:
+    """Return a digest of the folder's images, without their names and metadata."""
+    images = (_read_image(folder / name) for name in sorted(_files(folder)))
+    found = [(facts, [pixels.tobytes() for pixels in channels.values()]) for facts, channels in images]
+    return sha256(repr(found).encode()).digest()
 
 
 def _files(folder: Path) -> set[str]:

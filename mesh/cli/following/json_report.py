@@ -92,6 +92,8 @@ def _named(job: JobStatus) -> dict[str, object]:
         "state": job.state.value,
         "frames_done": job.frames_done,
         "frames_failed": job.frames_failed,
+        "frames_reused": job.frames_reused,
+        "reuse_summary": job.reuse_summary,
         "failures": job.failures,
         "warnings": job.warnings,
     }

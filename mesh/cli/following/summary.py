@@ -31,6 +31,8 @@ def print_closing(console: Console, closing: Closing) -> None:
         markup=False,
         soft_wrap=True,
     )
+    if job.reuse_summary:
+        console.print(f"  {job.reuse_summary}", highlight=False, markup=False, soft_wrap=True)
     for build in job.builds:
         console.print(f"  Blender {build}", highlight=False, markup=False, soft_wrap=True)
     for warning in job.warnings:

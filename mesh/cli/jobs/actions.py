@@ -151,6 +151,8 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         if one.job == job.job and one.is_last_step
     ]:
         facts["now"] = "; ".join(last_steps)
+    if job.reuse_summary:
+        facts["reuse"] = job.reuse_summary
     if job.checked:
         facts["checked"] = f"{plural(job.checked, 'bucket')} rendered again elsewhere"
     if job.left_out:

@@ -195,6 +195,8 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
         if job.outdated:
             click.echo(f"{_names([job])} is outdated: {job.outdated}")
+        if job.reuse_summary:
+            click.echo(f"{_names([job])}: {job.reuse_summary}")
 
 
 def _print_machines(shown: Sequence[JobStatus]) -> None:

@@ -39,6 +39,8 @@ _COMPLETERS = {
 class KeyOption(click.Option):
     def __init__(self, key: Key, *, hidden: bool = False) -> None:
         flags = (*([f"-{key.short}"] if key.short else []), *(f"--{one}" for one in (key.flag, *key.aliases)))
+        if key.negatable:
+            flags = (f"--{key.flag}/--no-{key.flag}",)
         is_shown = (
             bool(key.default) and "Default:" not in key.help and isinstance(key.default, int | float | Enum)
         )

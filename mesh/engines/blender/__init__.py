@@ -170,7 +170,7 @@ class Blender(Engine[Options]):
         return (
             options
             if options.bakes_only
-            else replace(self.without_bake(options), device=Device.CPU, samples=1, sampling=None)
+            else replace(self.without_bake(options), device=Device.CPU, samples=1, sampling=None, reuse=None)
         )
 
     def bake_for(self, options: Options, frames: Sequence[int], needs: Sequence[str]) -> BakeJob | None:
@@ -190,14 +190,14 @@ class Blender(Engine[Options]):
 
     def traits(self, options: Options) -> Traits:
         if options.bake is not None:
-            return Traits(in_order=options.bakes_only, chained=options.bakes_only)
+            return Traits(in_order=options.bakes_only, chained=options.bakes_only, reuses=options.reuses)
         # What a script has done to its Blender, nobody can know or undo.
         series = "" if options.allow_scripts or options.addons else options.origin
         if options.sampling:  # each kind has its own class of session, so they share no process
             return Traits(
                 samples=options.samples or 0, series=series and f"{options.sampling.value} {series}"
             )
-        return Traits(in_order=options.simulates, series=series)
+        return Traits(in_order=options.simulates, series=series, reuses=options.reuses)
 
     def open(self, scene: Scene[Options]) -> Session:
         from mesh.engines.blender.addons.loading import AddonFailed, FailedSession

@@ -4,6 +4,7 @@ programs = ["/studio/blender-4.5/blender"]   # in addition to the Blenders that 
 devices = ["optix", "cuda:1"]                # the cards that jobs may use; the default is all
 together = true                              # all cards render each frame together, instead of one frame each
 addons = ["/studio/addons/flip_fluids"]      # installed add-ons that jobs can require
+reuse = true                                 # jobs from this machine reuse unchanged frames by default
 sandbox = false                              # run Blender without the sandbox
 """
 
@@ -28,13 +29,21 @@ _SETTINGS = {
         values.text(r"([/\\~]|[A-Za-z]:)[^\0]+", "the full paths of installed add-ons")
     ),
     "together": values.flag,
+    "reuse": values.flag,
     "sandbox": values.flag,
 }
 
 
 def read_settings(settings: Mapping[str, object]) -> dict[str, Any]:
     """Raises BadConfig."""
-    read: dict[str, Any] = {"programs": (), "devices": (), "addons": (), "together": False, "sandbox": True}
+    read: dict[str, Any] = {
+        "programs": (),
+        "devices": (),
+        "addons": (),
+        "together": False,
+        "reuse": False,
+        "sandbox": True,
+    }
     for name, value in settings.items():
         where = {"field": f"engines.blender.{name}", "where": "mesh.toml"}
         if name not in _SETTINGS:

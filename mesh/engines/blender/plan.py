@@ -26,6 +26,7 @@ from mesh.engines.blender.log_warnings import color_names, color_note, unresolve
 from mesh.engines.blender.movie import scene_movie
 from mesh.engines.blender.movie_note import IS_MOVIE, movie_note
 from mesh.engines.blender.playback import playback_files
+from mesh.engines.blender.reuse.planning import plan_reuse
 from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
 from mesh.engines.blender.scanning import Scanner, scanner_for
 from mesh.engines.blender.settings import Device, Options
@@ -111,7 +112,9 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
     if min(frames) < 0:
         whole.append("its negative frame number")
-    picture = _picture(facts, whole=is_small or bool(whole))
+    options, reuse_notes = plan_reuse(wish, options, facts, frames)
+    notes += reuse_notes
+    picture = _picture(facts, whole=is_small or bool(whole) or options.reuses)
     is_newly_cut = picture.has_last_step and options.looked_by >= _CUT_SINCE_0_2
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not is_small and not options.sampling:

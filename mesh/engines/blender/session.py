@@ -23,6 +23,7 @@ from mesh.engines.blender.scene_view import SceneView, cache_folder
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.engines.reuse import FindsEarlier
 from mesh.model.previews import UnitPhases
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
@@ -92,10 +93,12 @@ class BlenderSession(Session):
         self._warnings = SceneWarnings()
         self._must_bake = False
         """Whether the open Blender bakes the simulations before its next frame."""
+        self._probe_failed = False
         self._open_for_job()
 
     def turn_to(self, scene: Scene[Options]) -> None:
         before, self._scene, self._open_pieces = self._scene, scene, None
+        self._probe_failed = False
         self._monitor.begin_job()
         self._warnings.begin_job()
         if self._monitor.has_unknown or not _one_blender_does(before, scene):
@@ -208,14 +211,43 @@ class BlenderSession(Session):
             with self._judging(control):
                 self._monitor.check()
                 return self._pieces().render(unit, control)
-        # A Blender that has missed a file cannot return a frame any more. A new one starts afresh.
-        is_draft = self._blender is not None and self._monitor.has_unknown
         with self._judging(control):
-            files = self._finished(unit, control, "render", draft=is_draft)
+            files = (self._reused if self._scene.options.reuses else self._rendered)(unit, control)
         has_baked, self._must_bake = self._must_bake, False
         if has_baked and unit.frame != min(self._scene.frames):  # every order starts with that frame
             control.warn(_BAKED_AGAIN.format(frame=unit.frame))
         return files
+
+    def _rendered(self, unit: Unit, control: Control) -> Files:
+        # A Blender that has missed a file cannot return a frame any more. A new one starts afresh.
+        is_draft = self._blender is not None and self._monitor.has_unknown
+        return self._finished(unit, control, "render", draft=is_draft)
+
+    def _reused(self, unit: Unit, control: Control) -> Files:
+        from mesh.engines.blender.reuse.frames import FrameReuser
+
+        assert isinstance(control, FindsEarlier), "only a node renders a job with reuse"
+        probed, scene = self._probe(unit, control), self._scene
+        self._monitor.check()
+        colors = scene_file(scene.folder, scene.options.colors).parent if scene.options.colors else None
+        reuser = FrameReuser(unit, control, lambda: self._rendered(unit, control), self._log.take)
+        files = reuser.files(probed, colors)
+        if self._first and "memory" in probed and self._blender:
+            self._give_back_memory(probed["memory"])
+        return files
+
+    def _probe(self, unit: Unit, control: Control) -> Any:
+        """A frame must not fail because of its checks, so the job continues without them if they end Blender."""
+        if not self._probe_failed:
+            system_files.remove_tree(self._scene.work / _FRAME)
+            try:
+                return self._ask("probe", wanted=lambda: control.limit() > unit.start, frame=unit.frame)
+            except FrameFailed:
+                self._monitor.check()
+                self._probe_failed = True
+                if self._scene.options.bake:  # only `process` can open that scene again
+                    raise
+        return {"obstacle": "data that made Blender fail during the checks"}
 
     def finish(self, frame: int, pieces: Sequence[Payload], control: Control) -> Files:
         count = self._scene.picture.grid.count

@@ -167,6 +167,20 @@ class Options:
     """Planning replaces each value by the name of an uploaded add-on, or by `NAME@VERSION`."""
     addon_renderers: tuple[str, ...] = added((), Feature.ADDONS)
     """The render engines of add-ons that the picture needs."""
+    reuse: bool | None = option(
+        None,
+        "Copy the frames of a Cycles animation that would come out the same, instead of rendering them. "
+        "The sources are this job and your earlier jobs that had this option. Default: off, or as in mesh.toml.",
+        feature=Feature.REUSE,
+        negatable=True,
+    )
+
+    @property
+    def reuses(self) -> bool:
+        """Code can read what no fingerprint covers, so this does not rely on the submitter's plan."""
+        return bool(
+            self.reuse and not (self.allow_scripts or self.addons or self.sampling or self.bakes_only)
+        )
 
     def wishes(self, size: tuple[int, int] | None) -> dict[str, object]:
         """The arguments of `settle`, inside of Blender."""

@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
+from mesh.engines.reuse import FindEarlier
 from mesh.model.previews import NO_PHASES, UnitPhases
+from mesh.model.reuse import FrameReuse
 from mesh.model.units import Unit
 from mesh.wire.effects import Attempt
 
@@ -37,6 +39,7 @@ class EngineDone:
     log: bytes = b""
     phases: UnitPhases = NO_PHASES
     lineage: bytes = b""
+    reuse: FrameReuse | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,4 +66,12 @@ class EngineWarned:
     """It arose while rendering, so the submitter cannot know of it yet."""
 
 
-EngineEvent = EngineProgress | EnginePreparing | EngineDone | EngineFailed | EngineWarned
+@dataclass(frozen=True, slots=True)
+class EngineAsked:
+    """The renderer waits for `EngineHost.offer_earlier`."""
+
+    attempt: Attempt
+    question: FindEarlier
+
+
+EngineEvent = EngineAsked | EngineProgress | EnginePreparing | EngineDone | EngineFailed | EngineWarned

@@ -18,6 +18,7 @@ import trio
 
 from mesh.engines.contract import Build
 from mesh.engines.hosting.events import (
+    EngineAsked,
     EngineDone,
     EngineEvent,
     EngineFailed,
@@ -43,6 +44,7 @@ from mesh.engines.protocol import (
     Stopped,
     Warned,
 )
+from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
@@ -169,6 +171,16 @@ class EngineHost:
             task.limit = min(task.limit, stop)
             if task.job is not None:
                 task.job.renderer.say(Shorten(attempt, stop))
+
+    def offer_earlier(self, question: FindEarlier, answer: Earlier, file: Path) -> None:
+        """Answer EngineAsked. The renderer gets its own link to `file`, if the answer names it."""
+        task = self._tasks.get(Attempt(answer.attempt))
+        if task is None or task.job is None or task.question is not question:
+            return
+        if answer.file and task.job.renderer.give(file) is None:
+            answer = Earlier(answer.attempt)
+        task.earlier = (file.name,)
+        task.job.renderer.say(answer)
 
     def limit(self, threads: int, memory: int) -> None:
         self._open.limit(threads, memory)
@@ -316,6 +328,11 @@ class EngineHost:
             case Warned(attempt=number, sentence=sentence):
                 if number in self._tasks:
                     self._news.append(EngineWarned(Attempt(number), sentence, of_unit=True))
+            case FindEarlier(attempt=number):
+                task = self._tasks.get(Attempt(number))
+                if task is not None and task.job is job and task.manifest.traits.reuses and not task.question:
+                    task.question = message
+                    self._news.append(EngineAsked(task.attempt, message))
             case Compiling():
                 job.compiling = True
             case OpenRefused() if job.earlier:  # which may be to blame: a new process has the last word
@@ -356,6 +373,7 @@ class EngineHost:
                     done.log,
                     done.phases,
                     done.lineage,
+                    done.reuse if task.manifest.traits.reuses else None,
                 )
             )
             job.load_seconds = 0.0
@@ -380,7 +398,7 @@ class EngineHost:
         for task in given:
             if task.stopping:
                 self._close(task)
-            task.job = None
+            task.job = task.question = None
         self._waiting.extendleft(reversed(given))
 
     def _fail(
@@ -404,7 +422,7 @@ class EngineHost:
         """Nobody is to hear of it any more."""
         del self._tasks[task.attempt]
         if task.job is not None:
-            task.job.renderer.clear_up([task.target, *(piece.name for piece in task.pieces)])
+            task.job.renderer.clear_up([task.target, *task.earlier, *(piece.name for piece in task.pieces)])
         for piece in task.pieces:
             files.remove(piece)
 

@@ -17,6 +17,7 @@ import trio
 from mesh.engines.contract import Build
 from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed
 from mesh.engines.hosting.host import STOP_SECONDS, EngineHost
+from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.lanes import places_for
@@ -129,6 +130,10 @@ class EngineHosts:
             task.limit = min(task.limit, stop)
             if task.host is not None:
                 task.host.shorten(attempt, stop)
+
+    def offer_earlier(self, question: FindEarlier, answer: Earlier, file: Path) -> None:
+        for host in self._hosts:
+            host.offer_earlier(question, answer, file)
 
     def _hand_out(self) -> None:
         while self._waiting:

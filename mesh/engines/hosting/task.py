@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from mesh.engines.hosting.open_jobs import OpenJob
+from mesh.engines.reuse import FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.model.ids import NodeId
 from mesh.model.manifest import Manifest
@@ -35,6 +36,9 @@ class Task:
     """So far it is; None where it has not told."""
     patience: float | None = None
     """Given up: the seconds that the renderer has for letting go of it."""
+    question: FindEarlier | None = None
+    earlier: tuple[str, ...] = ()
+    """The name of the file that the renderer has got with the answer."""
 
     @property
     def silent(self) -> bool:

@@ -24,6 +24,9 @@ from mesh.system import paths
 from mesh.system.staging import publish_file
 
 MARK = b"MFF1"
+_COPY_MARK = b"MFF2"
+"""A reused frame has its number before the table. Results are rejected by digest, so it must not share that with its source."""
+_FRAME = struct.Struct("<q")
 _COUNT = struct.Struct("<4sI")
 _ROW = struct.Struct("<HQ")
 _NAME_MAX, _FILE_NAME_MAX = 1024, 255
@@ -62,11 +65,13 @@ class Packed:
     size: int
 
 
-def pack(files: Sequence[File]) -> Iterator[bytes]:
+def pack(files: Sequence[File], copied_to: int | None = None) -> Iterator[bytes]:
     """The payload, piece by piece; the files are gone afterwards. Raises BadTree for a name that could leave its folder,
     OSError."""
     sizes = [_size(file) for file in files]
     table = [_COUNT.pack(MARK, len(files))]
+    if copied_to is not None:
+        table = [_COUNT.pack(_COPY_MARK, len(files)), _FRAME.pack(copied_to)]
     for file, size in zip(files, sizes, strict=True):
         _check_name(file.name)
         name = file.name.encode()
@@ -92,15 +97,16 @@ def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
     """What is in a payload of `total` bytes from anywhere: yields how many bytes it wants next, and is sent them. Raises
     BadFiles."""
     mark, count = _COUNT.unpack((yield _COUNT.size))
-    if mark != MARK or not 0 < count <= MOST_FILES:
+    if mark not in (MARK, _COPY_MARK) or not 0 < count <= MOST_FILES:
         raise BadFiles(reason="its header is not in a format that this version supports")
+    frame = (yield _FRAME.size) if mark == _COPY_MARK else b""
     rows = []
     for _ in range(count):
         length, size = _ROW.unpack((yield _ROW.size))
         if not 0 < length <= _NAME_MAX:
             raise BadFiles(reason=f"a name of {length} bytes")
         rows.append(((yield length), size))
-    at = _COUNT.size + sum(_ROW.size + len(raw) for raw, _ in rows)
+    at = _COUNT.size + len(frame) + sum(_ROW.size + len(raw) for raw, _ in rows)
     found = []
     for raw, size in rows:
         try:

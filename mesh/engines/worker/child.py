@@ -42,10 +42,12 @@ from mesh.engines.protocol import (
     frame,
     read_message,
 )
+from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.sandbox.launch import confine_to
 from mesh.engines.support.memory import SceneTooLarge
 from mesh.engines.worker.scene import scene_of
 from mesh.errors import MeshError
+from mesh.model.reuse import ReuseOutcome
 from mesh.model.units import Unit
 from mesh.system import processes, resources
 from mesh.wire.base import Message
@@ -75,6 +77,7 @@ class Attempt:
         self._child = child
         self._limit = request.unit.stop
         self._reported = time.monotonic()
+        self._earlier: queue.SimpleQueue[Earlier | None] = queue.SimpleQueue()
 
     def progress(self, fraction: float) -> None:
         now = time.monotonic()
@@ -88,8 +91,19 @@ class Attempt:
     def warn(self, sentence: str) -> None:
         self._child.say(Warned(self.request.attempt, sentence))
 
-    def steer(self, said: Stop | Shorten) -> None:
+    def find_earlier(self, key: bytes, parts: bytes) -> Earlier:
+        self._child.say(FindEarlier(self.request.attempt, key, parts))
+        if (answer := self._earlier.get()) is None:
+            raise GivenUp
+        return answer
+
+    def steer(self, said: Stop | Shorten | Earlier) -> None:
+        if isinstance(said, Earlier):
+            self._earlier.put(said)
+            return
         self._limit = min(self._limit, said.stop if isinstance(said, Shorten) else 0)
+        if self._limit <= self.request.unit.start:
+            self._earlier.put(None)
 
 
 class RendererChild:
@@ -148,7 +162,7 @@ class RendererChild:
                 self._todo.put(attempt)
             elif isinstance(message, Open):
                 self._todo.put(message)
-            elif isinstance(message, Stop | Shorten):
+            elif isinstance(message, Stop | Shorten | Earlier):
                 running = self._attempts.get(message.attempt)
                 if running is not None:
                     running.steer(message)
@@ -196,9 +210,8 @@ class RendererChild:
             self.say(Failed(number, str(found), needs=found.least))
         else:
             end = made.log.encode(errors="replace")[-MAX_FRAME_LOG:]
-            self.say(
-                Done(number, made.unit, time.perf_counter() - began, payload, end, made.phases, made.lineage)
-            )
+            seconds = time.perf_counter() - began
+            self.say(Done(number, made.unit, seconds, payload, end, made.phases, made.lineage, made.reuse))
 
     def _result(self, session: Session, attempt: Attempt) -> tuple[Files, bytes | None]:
         """Return a description of what was rendered, and its payload. A long payload is written to the requested file
@@ -221,7 +234,8 @@ class RendererChild:
 
 def _packed(unit: Unit, result: bytes | Payload | Files, request: RenderUnit) -> tuple[Files, bytes | None]:
     if isinstance(result, Files):
-        return replace(result, unit=unit), _kept(pack(result.files), request)
+        is_copy = result.reuse is not None and result.reuse.outcome is ReuseOutcome.COPIED
+        return replace(result, unit=unit), _kept(pack(result.files, unit.frame if is_copy else None), request)
     from mesh.render.pixels import encode  # already loaded by the engine
 
     return Files(unit, ()), _kept([result if isinstance(result, bytes) else encode(result)], request)

@@ -66,6 +66,7 @@ class Key:
     name: str = ""
     default: Any = None
     of_engine: bool = False
+    negatable: bool = False
 
     @property
     def is_switch(self) -> bool:
@@ -106,6 +107,7 @@ def engine_keys(renderer: Engine[Any]) -> Iterator[Key]:
             name=field.name,
             default=() if chooses_scene else field.default,
             of_engine=True,
+            negatable=how.negatable,
         )
 
 

@@ -129,6 +129,8 @@ class JobWatch:
         again, rendered = (
             (" again", "rendered again in part") if view.rerendered else ("", f"rendered in {took}")
         )
+        if view.reuse:
+            rendered += f" ({view.reuse.text(len(view.manifest.frames))})"
         episode: tuple[EditName, ...]
         if view.state is JobState.FAILED:
             event, verb, episode = AlertEvent.JOB_FAILED, "has failed", REVIVING

@@ -123,6 +123,7 @@ class Sheet:
         flags = (self._flags[frame],) if frame in self._flags else ()
         nodes = tuple(map(self._name, finished.nodes))
         phases = tuple(round(seconds, 3) for seconds in finished.phases)
+        unchanged, change = self.ledger.reuse(frame)
         return FrameTile(
             frame,
             TileState.DONE,
@@ -132,6 +133,8 @@ class Sheet:
             sum(phases),
             phases,
             builds=self._builds_of(frame),
+            unchanged=unchanged,
+            change=change,
         )
 
     def _update(self) -> None:

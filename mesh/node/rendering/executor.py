@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import secrets
 import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -18,6 +19,7 @@ from mesh.blocks.split import FRAMES_FILE
 from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
 from mesh.engines.hosting.events import (
+    EngineAsked,
     EngineDone,
     EngineEvent,
     EngineFailed,
@@ -29,6 +31,7 @@ from mesh.engines.hosting.host import STOP_SECONDS
 from mesh.engines.hosting.hosts import EngineHosts
 from mesh.engines.hosting.series import scene_folder
 from mesh.engines.payloads.inputs import MAX_INPUT_BYTES, input_name
+from mesh.engines.reuse import FindEarlier
 from mesh.engines.work import FinishSums, SumSamples
 from mesh.errors import MeshError
 from mesh.model.builds import build_for
@@ -39,6 +42,7 @@ from mesh.model.samples import max_sums_bytes
 from mesh.model.scene_parts import ALL_PARTS
 from mesh.model.status import Stage
 from mesh.model.units import Unit
+from mesh.node.rendering.earlier_results import EarlierResults
 from mesh.node.rendering.installed import Installed
 from mesh.node.rendering.merging import merge_sums
 from mesh.node.rendering.scene_folders import SceneFolders
@@ -86,6 +90,8 @@ class _Running:
     work: SumSamples | FinishSums | None = None
     build: str = ""
     """The build that renders it, if that is not the manifest's."""
+    parts: Digest | None = None
+    """As in `FrameReuse`."""
 
 
 class RenderExecutor:
@@ -108,6 +114,7 @@ class RenderExecutor:
         rendered: Callable[[int, int], None],
         cancelled: Callable[[JobId], bool],
         room: FreeSpaceMonitor,
+        earlier: EarlierResults,
     ) -> None:
         self._disk = disk
         self._scenes, self._pixels = spool / "scenes", spool / "pixels"
@@ -116,6 +123,9 @@ class RenderExecutor:
         self._rendered = rendered
         self._cancelled = cancelled
         self._room = room
+        self._earlier = earlier
+        self._storing: dict[Attempt, trio.Event] = {}
+        """The results of jobs with reuse that the scheduler has not heard of yet."""
         self._running: dict[Attempt, _Running] = {}
         self._unpacked = SceneFolders(disk, self._scenes, self._start)
         self._nursery: trio.Nursery | None = None
@@ -304,7 +314,12 @@ class RenderExecutor:
             # Sums are freed once they are merged, but their logs would stay for as long as the job.
             is_sum = isinstance(running.work, SumSamples)
             news = replace(news, log=b"") if is_sum else replace(news, unit=running.unit)
+        if isinstance(news, EngineDone) and news.reuse is not None:
+            news = replace(news, reuse=replace(news.reuse, parts=running.parts))
+            self._storing[news.attempt] = trio.Event()
         match news:
+            case EngineAsked(question=question):
+                self._start(self._offer_earlier, question, running)
             case EngineProgress(attempt=attempt, fraction=fraction):
                 return RenderProgress(running.job, running.unit, attempt, fraction)
             case EnginePreparing(attempt=attempt):
@@ -333,6 +348,42 @@ class RenderExecutor:
                 self._start(self._report, news, running)
         return None
 
+    async def _offer_earlier(self, question: FindEarlier, running: _Running) -> None:
+        """The previous frame is the likeliest source, so wait until it is stored."""
+        for stored in list(self._storing.values()):
+            await stored.wait()
+        running.parts = await self._store_log(question.parts)
+        file = self._pixels / f"{secrets.token_hex(4)}.earlier"
+        answer = await self._earlier.answer(running.job, running.unit.frame, question, file)
+        self.host.offer_earlier(question, answer, file)
+        files.remove(file)
+
+    def _done(
+        self, news: EngineDone, running: _Running, pixels: Digest, size: int, block: bytes = b""
+    ) -> RenderDone:
+        if running.of_frame:
+            self._rendered(news.unit.size, running.of_frame)
+        return RenderDone(
+            running.job,
+            news.unit,
+            news.attempt,
+            pixels,
+            size,
+            news.seconds,
+            block,
+            running.log,
+            _phases(news, running),
+            news.lineage,
+            running.build,
+            news.reuse,
+        )
+
+    def _forget(self, attempt: Attempt) -> bool:
+        """A result has been stored, or could not be. Returns whether it is still wanted."""
+        if stored := self._storing.pop(attempt, None):
+            stored.set()
+        return self._running.pop(attempt, None) is not None
+
     def _put(self, news: EngineDone, payload: bytes, running: _Running) -> None:
         self._disk.blob_writer.put(running.job, payload, partial(self._stored, news, running))
 
@@ -350,33 +401,15 @@ class RenderExecutor:
     def _stored(self, news: EngineDone, running: _Running, outcome: Outcome) -> RenderDone | RenderFailed:
         """Return the event for a small payload's outcome. The scheduler ignores it if the unit was
         stopped."""
-        self._running.pop(news.attempt, None)
+        self._forget(news.attempt)
         if isinstance(outcome, BlobNotStored):
             return RenderFailed(running.job, running.unit, news.attempt, outcome.reason, unstored=True)
         assert isinstance(news.payload, bytes)
-        self._count(news, running)
-        size = len(news.payload)
-        return RenderDone(
-            running.job,
-            news.unit,
-            news.attempt,
-            outcome.root,
-            size,
-            news.seconds,
-            outcome.block,
-            running.log,
-            _phases(news, running),
-            news.lineage,
-            build=running.build,
-        )
-
-    def _count(self, news: EngineDone, running: _Running) -> None:
-        if running.of_frame:
-            self._rendered(news.unit.size, running.of_frame)
+        return self._done(news, running, outcome.root, len(news.payload), outcome.block)
 
     async def _store(self, news: EngineDone, payload: Path, running: _Running) -> None:
         try:
-            log = await self._store_log(news.log)
+            running.log = await self._store_log(news.log)
             pixels, size = await self._disk.put_file(payload)
         except (DiskFault, OSError) as error:
             self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
@@ -384,22 +417,10 @@ class RenderExecutor:
                 running.job, running.unit, news.attempt, str(error), unstored=True
             )
         else:
-            answer = RenderDone(
-                running.job,
-                news.unit,
-                news.attempt,
-                pixels,
-                size,
-                news.seconds,
-                log=log,
-                phases=_phases(news, running),
-                lineage=news.lineage,
-                build=running.build,
-            )
-            self._count(news, running)
+            answer = self._done(news, running, pixels, size)
         finally:
             files.remove(payload)
-        if self._running.pop(news.attempt, None) is not None:
+        if self._forget(news.attempt):
             self._answer(answer)
 
     async def _report(self, news: EngineFailed, running: _Running) -> None:

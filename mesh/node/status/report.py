@@ -338,6 +338,9 @@ def job_status(
         progressive=still_status(view, node.directory.node_name),
         machines=None if view.state in ENDED else _machines(node, view, told),
         mix_builds=mixes(manifest),
+        frames_reused=view.reuse.unchanged if view.reuse else 0,
+        reuse_saved_seconds=view.reuse.seconds_saved if view.reuse else 0.0,
+        reuse_summary=view.reuse.text(len(manifest.frames)) if view.reuse else "",
     )
     return with_relations(status, view, node.core.scheduler.views, told)
 

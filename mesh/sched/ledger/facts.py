@@ -24,6 +24,7 @@ from mesh.sched.ledger.index import Index
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.phases import NodePhases
+from mesh.sched.ledger.reuse import ReuseFacts
 from mesh.sched.ledger.verdicts import Verdicts
 from mesh.sched.notifications import JobResult
 from mesh.wire.ledger import (
@@ -73,6 +74,7 @@ class Facts:
         self.failures = Failures(layout, attempts)
         self.holders = Holders()
         self.verdicts = Verdicts()
+        self.reuse = ReuseFacts()
         self.scene_holders: dict[NodeId, int] = {}
         """The nodes that have the scene, each with the mask of its parts there."""
         self.phases: dict[NodeId, NodePhases] = {}
@@ -105,6 +107,11 @@ class Facts:
         return self.failed.without(map(self._layout.bounds, places)) if places else self.failed
 
     @property
+    def rejections(self) -> int:
+        """Grows when results are found incorrect. It is 0 if all are believed."""
+        return len(self.verdicts.convicted) + self.reuse.is_refuted
+
+    @property
     def rerenders(self) -> Rerenders:
         return self.failures.rerenders
 
@@ -118,7 +125,11 @@ class Facts:
         has not are ignored."""
         change = Change()
         if entry.result is not None:
+            was_refuted = self.reuse.is_refuted
             self._learn_result(author, entry.result, change)
+            if self.reuse.is_refuted and not was_refuted:
+                change.recounted = True
+                self._add_up_all()
         elif entry.failure is not None:
             self._learn_failure(author, entry.failure, change)
         elif entry.holder is not None:
@@ -192,7 +203,7 @@ class Facts:
 
     def is_true(self, author: NodeId, fact: ResultFact) -> bool:
         """Whether a result is to be believed, as far as known, with the pieces that it was made of."""
-        if not self.verdicts.counts(author, fact.pixels):
+        if not self.verdicts.counts(author, fact.pixels) or self.reuse.rejects(fact):
             return False
         return not (fact.pieces and self.verdicts.convicted) or not self._made_of_false(fact)
 
@@ -298,6 +309,7 @@ class Facts:
     def _remember_result(self, author: NodeId, fact: ResultFact, place: int) -> None:
         self._by_frame.add(place, len(self.results))
         self._by_pixels.add(fact.pixels, len(self.results))
+        self.reuse.learn(len(self.results), fact)
         self.results.append((author, fact))
 
     def _add_up_all(self) -> None:

@@ -106,7 +106,15 @@ def _rendered(records: Sequence[object], me: NodeId) -> Iterator[ResultFact]:
         elif isinstance(record, StoredRecord):
             size, seconds = record.size, record.seconds
             facts = [
-                ResultFact(record.unit, record.pixels, size, seconds, epoch=record.epoch, build=record.build)
+                ResultFact(
+                    record.unit,
+                    record.pixels,
+                    size,
+                    seconds,
+                    epoch=record.epoch,
+                    build=record.build,
+                    reuse=record.reuse,
+                )
             ]
         yield from (replace(fact, holders=()) for fact in facts)
 

@@ -150,7 +150,7 @@ class Job:
         """Whether the job is done because it was delivered. That holds even if its results or its keepers are gone, but not
         once a result may be incorrect."""
         return is_settled(self.edits, self.submitter, self.facts.rerenders) and not (
-            self.facts.verdicts.convicted or self.barred.distrusted
+            self.facts.rejections or self.barred.distrusted
         )
 
     @property

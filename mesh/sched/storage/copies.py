@@ -81,9 +81,11 @@ class Copies:
             done.log,
             done.phases,
             build=done.build,
+            reuse=done.reuse,
         )
         core.persist(job.id, ("stored", _unit_key(record)), record)
-        core.out.extend(Pin(job.id, root) for root in (done.pixels, done.log) if root is not None)
+        roots = done.pixels, done.log, done.reuse.parts if done.reuse else None
+        core.out.extend(Pin(job.id, root) for root in roots if root is not None)
         self.copy_then_publish(job, record, done.block)
 
     def copy_then_publish(self, job: Job, record: StoredRecord, block: bytes = b"") -> None:
@@ -167,6 +169,7 @@ class Copies:
             record.phases,
             record.merged,
             build=record.build,
+            reuse=record.reuse,
         )
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))

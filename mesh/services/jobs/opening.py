@@ -115,8 +115,10 @@ class Opening:
         )
         if request.terms.mix_builds:
             manifest = with_mixing(manifest)
-        many = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
-        manifest = replace(manifest, features=many | features_of((manifest, policy, _options(request))))
+        extra: int = Feature.MANY_FILES if len(entries) > FILES_MAX_RELEASED else 0
+        if request.inputs and (source := node.jobs.manifest(request.inputs.job)):
+            extra |= source.features & Feature.REUSE  # to read copied frames, and to know if they count
+        manifest = replace(manifest, features=extra | features_of((manifest, policy, _options(request))))
         return manifest, stored.parts
 
     async def _open(self, request: SubmitRequest, submitted_ms: int) -> JobId:

@@ -83,6 +83,12 @@ def played(shot: Shot) -> None:
     shot.arguments.append("--play-simulations")
 
 
+@choice(Slot.MODE, avoids="one_frame")
+def reused(shot: Shot) -> None:
+    """All earlier scenes of the run with this choice are sources."""
+    shot.arguments.append("--reuse")
+
+
 @choice(Slot.MODE, needs="one_frame two_nodes")
 def split(_: Shot) -> None:
     """The farm splits a still only if one side has more than 256 pixels."""

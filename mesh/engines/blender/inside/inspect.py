@@ -20,6 +20,7 @@ from .outputs import compositing_nodes, node_files, output_path, redirect
 from .overrides import contested
 from .pieces import about, kept_whole_by, scenes_of
 from .request_checks import against_layers, against_size, empty_layers
+from .reuse.limits import obstacles
 from .samples import inspect_sums
 from .sequencer import is_sequence, shot_of
 from .settle import (
@@ -106,6 +107,7 @@ def look(
         "pictures": main_files(scene),
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
+        "against_reuse": obstacles(scene),
         "movie": movie,
         "rate": scene.render.fps / scene.render.fps_base,
         "view": describe_view(scene),

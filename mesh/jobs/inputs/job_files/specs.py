@@ -136,7 +136,8 @@ def _values(option: Key, key: JobKey, folder: Path) -> GivenValues:
     """Return the option with its value, or nothing if the key leaves it at its default."""
     name = option.flag
     if option.is_switch:
-        return [(option, True)] if _is_on(name, key) else []
+        is_on = _is_on(name, key)
+        return [(option, is_on)] if is_on or option.negatable else []
     texts = _texts(name, key)
     if option.path and not is_built_in_config(option.name, "".join(texts)):
         start = folder if option.path is PathBase.CURRENT and folder != Path() else ""

@@ -89,7 +89,7 @@ function drawName(job) {
     shown(job).waiting || job.preparing || job.delivery_waiting || (job.outdated && `outdated: ${job.outdated}`);
   const shot = shotOf(job);
   const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
-  const plain = [frames, machinesText(job)].filter(Boolean).join(" · ");
+  const plain = [frames, job.reuse_summary, machinesText(job)].filter(Boolean).join(" · ");
   const detail = message && job.state !== "paused" ? capitalised(message) : plain;
   return h(
     "a.subject",

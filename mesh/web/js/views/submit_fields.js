@@ -8,6 +8,7 @@ import { session } from "../session.js";
 
 const MISSING = "Render without missing files";
 const MIX = "Mix Blender builds, so that Macs, PCs and other patch releases share the frames";
+const REUSE = "Reuse unchanged frames from your earlier jobs that had this option";
 const SCRIPTS = "Run the scripts in the file";
 /** @type {[value: string, text: string][]} */
 const TEXT_USES = [
@@ -55,6 +56,7 @@ export function drawFields(project) {
     checkField("paused", "Start paused"),
     !archive && checkField("missing", MISSING),
     session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
+    mayBeBlender && !archive && checkField("reuse", REUSE),
     mayBeBlender && checkField("mix", MIX),
     mayBeBlender && !archive && session.allowed.includes("scripts") && drawAddons(project?.addons ?? []),
   ];
@@ -123,6 +125,7 @@ export function jobSpec(project, form) {
       ...sceneOptions(scene, form),
       samples: given("samples") && Number(given("samples")),
       camera: given("camera"),
+      reuse: (isBlend(scene) && form.has("reuse")) || undefined,
     },
     ...terms(form),
     allow_missing: form.has("missing"),

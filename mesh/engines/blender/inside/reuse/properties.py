@@ -78,7 +78,9 @@ def layout_of(thing: Any) -> Layout:
         ignored, layout = set(_ignored_in(struct)), Layout([], [], [], [], [])
         for one in struct.properties:
             is_of_type = one.identifier.startswith("bl_")
-            if not (one.identifier in ignored or is_of_type or one.subtype in _PATHS):
+            if not (
+                one.identifier in ignored or is_of_type or (one.type == "STRING" and one.subtype in _PATHS)
+            ):
                 _group_for(one, layout).append(one.identifier)
         _layouts[struct.identifier] = layout
     return _layouts[struct.identifier]

@@ -217,6 +217,7 @@ function drawPicture(job, frame, tile, running) {
       h(
         "div.flags",
         {},
+        tile.change && h("span", { title: tile.change }, badge("busy", changeLabel(tile))),
         tile.flags.map((flag) => badge("warn", FLAGS[flag].label)),
       ),
     ];
@@ -225,11 +226,17 @@ function drawPicture(job, frame, tile, running) {
   return h("div.pending", {}, tile ? badge("bad", "Failed") : job.state === "cancelled" ? "Cancelled" : "Waiting");
 }
 
+/** @param {Api.FrameTile} tile */
+function changeLabel(tile) {
+  return tile.change.endsWith(" changed") ? "Changed" : "Rendered";
+}
+
 /**
  * @param {Api.FrameTile | undefined} tile
  * @param {Api.RenderingFrame | undefined} running
  */
 function caption(tile, running) {
+  if (tile?.unchanged) return "unchanged";
   if (tile?.state === "done") return [tile.nodes.join(", "), duration(tile.seconds), ...tile.builds].join(" · ");
   return running?.nodes.join(", ");
 }

@@ -132,6 +132,7 @@ function drawMessages(job) {
     ["warn", "Not saved yet", job.delivery_waiting],
     ["warn", "Files taken over by another job", job.overwritten && !job.successor ? `frames ${job.overwritten}` : ""],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
+    [job.frames_reused ? "good" : "idle", "Reuse", job.reuse_summary],
     ["warn", "Warning", job.warnings.join("\n")],
   ];
   return messages.map(([tone, name, text]) => text && callout(tone, h("strong", {}, `${name}: `), text));

@@ -1,0 +1,9 @@
+"""Takes a frame from an earlier result if it would come out the same. docs/design/reuse.md explains the design.
+
+planning   decides at submit whether a job can reuse frames
+frames     checks one frame, and then copies or renders it
+keys       a frame's key, and the first difference from an earlier version
+metadata   gives an image the frame number and the other metadata of another one
+
+The fingerprint and the probe are made in Blender, by `inside/reuse`.
+"""

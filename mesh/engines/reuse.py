@@ -1,0 +1,41 @@
+"""What a renderer asks its node in order to reuse an earlier result, and the answer (docs/design/reuse.md)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Annotated, Protocol, runtime_checkable
+
+from mesh.model.bounds import AtMost
+from mesh.model.reuse import MAX_PARTS_BYTES, FrameKey, FrameReuse
+from mesh.wire.base import Message
+
+
+@dataclass(frozen=True, slots=True)
+class FindEarlier(Message):
+    """From the renderer, at most once for each unit. It waits for `Earlier`, unless the unit is stopped."""
+
+    attempt: int
+    key: FrameKey
+    parts: Annotated[bytes, AtMost(MAX_PARTS_BYTES)]
+
+
+@dataclass(frozen=True, slots=True)
+class Earlier(Message):
+    attempt: int
+    file: str = ""
+    """In the renderer's folder: the payload of the `source`, or else the parts of an earlier version of the frame, if any."""
+    source: FrameReuse | None = None
+    """A result with the same key."""
+    must_check: bool = False
+    """Render the frame anyway, and compare it with the source."""
+    label: str = ""
+    """Names the source, or says why there is none although the frame may be unchanged."""
+
+
+@runtime_checkable
+class FindsEarlier(Protocol):
+    """The `Control` of a unit has this method too, if a node is rendering it."""
+
+    def find_earlier(self, key: bytes, parts: bytes) -> Earlier:
+        """Raises GivenUp."""
+        ...

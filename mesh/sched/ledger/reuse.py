@@ -1,0 +1,56 @@
+"""The results of a job by the keys of their frames, and what its spot checks have shown."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from mesh.model.rerenders import Rerenders
+from mesh.model.reuse import FrameReuse, ReuseOutcome, ReuseSummary
+from mesh.sched.ledger.index import Index
+from mesh.wire.ledger import ResultFact
+
+
+class ReuseFacts:
+    def __init__(self) -> None:
+        self.by_key: Index[bytes] = Index()
+        self.outcomes: Counter[ReuseOutcome] = Counter()
+        self.is_refuted = False
+        """Whether a spot check has failed. No copied result counts then."""
+        self._results: list[tuple[ResultFact, FrameReuse]] = []
+        self._summary: tuple[Rerenders, ReuseSummary] | None = None
+
+    def learn(self, index: int, fact: ResultFact) -> None:
+        if reuse := fact.reuse:
+            self._results.append((fact, reuse))
+            self._summary = None
+            self.outcomes[reuse.outcome] += 1
+            self.is_refuted |= reuse.outcome is ReuseOutcome.REFUTED
+            if reuse.key:
+                self.by_key.add(reuse.key, index)
+
+    def rejects(self, fact: ResultFact) -> bool:
+        return self.is_refuted and fact.reuse is not None and fact.reuse.outcome is ReuseOutcome.COPIED
+
+    def summary(self, rerenders: Rerenders) -> ReuseSummary:
+        if self._summary is None or self._summary[0] is not rerenders:
+            self._summary = rerenders, self._sum_up(rerenders)
+        return self._summary[1]
+
+    def _sum_up(self, rerenders: Rerenders) -> ReuseSummary:
+        if self.is_refuted:
+            failed = (
+                fact.unit.frame for fact, reuse in self._results if reuse.outcome is ReuseOutcome.REFUTED
+            )
+            return ReuseSummary(refuted_at=min(failed))
+        saved: dict[int, float] = {}
+        reasons = []
+        for fact, reuse in self._results:
+            frame = fact.unit.frame
+            if fact.epoch < rerenders.epoch(frame):
+                continue
+            if reuse.outcome.is_unchanged:
+                seconds = max(0.0, reuse.full_seconds - fact.seconds)
+                saved[frame] = min(seconds, saved.get(frame, seconds))
+            elif reuse.reason:
+                reasons.append((frame, reuse.reason))
+        return ReuseSummary(len(saved), sum(saved.values()), min(reasons, default=(0, ""))[1])

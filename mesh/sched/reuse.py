@@ -1,0 +1,153 @@
+"""Decides which earlier result a frame may be copied from, and when to check that by rendering (docs/design/reuse.md)."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+
+from mesh.model.ids import Digest, JobId, NodeId, short
+from mesh.model.reuse import ORIGIN_BYTES, FrameReuse, ReuseOutcome
+from mesh.sched.state.constraints import may_have, participation
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.state.stored import SceneState
+from mesh.wire.jobs import Participation
+from mesh.wire.ledger import ResultFact
+from mesh.wire.records import StoredRecord
+
+SPOT_CHECK_EVERY = 50
+MAX_FOLLOWED = 8
+"""How many earlier jobs' ledgers a node fetches for one job, if it does not keep them anyway."""
+_MAX_CANDIDATES = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Blob:
+    root: Digest
+    holders: tuple[NodeId, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A result with the frame's key."""
+
+    pixels: Blob
+    reuse: FrameReuse
+    label: str
+
+
+@dataclass(frozen=True, slots=True)
+class Advice:
+    candidates: tuple[Candidate, ...] = ()
+    must_check: bool = False
+    reason: str = ""
+    """Why the frame is rendered if no candidate arrives. If this is empty, the frame has changed."""
+    earlier_parts: Blob | None = None
+    """The parts of the same frame in the most similar job."""
+
+
+class ReuseAdvisor:
+    def __init__(
+        self, core: Core, unpublished: Callable[[Job], list[StoredRecord]], watch: Callable[[Job], None]
+    ) -> None:
+        self._core, self._unpublished, self._watch = core, unpublished, watch
+        self._followed_at: dict[JobId, float] = {}
+
+    def follow(self, job: Job) -> None:
+        """While this node has the scene of the job, have the ledgers sent here that `advise` reads."""
+        core = self._core
+        if not (job.manifest.traits.reuses and job.stored.scene is SceneState.HERE):
+            return
+        since = core.now - core.config.watch_seconds / 3
+        self._followed_at = {one: at for one, at in self._followed_at.items() if at > since}
+        if job.id not in self._followed_at:
+            self._followed_at[job.id] = core.now
+            for one in (job, *self._relatives(job)[:MAX_FOLLOWED]):
+                self._watch(one)
+
+    def advise(self, job_id: JobId, frame: int, key: bytes) -> Advice:
+        job = self._core.jobs.get(job_id)
+        if job is None or not job.manifest.traits.reuses:
+            return Advice()
+        own = [(one, one.reuse) for one in self._unpublished(job) if one.reuse]
+        outcomes = job.facts.reuse.outcomes + Counter(reuse.outcome for _, reuse in own)
+        if job.facts.rerenders.epoch(frame):
+            return Advice(reason="the frame was to be rendered again")
+        relatives = self._relatives(job)
+        matches = [(one, index) for one in (job, *relatives) for index in one.facts.reuse.by_key.of(key)]
+        if outcomes[ReuseOutcome.REFUTED] or any(one.facts.reuse.is_refuted for one, _ in matches):
+            return Advice(reason="a spot check of this shot has failed")
+        found = [
+            _candidate(job, one, (self._core.me,))
+            for one, reuse in own
+            if reuse.key == key and one.epoch >= job.facts.rerenders.epoch(one.unit.frame)
+        ]
+        if not (found or matches):
+            return Advice(earlier_parts=next(self._parts_to_compare(relatives, frame), None))
+        suspect = {_origin(one.facts.results[at][1]) for one, at in matches if self._is_suspect(job, one, at)}
+        found += (self._published(one, index) for one, index in matches)
+        if not (found := [one for one in found if one.reuse.origin not in suspect]):
+            return Advice(reason="the earlier result was rejected, or its machine was excluded")
+        found = [one for one in found if one.pixels.holders]
+        found.sort(key=lambda one: self._core.me not in one.pixels.holders)
+        checked = outcomes[ReuseOutcome.CONFIRMED]
+        must_check = checked * SPOT_CHECK_EVERY <= checked + outcomes[ReuseOutcome.COPIED] + 1
+        return Advice(tuple(found[:_MAX_CANDIDATES]), must_check, "the earlier result could not be fetched")
+
+    def _relatives(self, job: Job) -> list[Job]:
+        """Return the same user's other jobs with reuse. Versions of the same file come first, and then similar names."""
+        mine, me = job.manifest, self._core.myself()
+
+        def similarity(other: Job) -> tuple[bool, int, int]:
+            theirs = other.manifest
+            shared = os.path.commonprefix((mine.name, theirs.name)).rstrip("0123456789")  # noqa: RUF071 - not paths
+            return theirs.traits.series == mine.traits.series, len(shared), theirs.submitted_ms
+
+        others = (one for one in self._core.jobs.values() if one.manifest.traits.reuses and one is not job)
+        return sorted(
+            (
+                one
+                for one in others
+                if (one.submitter, one.manifest.submitter) == (job.submitter, mine.submitter)
+                and may_have(one, me)
+            ),
+            key=similarity,
+            reverse=True,
+        )
+
+    def _is_suspect(self, job: Job, source: Job, index: int) -> bool:
+        author, fact = source.facts.results[index]
+        is_barred = any(
+            participation(one, author) is Participation.EXCLUDED
+            or (author in one.barred.distrusted and author not in self._core.removed)
+            for one in (job, source)
+        )
+        return is_barred or source.facts.is_replaced(fact) or not source.facts.is_true(author, fact)
+
+    def _published(self, source: Job, index: int) -> Candidate:
+        holders = filter(self._core.here, source.facts.result(index).holders)
+        return _candidate(source, source.facts.results[index][1], tuple(holders))
+
+    def _parts_to_compare(self, relatives: list[Job], frame: int) -> Iterator[Blob]:
+        same = [
+            (one, one.facts.results[index])
+            for one in relatives[:MAX_FOLLOWED]
+            if frame in one.manifest.frames
+            for index in one.facts.results_of(one.layout.place(frame))
+        ]
+        for one, (author, fact) in same:
+            holders = tuple(filter(self._core.here, dict.fromkeys((author, one.submitter))))
+            if fact.reuse and fact.reuse.parts and holders:
+                yield Blob(fact.reuse.parts, holders)
+
+
+def _origin(result: ResultFact | StoredRecord) -> bytes:
+    return (result.reuse and result.reuse.origin) or result.pixels[:ORIGIN_BYTES]
+
+
+def _candidate(job: Job, result: ResultFact | StoredRecord, holders: tuple[NodeId, ...]) -> Candidate:
+    assert result.reuse is not None
+    label = f"frame {result.unit.frame} of job {short(job.id)}"
+    return Candidate(Blob(result.pixels, holders), replace(result.reuse, origin=_origin(result)), label)
