@@ -23,7 +23,12 @@ def programs(request: pytest.FixtureRequest) -> None:
 
 
 def blender_or_skip(version: str) -> Path:
-    """The Python of a Blender from PyPI. Skips the test if the Python that it needs cannot be had."""
+    """The Python of a Blender from PyPI, or the program of `debian`. Skips the test if that cannot be had."""
+    if version == "debian":
+        return Path(
+            shutil.which("blender")
+            or pytest.skip("blender missing: `make test-system` as root installs Debian's")
+        )
     try:
         return set_up(version)
     except NoPythonForBlender as error:

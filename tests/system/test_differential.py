@@ -3,13 +3,12 @@
 When the generator finds a fault, add its reduced choices to one of these scenes.
 """
 
-import shutil
 from contextlib import closing
 
 import pytest
 
 from tests.system.conftest import blender_or_skip
-from tools.differential.blenders import Blender, find_blender
+from tools.differential.blenders import Blender
 from tools.differential.recipes import CHOICES, is_possible, parse
 from tools.differential.trials import Verdict, running_bench
 from tools.harness.system_blender import NEWEST, USUAL
@@ -70,9 +69,7 @@ def test_the_sample_has_every_choice():
 
 @pytest.fixture(scope="module")
 def bench(request, tmp_path_factory):
-    if request.param == "debian" and not shutil.which("blender"):
-        pytest.skip("blender missing: `make test-system` as root installs Debian's")
-    program = find_blender("debian") if request.param == "debian" else blender_or_skip(request.param)
+    program = blender_or_skip(request.param)
     folder = tmp_path_factory.mktemp("differential")
     with (
         closing(Blender(program, folder / "blender.log")) as blender,

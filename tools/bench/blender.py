@@ -111,13 +111,13 @@ def run() -> list[Case]:
 
 
 def _animation(folder: Path) -> list[Case]:
-    before, sample, after = _timed(make_scene(folder / "trial.blend", 16, props=PROPS))
+    before, sample, after = frame_times(make_scene(folder / "trial.blend", 16, props=PROPS))
     samples = max(1, round((FRAME_SECONDS - before - after) / sample))
     scene = make_scene(folder / "turning.blend", samples, props=PROPS)
-    alone = _seconds(lambda: _blender("render", scene, folder / "alone", 2, 1, FRAMES))
-    chunks = _seconds(lambda: _in_chunks(scene, folder / "chunks"))
+    alone = seconds_of(lambda: run_blender("render", scene, folder / "alone", 2, 1, FRAMES))
+    chunks = seconds_of(lambda: _in_chunks(scene, folder / "chunks"))
     with blender_mesh(folder, set_up(), _NODES) as nodes:
-        mesh = _seconds(
+        mesh = seconds_of(
             lambda: submit_job(nodes["ada"], scene, "--frames", f"1-{FRAMES}", "-o", folder / "mesh")
         )
     ours, theirs = _a_frame(folder / "mesh", len(_NODES)), _a_frame(folder / "alone", 1)
@@ -137,7 +137,7 @@ def _a_frame(folder: Path, blenders: int) -> float:
 
 def _in_chunks(scene: Path, output: Path) -> None:
     def render(first: int) -> None:
-        _blender("render", scene, output, 1, first, min(first + CHUNK - 1, FRAMES))
+        run_blender("render", scene, output, 1, first, min(first + CHUNK - 1, FRAMES))
 
     with ThreadPoolExecutor(2) as workers:
         list(workers.map(render, range(1, FRAMES + 1, CHUNK)))
@@ -165,7 +165,7 @@ def _still(folder: Path, work: float) -> list[Case]:
         for _ in range(STILL_ROUNDS):
             together.append(render(samples))
             alone += _timed_on_both_cores(scene)
-            last_steps.append(_timed(scene, 1)[2])  # while the other core rests
+            last_steps.append(frame_times(scene, 1)[2])  # while the other core rests
     samplings = [sample * samples for _, sample, _ in alone]
     for name, times in (("sampling", samplings), ("last step", last_steps), ("two nodes", together)):
         print(f"{name}:", *(f"{seconds:.1f}" for seconds in times), file=sys.stderr)
@@ -214,30 +214,30 @@ def make_scene(
     scene: Path, samples: int, percent: int = 100, *, denoised: bool = False, props: int = 0
 ) -> Path:
     scene.parent.mkdir(exist_ok=True)
-    _blender("make", scene, samples, percent, int(denoised), props)
+    run_blender("make", scene, samples, percent, int(denoised), props)
     return scene
 
 
-def _timed(scene: Path, samples: int = 0) -> tuple[float, ...]:
+def frame_times(scene: Path, samples: int = 0) -> tuple[float, ...]:
     """Seconds of a frame on one thread: before its samples, of each, and after them. With the scene's own `samples` where none are given."""
     with tempfile.NamedTemporaryFile("r", dir=scene.parent) as seconds:
-        _blender("time", scene, seconds.name, samples, threads=1)
+        run_blender("time", scene, seconds.name, samples, threads=1)
         return tuple(map(float, seconds.read().split()))
 
 
 def _timed_on_both_cores(scene: Path) -> list[tuple[float, ...]]:
     """By two Blenders at once, as those of the nodes run: a core may be faster while the other one rests."""
     with ThreadPoolExecutor(len(_NODES)) as workers:
-        return list(workers.map(_timed, [scene] * len(_NODES)))
+        return list(workers.map(frame_times, [scene] * len(_NODES)))
 
 
-def _blender(*arguments: object, threads: int = 0) -> None:
+def run_blender(*arguments: object, threads: int = 0) -> None:
     """With `threads` it is kept to so many as a node's Blender is, in its denoiser too."""
     command = (str(set_up()), "-I", "-c", _SCRIPT, *blender.__path__, *map(str, arguments))
     subprocess.run(command, env={**os.environ, THREADS: str(threads)}, check=True, capture_output=True)
 
 
-def _seconds(work: Callable[[], object]) -> float:
+def seconds_of(work: Callable[[], object]) -> float:
     began = time.monotonic()
     work()
     return time.monotonic() - began

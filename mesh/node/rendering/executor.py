@@ -380,7 +380,7 @@ class RenderExecutor:
 
     def _forget(self, attempt: Attempt) -> bool:
         """A result has been stored, or could not be. Returns whether it is still wanted."""
-        if stored := self._storing.pop(attempt, None):
+        if (stored := self._storing.pop(attempt, None)) is not None:
             stored.set()
         return self._running.pop(attempt, None) is not None
 

@@ -75,8 +75,6 @@ def main(file: str, version: str, frames: str, samples: str) -> None:
     scene.cycles.denoising_prefilter = "FAST"
     build_set()
     animate(build_character(), version, int(frames))
-    if version == "earlier":
-        bpy.data.lights["Light"].energy /= 2
     bpy.ops.wm.save_as_mainfile(filepath=file)
     os._exit(0)  # the module bpy can crash while Python shuts down
 

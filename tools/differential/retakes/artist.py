@@ -19,6 +19,7 @@ _BATCH = 12
 def create(names: list[str], extras: list[str], folder: str) -> dict[str, object]:
     shot = build(parse(names), Path(folder))
     shot.open()
+    bpy.context.view_layer.objects.active = None  # or a new material may be one for volumes
     for extra in (actor, *map(EXTRAS.__getitem__, extras)):
         extra(shot)
     for scene in bpy.data.scenes:

@@ -6,6 +6,7 @@ The engine's session runs in this process, and `Results` stands in for the node.
 from __future__ import annotations
 
 import shutil
+import tempfile
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import redirect_stderr
@@ -103,8 +104,8 @@ class RetakeBench:
 
     def try_shot(self, names: Sequence[str], kinds: Sequence[str], seed: int) -> None:
         """The shot's folder is kept if it shows a fault. Raises BadRecipe and BlenderFailed."""
-        folder, results, faults = self._folder / f"retake-{seed}", Results(), len(self.faults)
-        shutil.rmtree(folder, ignore_errors=True)
+        folder = Path(tempfile.mkdtemp(prefix=f"retake-{seed}-", dir=self._folder))
+        results, faults = Results(), len(self.faults)
         recipe, extras = [one for one in names if one not in EXTRAS], [one for one in names if one in EXTRAS]
         first = folder / "0" / "project"
         self._call("create", names=names_of(parse(recipe)), extras=extras, folder=str(first))
@@ -176,7 +177,7 @@ class RetakeBench:
         self.counts[f"frames {how}"] += 1
         if not reuse.key:  # some of these show the time of day
             self.counts["frames that cannot be compared"] += 1
-            self.notes.append(f"{where}: {reuse.reason}")
+            self.notes += {reuse.reason}.difference(self.notes)
         elif problem := next(differences(*folders), "") or next(_wrong_stamps(*folders), ""):
             self._fault(f"frames wrongly {how}", f"{where}: {problem}")
 

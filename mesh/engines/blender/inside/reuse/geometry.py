@@ -38,13 +38,12 @@ def _attributes(data: Any) -> Iterator[object]:
     for one in sorted(data.attributes, key=lambda one: one.name):
         if not one.name.startswith(_EDITING_STATE):
             yield one.name, one.domain, one.data_type, columns(one.data)
-    colors = data.color_attributes
-    yield [one.name for one in colors], colors.render_color_index
 
 
 def _mesh(mesh: Any) -> Iterator[object]:
     yield column(mesh.polygons, "loop_start"), column(mesh.vertices, "undeformed_co")
     yield [(one.name, one.active_render, one.active) for one in mesh.uv_layers]
+    yield [one.name for one in mesh.color_attributes], mesh.color_attributes.render_color_index
     if bpy.app.version >= (4, 1):
         yield mesh.has_custom_normals and columns(mesh.corner_normals)
     elif mesh.has_custom_normals:

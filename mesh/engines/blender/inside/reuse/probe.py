@@ -14,7 +14,7 @@ import bpy
 from ..machine import version
 from ..open_render import CYCLES, assign, cycles_with, handling, temporarily
 from ..outputs import compositing_nodes
-from ..piece_versions import SUMS_SINCE
+from ..piece_versions import CUTS_SINCE, SUMS_SINCE
 from ..pieces import scenes_of
 from .fingerprint import Fingerprint, Lookups
 from .limits import NotComparable, obstacles
@@ -129,7 +129,13 @@ class _Probe:
     def read_passes(self, engine: Any) -> None:
         with self._guarded():
             result = engine.get_result()
-            for layer in result.layers:
-                for one in layer.passes:
-                    count = result.resolution_x * result.resolution_y * one.channels
-                    self.passes.update(digest_of_floats(one.rect, count))
+            pixels = result.resolution_x * result.resolution_y
+            for passes in (layer.passes for layer in result.layers):
+                if bpy.app.version < CUTS_SINCE:  # it cannot read one pass in a single call
+                    self.passes.update(
+                        digest_of_floats(passes, pixels * sum(one.channels for one in passes), "rect")
+                    )
+                else:
+                    self.passes.update(
+                        b"".join(digest_of_floats(one.rect, pixels * one.channels) for one in passes)
+                    )

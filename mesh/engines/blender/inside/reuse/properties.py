@@ -19,7 +19,8 @@ _IGNORED = {
         is_editable is_library_indirect library library_weak_reference override_library animation_data name_full""",
     "Node": """location location_absolute width width_hidden height dimensions label hide parent color_tag use_custom_color
         show_options show_preview show_texture panel_states""",
-    "NodeSocket": "node hide",
+    "NodeSocket": """node hide hide_value label description display_shape link_limit pin_gizmo is_icon_visible is_inactive
+        inferred_structure_type""",
     "NodeTree": "view_center grease_pencil annotation",
     "Material": "texture_paint_images texture_paint_slots paint_active_slot paint_clone_slot preview_render_type",
     "Camera": "background_images",
@@ -108,9 +109,9 @@ def own_values(thing: Any) -> list[object]:
     layout = layout_of(thing)
     return [
         thing.bl_rna.identifier,
-        *(getattr(thing, name) for name in layout.values),
-        *(sorted(getattr(thing, name)) for name in layout.flags),
-        *(plain(getattr(thing, name)) for name in layout.arrays),
+        [getattr(thing, name) for name in layout.values],
+        [sorted(getattr(thing, name)) for name in layout.flags],
+        [plain(getattr(thing, name)) for name in layout.arrays],
     ]
 
 
@@ -118,14 +119,15 @@ def plain(value: Any) -> object:
     """Return a number, text or array in a form whose `repr` has all its digits."""
     if isinstance(value, (int, float, str)):
         return value
-    if isinstance(value, bpy.types.bpy_prop_array) and len(value) > _LONG and isinstance(value[0], float):
+    if len(value) > _LONG and isinstance(value, bpy.types.bpy_prop_array) and isinstance(value[0], float):
         return digest_of_floats(value, len(value))
-    return [plain(one) for one in value]
+    items = value[:]
+    return items if items and isinstance(items[0], (int, float)) else [plain(one) for one in items]
 
 
-def digest_of_floats(values: Any, count: int) -> bytes:
+def digest_of_floats(values: Any, count: int, *name: str) -> bytes:
     buffer = array("f", [0]) * count
-    values.foreach_get(buffer)
+    values.foreach_get(*name, buffer)
     return sha256(buffer).digest()
 
 

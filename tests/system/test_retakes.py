@@ -1,0 +1,55 @@
+"""A fixed sample of generated retakes: no frame is wrongly reused, and the fingerprint alone would be right too."""
+
+from contextlib import closing
+
+import pytest
+
+from tests.system.conftest import blender_or_skip
+from tools.differential.blenders import Blender
+from tools.differential.retakes.extras import EXTRAS
+from tools.differential.retakes.trials import RetakeBench
+from tools.harness.system_blender import NEWEST, USUAL
+
+STILL = "fur cloud weights vertex_colours points_and_curves title linked_light custom_property textures tiles"
+SAMPLE = [  # The Blender, the shot, its edits, and how many frames are reused.
+    (USUAL, f"{STILL} data_passes multilayer_exr", "selection unused_data any_file", 10),
+    (USUAL, "file_output jpeg hidden_projector", "keyframe visible_property any_relation", 7),
+    (USUAL, "denoised two_eyes shape_keys", "", 1),
+    (USUAL, "image_sequence linked", "any_file any_file any_file", 0),
+    (USUAL, "volume_sequence", "any_file", 3),
+    *(
+        (USUAL, name, "", 1)
+        for name in ("instance_attribute", "focus", "camera_cut", "graded_by_curves", "fade")
+    ),
+    *((USUAL, name, "", 0) for name in ("twitch", "frame_attribute", "scene_time", "animated_seed")),
+    (USUAL, "burnt_in_frame", "selection", 4),
+    (NEWEST, f"{STILL} fade data_passes denoised multilayer_exr", "selection", 5),
+    ("debian", "shape_keys textures fur", "selection", 5),
+]
+
+
+def test_the_sample_has_every_extra():
+    assert EXTRAS.keys() - {name for case in SAMPLE for name in case[1].split()} == {"still_subject"}
+
+
+@pytest.fixture(scope="module")
+def bench(request, tmp_path_factory):
+    program = blender_or_skip(request.param)
+    folder = tmp_path_factory.mktemp("retakes")
+    with (
+        closing(Blender(program, folder / "blender.log")) as blender,
+        closing(RetakeBench(blender, folder)) as it,
+    ):
+        yield it
+
+
+@pytest.mark.parametrize(("bench", "names", "edits", "reused"), SAMPLE, indirect=["bench"], scope="module")
+def test_exactly_the_unchanged_frames_are_reused(bench, names, edits, reused):
+    bench.counts.clear()
+    bench.faults.clear()
+
+    bench.try_shot([*names.split(), "still_subject"], edits.split(), seed=1)
+
+    assert bench.faults == []
+    assert bench.counts["frames that cannot be compared"] == 0, bench.notes
+    assert (bench.counts["edits"], bench.counts["frames reused"]) == (len(edits.split()), reused), bench.notes

@@ -1,0 +1,96 @@
+"""`--reuse` on real nodes. test_retakes.py covers the fingerprint, and tests/sched/test_reuse.py the choice of sources."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import av
+import OpenImageIO
+import pytest
+
+from mesh.engines.blender.reuse.keys import pixel_digests
+from mesh.engines.blender.reuse.metadata import with_metadata_of
+from tools.differential.compare import differences
+from tools.harness.fork_server import run_mesh
+from tools.harness.system_blender import blender_mesh
+
+
+@pytest.fixture(scope="module")
+def shots(blender, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("shots")
+    subprocess.run([blender, "-I", Path(__file__).with_name("blender_reuse.py"), folder], check=True)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def ada(blender, tmp_path_factory):
+    with blender_mesh(tmp_path_factory.mktemp("mesh"), blender, ("ada", "bob")) as nodes:
+        yield nodes["ada"]
+
+
+def mesh(node, *words):
+    done = run_mesh(node.environment, *words, timeout=300)
+    assert done.returncode == 0, done.stderr + done.stdout
+    return done.stdout + done.stderr * ("--json" not in words)
+
+
+def status(node, name):
+    return json.loads(mesh(node, "show", name, "--json"))["status"]
+
+
+def attributes(file):
+    return {one.name: one.value for one in OpenImageIO.ImageBuf(str(file)).spec().extra_attribs}
+
+
+def test_retakes_of_a_shot(ada, shots, tmp_path):
+    def submit(name, *flags):
+        printed = mesh(ada, "submit", shots / f"{name}.blend", "-o", tmp_path / name, "--reuse", *flags)
+        assert list(differences(shots / name, tmp_path / name)) == []
+        assert [int(attributes(file)["Frame"]) for file in sorted((tmp_path / name).iterdir())] == [
+            1,
+            2,
+            3,
+            4,
+            5,
+            6,
+        ]
+        return printed
+
+    assert "3 of 6 frames unchanged" in submit("shot_v1", "--on", "ada")
+
+    assert "5 of 6 frames unchanged" in submit("shot_v2", "--on", "bob", "--movie", tmp_path / "v2.mp4")
+    with av.open(tmp_path / "v2.mp4") as movie:
+        assert len(list(movie.decode(video=0))) == 6
+    assert "shot_v2: 5 of 6 frames unchanged" in mesh(ada, "jobs")
+    assert "Spot check: the full render equals" in mesh(ada, "logs", "shot_v2", "--frame", "1")
+    assert "Unchanged: copied from frame" in mesh(ada, "logs", "shot_v2", "--frame", "3")
+    with ada.connect() as client:
+        tiles = [(one.unchanged, one.change) for one in client.frame_tiles("shot_v2")]
+    assert tiles == [(True, "")] * 5 + [(False, "the position of Cube changed")]
+
+    mesh(ada, "delete", "shot_v1", "--yes")
+    mesh(ada, "rerender", "shot_v2", "--frames", "3")
+    mesh(ada, "collect", "shot_v2", "-o", tmp_path / "again")
+    assert list(differences(shots / "shot_v2", tmp_path / "again")) == []
+    assert status(ada, "shot_v2")["frames_reused"] == 4
+
+    printed = mesh(
+        ada, "submit", shots / "shot_v3.blend", "-o", tmp_path / "v3", "--reuse", "--frames", "1,6"
+    )
+    assert "0 of 2 frames unchanged: the material Floor changed" in printed
+
+
+def test_an_image_of_any_format_gets_the_metadata_of_its_new_frame(shots, tmp_path):
+    formats = sorted((shots / "formats").iterdir())
+    assert len(formats) >= 14
+    for folder in formats:
+        probe, source = sorted(folder.iterdir())
+        copy = tmp_path / f"{folder.name}{probe.suffix}"
+
+        copy.write_bytes(with_metadata_of(probe.read_bytes(), source.read_bytes()))
+
+        assert pixel_digests([copy]) == pixel_digests([source]) != pixel_digests([probe]), folder.name
+        assert b"A longer name" not in copy.read_bytes() and b"at-10" not in copy.read_bytes(), folder.name
+        found = attributes(copy)
+        assert found.get("Frame") == attributes(probe).get("Frame")
+        assert found.get("cycles.ViewLayer.samples", "10") == "10"
