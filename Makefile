@@ -87,6 +87,8 @@ soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: ma
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)049 --again --blender newest
 	$(PYTHON) -m tools.differential live $(SERIES)000-$(SERIES)099
 	$(PYTHON) -m tools.differential live $(SERIES)100-$(SERIES)119 --blender newest
+	$(PYTHON) -m tools.differential retakes $(SERIES)000-$(SERIES)052
+	$(PYTHON) -m tools.differential retakes $(SERIES)100-$(SERIES)109 --blender newest
 soak-real: $(READY)
 	$(PYTHON) -m tools.soak --minutes $(or $(MINUTES),30)
 	$(PYTHON) -m tools.spoil --seeds 1-$(or $(SPOILT),200)

@@ -17,6 +17,6 @@ and exchanges messages with that process over pipes. The public interface for en
     ocio_copy, ocio_resolver          a copy of an OpenColorIO configuration that needs no paths or variables
     contract, options                 what an engine is, and how its options become flags
     bakes, device_result, file_map, playback, playback_files, scene_access, scene_movie   types that the contract uses
-    protocol, display_protocol, work  the messages between a node and its child processes
+    protocol, display_protocol, work, reuse   the messages between a node and its child processes
     jpeg2000_options, movie_options   options of internal engines, which the submitter needs
 """

@@ -24,27 +24,27 @@ _MAX_CANDIDATES = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Blob:
+class HeldBlob:
     root: Digest
     holders: tuple[NodeId, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Candidate:
+class EarlierResult:
     """A result with the frame's key."""
 
-    pixels: Blob
+    pixels: HeldBlob
     reuse: FrameReuse
     label: str
 
 
 @dataclass(frozen=True, slots=True)
 class Advice:
-    candidates: tuple[Candidate, ...] = ()
+    candidates: tuple[EarlierResult, ...] = ()
     must_check: bool = False
     reason: str = ""
     """Why the frame is rendered if no candidate arrives. If this is empty, the frame has changed."""
-    earlier_parts: Blob | None = None
+    earlier_parts: HeldBlob | None = None
     """The parts of the same frame in the most similar job."""
 
 
@@ -126,11 +126,11 @@ class ReuseAdvisor:
         )
         return is_barred or source.facts.is_replaced(fact) or not source.facts.is_true(author, fact)
 
-    def _published(self, source: Job, index: int) -> Candidate:
+    def _published(self, source: Job, index: int) -> EarlierResult:
         holders = filter(self._core.here, source.facts.result(index).holders)
         return _candidate(source, source.facts.results[index][1], tuple(holders))
 
-    def _parts_to_compare(self, relatives: list[Job], frame: int) -> Iterator[Blob]:
+    def _parts_to_compare(self, relatives: list[Job], frame: int) -> Iterator[HeldBlob]:
         same = [
             (one, one.facts.results[index])
             for one in relatives[:MAX_FOLLOWED]
@@ -140,14 +140,16 @@ class ReuseAdvisor:
         for one, (author, fact) in same:
             holders = tuple(filter(self._core.here, dict.fromkeys((author, one.submitter))))
             if fact.reuse and fact.reuse.parts and holders:
-                yield Blob(fact.reuse.parts, holders)
+                yield HeldBlob(fact.reuse.parts, holders)
 
 
 def _origin(result: ResultFact | StoredRecord) -> bytes:
     return (result.reuse and result.reuse.origin) or result.pixels[:ORIGIN_BYTES]
 
 
-def _candidate(job: Job, result: ResultFact | StoredRecord, holders: tuple[NodeId, ...]) -> Candidate:
+def _candidate(job: Job, result: ResultFact | StoredRecord, holders: tuple[NodeId, ...]) -> EarlierResult:
     assert result.reuse is not None
     label = f"frame {result.unit.frame} of job {short(job.id)}"
-    return Candidate(Blob(result.pixels, holders), replace(result.reuse, origin=_origin(result)), label)
+    return EarlierResult(
+        HeldBlob(result.pixels, holders), replace(result.reuse, origin=_origin(result)), label
+    )

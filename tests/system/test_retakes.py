@@ -15,7 +15,7 @@ SAMPLE = [  # The Blender, the shot, its edits, and how many frames are reused.
     (USUAL, f"{STILL} data_passes multilayer_exr", "selection unused_data any_file", 10),
     (USUAL, "file_output jpeg hidden_projector", "keyframe visible_property any_relation", 7),
     (USUAL, "denoised two_eyes shape_keys", "", 1),
-    (USUAL, "image_sequence linked", "any_file any_file any_file", 0),
+    (USUAL, "image_sequence linked", "any_file any_file any_file", 11),
     (USUAL, "volume_sequence", "any_file", 3),
     *(
         (USUAL, name, "", 1)

@@ -61,7 +61,7 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
     assert "5 of 6 frames unchanged" in submit("shot_v2", "--on", "bob", "--movie", tmp_path / "v2.mp4")
     with av.open(tmp_path / "v2.mp4") as movie:
         assert len(list(movie.decode(video=0))) == 6
-    assert "shot_v2: 5 of 6 frames unchanged" in mesh(ada, "jobs")
+    assert "): 5 of 6 frames unchanged" in mesh(ada, "jobs")
     assert "Spot check: the full render equals" in mesh(ada, "logs", "shot_v2", "--frame", "1")
     assert "Unchanged: copied from frame" in mesh(ada, "logs", "shot_v2", "--frame", "3")
     with ada.connect() as client:

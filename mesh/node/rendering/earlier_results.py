@@ -14,7 +14,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.reuse import MAX_PARTS_BYTES
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.disk import NodeDisk
-from mesh.sched.reuse import Advice, Blob
+from mesh.sched.reuse import Advice, HeldBlob
 
 _MIN_SECONDS, _MAX_SECONDS = 10.0, 120.0
 """Within these limits, fetching a result may take as long as rendering it did."""
@@ -38,7 +38,7 @@ class EarlierResults:
                 return Earlier(asked.attempt, file.name)
         return Earlier(asked.attempt, label=advice.reason)
 
-    async def _fetch(self, blob: Blob, file: Path, max_bytes: int) -> bool:
+    async def _fetch(self, blob: HeldBlob, file: Path, max_bytes: int) -> bool:
         if await self._blobs.fetch(blob.root, [one for one in blob.holders if one != self._me]) is not None:
             return False
         try:

@@ -59,7 +59,7 @@ _LONG = 64
 
 
 @dataclass(frozen=True)
-class Layout:
+class PropertyLayout:
     """The names of a structure's properties, by how they are read."""
 
     values: list[str]
@@ -69,14 +69,14 @@ class Layout:
     collections: list[str]
 
 
-_layouts: dict[str, Layout] = {}
+_layouts: dict[str, PropertyLayout] = {}
 
 
-def layout_of(thing: Any) -> Layout:
+def layout_of(thing: Any) -> PropertyLayout:
     """Raises NotComparable for a kind of property that Blender did not have when this was written."""
     struct = thing.bl_rna
     if struct.identifier not in _layouts:
-        ignored, layout = set(_ignored_in(struct)), Layout([], [], [], [], [])
+        ignored, layout = set(_ignored_in(struct)), PropertyLayout([], [], [], [], [])
         for one in struct.properties:
             is_of_type = one.identifier.startswith("bl_")
             if not (
@@ -94,7 +94,7 @@ def _ignored_in(struct: Any) -> Iterator[str]:
         struct = struct.base
 
 
-def _group_for(one: Any, layout: Layout) -> list[str]:
+def _group_for(one: Any, layout: PropertyLayout) -> list[str]:
     if one.type in _TYPE_CODES:
         return layout.arrays if one.is_array else layout.values
     if one.type in ("STRING", "ENUM"):
@@ -138,12 +138,18 @@ def column(items: Any, name: str) -> bytes:
     about = items[0].bl_rna.properties[name]
     if about.type not in _TYPE_CODES:
         return sha256(repr([getattr(one, name) for one in items]).encode()).digest()
-    code: Any = _TYPE_CODES[about.type]
-    if code == "i" and about.subtype == "UNSIGNED":
-        code = "I"  # Blender converts each item unless the types are the same
-    buffer = bytearray(len(items) * max(1, about.array_length) * (1 if code == "?" else 4))
-    items.foreach_get(name, memoryview(buffer).cast(code))
+    code = _TYPE_CODES[about.type]
+    if code == "i" and about.subtype == "UNSIGNED" and bpy.app.version >= (4, 1):
+        code = "I"  # Blender converts each item unless it gets the type that it expects
+    buffer = _zeros(code, len(items) * max(1, about.array_length))
+    items.foreach_get(name, buffer)
     return sha256(buffer).digest()
+
+
+def _zeros(code: str, count: int) -> Any:
+    if code == "?":  # arrays have no such type, and older versions cannot fill a view
+        return memoryview(bytearray(count)).cast("?") if bpy.app.version >= (4, 1) else bytearray(count)
+    return array(code, [0]) * count
 
 
 def columns(items: Any) -> list[bytes]:
