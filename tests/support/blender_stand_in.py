@@ -3,7 +3,7 @@
 The test puts it where a build's program is. A scene is JSON: what is to happen in a frame, by its number. It is a 4.5.1 with two
 cards and without a denoiser; while a file `wait` lies beside it, it does not say so. A picture tells the process, the frame, and the
 cards that it was rendered on; and which it could open of the files that its scene `reads`. A scene that is `only first` cannot be
-loaded after another.
+loaded after another. An add-on is a single file, which may define `scan(facts)`, `baked(path)` and `marks` for pictures.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def opens(file):
     except PermissionError:
         return False
 
-loads = 0
+loads, addon = 0, {{}}
 for line in requests:
     request = json.loads(line)
     given = request["with"]
@@ -42,8 +42,14 @@ for line in requests:
         driver = dict(draws=True, software=False, name="A card")
         say(done=dict(devices={{"cuda": ["A card"] * 2}}, graphics=driver, denoises=False, flows=False)[request["do"]])
         continue
+    if request["do"] == "addons.enable":
+        exec(Path(given["folder"], given["module"] + ".py").read_text(), addon)
+        say(done=None)
+        continue
     if request["do"] == "look":
         facts = json.loads(Path(given["file"]).read_text())
+        facts["problems"] += [f"It has read {{file}}." for file in filter(opens, facts.get("scan reads", ()))]
+        addon.get("scan", len)(facts)
         print(facts.get("prints", ""), flush=True)
         say(done=facts)
         continue
@@ -52,11 +58,12 @@ for line in requests:
         continue
     if request["do"] == "bake_view":
         Path(given["path"]).write_bytes(b"table")
+        addon.get("baked", len)(given["path"])
         say(done=None)
         continue
     if request["do"] == "load":
         scene, folder = json.loads(Path(given["file"]).read_text()), Path(given["folder"])
-        cards = " ".join([*given["allowed"], *filter(opens, scene.get("reads", ()))])
+        cards = " ".join([*given["allowed"], *filter(opens, scene.get("reads", ())), *addon.get("marks", ())])
         loads += 1
         if "only first" in scene and loads > 1:
             say(failed="Error: something is left of the file before")

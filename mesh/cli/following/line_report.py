@@ -72,7 +72,7 @@ class LineReport(QuietReport):
             self._say(writing_words(update))
             return
         self._job = update.job
-        for event in self._events.fresh(update.mesh.events, update.job):
+        for event in self._events.distinct(update.mesh.events, update.job):
             self._say(event.text, event.unix_ms)
         reason = update.job.waiting or update.held_up
         if without_numbers(reason) not in ("", self._reason):

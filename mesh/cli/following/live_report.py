@@ -64,7 +64,7 @@ class LiveReport:
     def update(self, update: Update) -> None:
         if isinstance(update, Looked):
             self._look = update
-            self._recent.extend(self._filter.fresh(update.mesh.events, update.job))
+            self._recent.extend(self._filter.distinct(update.mesh.events, update.job))
         elif isinstance(update, Writing):
             self.note(writing_words(update))
         self._draw()

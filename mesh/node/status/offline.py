@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 
 from mesh.identity.certificates import node_id_of
 from mesh.model.builds import build_for
@@ -45,7 +46,8 @@ def offline_candidates(node: Node, view: JobView) -> list[NodeId]:
 def _offline(node: Node) -> Iterator[tuple[NodeId, Meta | MachineProfile]]:
     membership = node.core.membership
     known: dict[NodeId, Meta | MachineProfile] = {
-        node_id_of(profile.key): profile for profile in node.core.orders.book.profiles()
+        node_id_of(profile.key): replace(profile, engines=profile.all_engines)
+        for profile in node.core.orders.book.profiles()
     }
     for member in membership.members():
         if member.state in (NodeState.ALIVE, NodeState.SUSPECT):
