@@ -29,10 +29,10 @@ def choices():
 
 
 def _proposed(scene, fresh=False):
-    start = time.monotonic()
-    if fresh or start > _Proposed.until:
+    if fresh or time.monotonic() >= _Proposed.until:
+        start = time.thread_time()
         _Proposed.reasons = addon_usage.used(scene)
-        _Proposed.until = start + _REST * (time.monotonic() - start)
+        _Proposed.until = time.monotonic() + _REST * (time.thread_time() - start)
     return {name: _Proposed.reasons[name] for name in addon_usage.enabled() if name in _Proposed.reasons}
 
 

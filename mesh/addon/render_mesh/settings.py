@@ -124,7 +124,9 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
 
     def animation_words(self, output):
         """The arguments of `mesh submit` that apply only to an animation."""
-        return [*["--reuse"] * self.reuse, *["--mix-builds"] * self.mix_builds, *self.package_words(output)]
+        # Until the checkbox is used, `reuse` in mesh.toml decides.
+        reuse = ["--reuse" if self.reuse else "--no-reuse"] * self.is_property_set("reuse")
+        return [*reuse, *["--mix-builds"] * self.mix_builds, *self.package_words(output)]
 
     def package_words(self, output):
         """The package of an unsaved file goes beside `output`."""

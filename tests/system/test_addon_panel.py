@@ -1,0 +1,83 @@
+"""What the add-on's panel offers about add-ons, machines and notes, in real Blenders."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor, wait
+
+import pytest
+
+from tests.support.blender_mirror import running_mirror
+from tests.support.soak import few
+from tests.system.conftest import blender_or_skip
+from tests.system.test_addon import HERE, addon, press
+from tools.harness.processes import running_mesh
+from tools.harness.system_blender import NEWEST, USUAL, configure_blender, wait_for_blender
+
+SCRIPT = HERE / "addon_panel.py"
+
+
+@pytest.mark.parametrize("version", few([USUAL, NEWEST]))
+def test_add_ons_are_proposed_and_only_the_artist_s_choice_uploads_them(tmp_path, version):
+    home = tmp_path / "home"
+
+    said = press(
+        [blender_or_skip(version), SCRIPT, "choices", addon(home, tmp_path)],
+        tmp_path,
+        {"MESH_HOME": str(home)},
+    )
+
+    assert said["unused"] == ["has_handler"]
+    assert said["used"] == ["has_driver", "has_engine", "has_handler", "has_node", "has_settings"]
+    assert len(said["notes"]) == 5 and "without the add-on Has_Engine" in said["notes"][0]
+    assert said["undecided"] == said["received"] == said["moved"] == []
+    assert said["chosen"] == said["first"] == said["renamed"] == ["has_engine.py", "has_node.py@1.2"]
+    assert said["disabled"] == ["has_node.py@1.2"]
+    assert said["extension"] == ["modern@2.0.0-beta"]
+    assert "may need" not in said["panel"]
+    assert "need “Run Scripts”" in said["panel"] and "Tick “Run Scripts”" in said["refusal"]
+
+
+@pytest.fixture(scope="module")
+def said(blender, tmp_path_factory):
+    """grace lacks ada's Blender. Its mirror has only a stand-in for another release, so it is kept from rendering."""
+    folder = tmp_path_factory.mktemp("panel")
+    with running_mirror(folder / "mirror") as mirror:
+        mirror.add("4.5.1", ("top/noise", os.urandom(1 << 20)))
+        mirror.flowing.clear()
+        configure_blender(folder / "ada", blender)
+        (folder / "grace").mkdir()
+        (folder / "grace/mesh.toml").write_text(mirror.setting)
+        with running_mesh(folder, ("ada", "grace")) as nodes, ThreadPoolExecutor() as pool:
+            wait_for_blender(nodes["ada"], "grace")
+            with nodes["grace"].connect() as client:
+                client.busy()
+            done = pool.submit(
+                press, [blender, SCRIPT, "machines", addon(nodes["ada"].home, folder)], folder, {}
+            )
+            while not (done.done() or (folder / "progress seen").exists()):
+                wait([done], 0.1)
+            mirror.flowing.set()
+            return done.result()
+
+
+def test_a_note_takes_one_line_until_it_is_unfolded(said):
+    assert said["lines of a note"] == 1
+    assert ["with an end" in said[one] for one in ("folded", "unfolded")] == [False, True]
+
+
+def test_a_job_shows_how_many_machines_can_render_it_and_on_request_why_not(said):
+    assert "2 machines can render it" in said["summary"]
+    assert ["grace has" in said[one] for one in ("folded", "unfolded")] == [False, True]
+
+
+def test_an_installation_shows_its_progress(said):
+    assert said["progress"].startswith("grace: downloading Blender 4.5.1 (")
+
+
+def test_the_button_that_mixes_builds_is_followed_to_the_new_job_s_frames(said):
+    assert said["mixed"] == ["", "rendered, 2 of 2 delivered", "Rendered with 1 build"]
+
+
+def test_the_checkboxes_mix_builds_and_reuse_frames(said):
+    assert said["again"]["mix_builds"]
+    assert (said["untouched"], said["unticked"]) == ([], ["--no-reuse", "--mix-builds"])
+    assert said["again"]["reuse_summary"] and said["again"]["reuse_summary"] in said["last panel"]
