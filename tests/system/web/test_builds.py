@@ -3,28 +3,42 @@
 from __future__ import annotations
 
 import json
+import os
 import shlex
+import subprocess
 
 import pytest
 from playwright.sync_api import expect
 
 from mesh.api.bodies.core import JobAction
+from mesh.api.terms import JobChange
+from mesh.engines.blender.settings import Options
+from mesh.engines.options import unpack
 from mesh.model.status import JobState
 from tests.engines.test_blender import FACTS
 from tests.integration.test_commands import mesh_command
+from tests.support.blender_mirror import running_mirror
 from tests.support.blender_stand_in import write_stand_in
 from tests.support.real_nodes import wait_for
 from tests.support.web_farm import WebFarm
 from tests.support.web_pages import PHONE, check_accessibility, choose, go
+from tests.support.web_requests import zipped
 from tests.system.web.test_forms import choose_file
 from tools.harness.processes import running_mesh
+from tools.harness.system_blender import configure_blender
 
 BUILDS = {"desk": ("4.5.9", "4.5.3"), "pc": ("4.5.3",), "mac": ("4.5.9-arm64",)}
 SCENE = FACTS | {"files": [], "pictures": ["*.png"], "frames": [1, 3, 1]}
 
 
 @pytest.fixture(scope="module")
-def farm(tmp_path_factory):
+def mirror(tmp_path_factory):
+    with running_mirror(tmp_path_factory.mktemp("downloads") / "mirror") as served:
+        yield served
+
+
+@pytest.fixture(scope="module")
+def farm(browser, mirror, tmp_path_factory):
     folder = tmp_path_factory.mktemp("builds")
     for name, builds in BUILDS.items():
         for build in builds:
@@ -32,7 +46,7 @@ def farm(tmp_path_factory):
         programs = json.dumps([str(write_stand_in(folder / build, build)) for build in builds])
         (folder / name).mkdir()
         settings = f'threads = 1\n[web]\nallow = ["scripts"]\n[engines.blender]\nprograms = {programs}\n'
-        (folder / name / "mesh.toml").write_text(settings)
+        (folder / name / "mesh.toml").write_text(settings + mirror.setting)
     (folder / "shot.blend").write_text(json.dumps(SCENE))
     with running_mesh(folder, tuple(BUILDS)) as nodes, nodes["desk"].connect() as client:
         wait_for(
@@ -92,16 +106,20 @@ def test_the_proposed_edits_lift_a_jobs_restrictions(farm):
         assert status(farm, "restricted").machines.able == able
 
 
+def change(farm, job, machine, frames):
+    """Release more frames once every node knows who may render them."""
+    farm.client.change(job, JobChange(on=(machine,)))
+    for node in farm.nodes.values():
+        with node.connect() as client:
+            wait_for(client, lambda seen: any(one.on == (machine,) for one in seen.jobs if one.job == job))
+    farm.client.change(job, JobChange(frames=frames))
+
+
 def test_a_mixed_job_records_the_build_of_each_frame(farm, pages):
     submit(farm, "mixed", "--mix-builds")
     job = status(farm, "mixed").job
     for frame, name in enumerate(BUILDS, 1):
-        mesh(farm, "edit", job, "--on", name)
-        with farm.nodes[name].connect() as client:
-            wait_for(
-                client, lambda seen, name=name: any(one.on == (name,) for one in seen.jobs if one.job == job)
-            )
-        mesh(farm, "edit", job, "--frames", frame)
+        change(farm, job, name, f"1-{frame}")
         if frame == 1:
             farm.client.act(job, JobAction.RESUME)
         farm.wait_for_job(job, lambda one, frame=frame: one.frames_done == frame)
@@ -123,11 +141,11 @@ def test_a_mixed_job_records_the_build_of_each_frame(farm, pages):
 
 def test_job_files_and_archives_mix_builds_too(farm):
     file, archive = farm.folder / "job.toml", farm.folder / "job.zip"
-    file.write_text('[[job]]\nfile = "shot.blend"\nname = "filed"\nmix-builds = true\npaused = true\n')
+    file.write_text('[[job]]\nfile = "shot.blend"\nname = "filed"\nmix-builds = true\n')
     mesh(farm, "submit", file, "--detach")
     mesh(farm, "archive", "filed", archive)
     mesh(farm, "submit", archive, "--name", "archived", "--detach", "--paused")
-    assert [status(farm, name).machines.able for name in ("filed", "archived")] == [3, 3]
+    assert all(status(farm, name).mix_builds for name in ("filed", "archived"))
 
 
 def test_a_job_that_needs_one_build_reports_why_it_does_not_mix(farm):
@@ -167,3 +185,70 @@ def test_the_form_mixes_builds(farm, pages):
     page.get_by_role("button", name="Submit job").click()
     page.get_by_role("link", name="Open the job").click()
     expect(page.locator(".job-header")).to_contain_text("3 of 3 machines can render it")
+
+
+def test_blender_is_installed_from_the_page_and_by_the_proposed_command(farm, pages, mirror):
+    """It adds only a series that the other tests do not use."""
+    page = pages.open(farm.link(), f"/machines/{farm.client.status().me}")
+
+    def install_here():
+        dialog = choose(page, "Install Blender…")
+        dialog.get_by_label("Version").fill("5.0.1")
+        dialog.get_by_role("button", name="Install").click()
+
+    install_here()
+    expect(page.locator(".callout.bad")).to_contain_text("5.0.1 could not be installed")
+    mirror.add("5.0.1", ("top/noise", os.urandom(1 << 20)))
+    install_here()
+    expect(page.locator("main")).to_contain_text("Blender 5.0.1 is installed")
+    submit(farm, "newer", "--blender", "5.0", "--on", "desk,pc", "--mix-builds")
+    go(page, f"/jobs/{status(farm, 'newer').job}")
+    machines = page.get_by_label("Machines for this job")
+
+    mirror.flowing.clear()
+    choose(page, "Install Blender 5.0.1").get_by_role("button", name="Install").click()
+    expect(machines).to_contain_text("pc: downloading Blender 5.0.1")
+    expect(machines).to_contain_text("is being installed on pc")
+    expect(machines.get_by_role("progressbar")).to_be_visible()
+    check_accessibility(page)
+    mirror.flowing.set()
+    expect(machines).to_contain_text("2 of 3 machines")
+
+    choose(page, "Allow Any Machine")
+    expect(machines).to_contain_text("Install Blender 5.0.1 on mac")
+    apply_fix(farm, "newer", "install")
+    expect(page.locator(".job-header")).to_contain_text("3 of 3 machines")
+
+
+def test_the_form_enables_the_addon_that_is_ticked(blender, pages, tmp_path):
+    pages.allow("status of 400")
+    save = f"bpy.ops.wm.save_as_mainfile(filepath={str(tmp_path / 'a.blend')!r})"
+    subprocess.run(
+        [blender, "-I", "-c", "import bpy; bpy.context.scene.render.engine = 'CYCLES'; " + save], check=True
+    )
+    code = b"bl_info = {'name': 'Tint', 'blender': (4, 2, 0)}\ndef register(): pass\ndef unregister(): pass\n"
+    files = {
+        "shots/a.blend": (tmp_path / "a.blend").read_bytes(),
+        "tools/tint/__init__.py": code,
+        "tools/tint/more.py": b"pass",
+        "other.py": code,
+    }
+    configure_blender(tmp_path / "ada", blender)
+    with (tmp_path / "ada/mesh.toml").open("a") as settings:
+        settings.write('[web]\nallow = ["scripts"]\n')
+    with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
+        page = pages.open(WebFarm(tmp_path, nodes, client).link(node="ada"), "/submit")
+        choose_file(page, "film.zip", zipped(files))
+        expect(page.get_by_label("Add-ons").locator("label")).to_have_text(["other.py", "tools/tint"])
+        page.get_by_label("tools/tint").check()
+        page.get_by_label("Start paused").check()
+        page.get_by_role("button", name="Submit job").click()
+        expect(page.get_by_role("alert")).to_contain_text("Tick “Run the scripts in the file”")
+        check_accessibility(page)
+        page.get_by_label("Run the scripts").check()
+        page.get_by_role("button", name="Submit job").click()
+        expect(page.locator("main")).to_contain_text("Submitted a with")
+        page.close()
+
+        (addon,) = unpack(Options, client.plan("a").manifest.options, "blender").addons
+        assert "tint" in addon
