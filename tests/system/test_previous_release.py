@@ -1,6 +1,7 @@
 """A real node of the previous release works with this one's nodes and commands."""
 
 from contextlib import ExitStack
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -14,6 +15,7 @@ from mesh.api.terms import JobTerms
 from mesh.media.description import SourceOverrides
 from mesh.media.subtitles.request import SubtitleRequest
 from mesh.model.status import JobState
+from mesh.model.traits import Traits
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.security.people import does, types
 from tests.support.charts import CHART, STORED, error, write_image
@@ -161,3 +163,21 @@ def test_it_still_reads_the_profile_of_a_machine_that_installs_blender(nodes):
     assert (
         "cannot install Blender" in types(nodes["new"], "machine", "install", "old", "--blender=4.5").stderr
     )
+
+
+def test_it_lists_a_job_with_reuse_and_keeps_rendering_others(nodes, tmp_path, monkeypatch):
+    with nodes["new"].connect() as client, nodes["old"].connect() as old:
+        submit = client.submit
+        with monkeypatch.context() as patch:
+            patch.setattr(
+                client, "submit", lambda request: submit(replace(request, traits=Traits(reuses=True)))
+            )
+            reusing = submit_naps(client, tmp_path, frames=2, milliseconds=10, terms=JobTerms(on=("old",)))
+        wait_for(old, lambda mesh: any(job.job == reusing for job in mesh.jobs))
+
+        plain = submit_naps(client, tmp_path, frames=2, milliseconds=10, terms=JobTerms(on=("old",)))
+        wait_for(client, is_done(plain))
+
+        status = client.job(reusing).status
+        assert (status.machines.able, status.frames_done, status.failures) == (0, 0, ())
+        client.act(reusing, JobAction.CANCEL)

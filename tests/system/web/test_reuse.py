@@ -7,9 +7,14 @@ from pathlib import Path
 import av
 import OpenImageIO
 import pytest
+from playwright.sync_api import expect
 
 from mesh.engines.blender.reuse.keys import pixel_digests
 from mesh.engines.blender.reuse.metadata import with_metadata_of
+from mesh.model.features import Feature
+from tests.support.web_farm import WebFarm
+from tests.support.web_pages import check_accessibility
+from tests.system.web.test_forms import choose_file
 from tools.differential.compare import differences
 from tools.harness.fork_server import run_mesh
 from tools.harness.system_blender import blender_mesh
@@ -18,14 +23,20 @@ from tools.harness.system_blender import blender_mesh
 @pytest.fixture(scope="module")
 def shots(blender, tmp_path_factory):
     folder = tmp_path_factory.mktemp("shots")
-    subprocess.run([blender, "-I", Path(__file__).with_name("blender_reuse.py"), folder], check=True)
+    subprocess.run([blender, "-I", Path(__file__).parents[1] / "blender_reuse.py", folder], check=True)
     return folder
 
 
 @pytest.fixture(scope="module")
-def ada(blender, tmp_path_factory):
-    with blender_mesh(tmp_path_factory.mktemp("mesh"), blender, ("ada", "bob")) as nodes:
-        yield nodes["ada"]
+def farm(blender, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("mesh")
+    with blender_mesh(folder, blender, ("ada", "bob")) as nodes, nodes["ada"].connect() as client:
+        yield WebFarm(folder, nodes, client)
+
+
+@pytest.fixture
+def ada(farm):
+    return farm.nodes["ada"]
 
 
 def mesh(node, *words):
@@ -62,8 +73,11 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
     with av.open(tmp_path / "v2.mp4") as movie:
         assert len(list(movie.decode(video=0))) == 6
     assert "): 5 of 6 frames unchanged" in mesh(ada, "jobs")
-    assert "Spot check: the full render equals" in mesh(ada, "logs", "shot_v2", "--frame", "1")
-    assert "Unchanged: copied from frame" in mesh(ada, "logs", "shot_v2", "--frame", "3")
+    logs = "".join(mesh(ada, "logs", "shot_v2", frame) for frame in range(1, 6))
+    assert (logs.count("Spot check: the full render equals"), logs.count("Unchanged: copied from frame")) == (
+        1,
+        4,
+    )
     with ada.connect() as client:
         tiles = [(one.unchanged, one.change) for one in client.frame_tiles("shot_v2")]
     assert tiles == [(True, "")] * 5 + [(False, "the position of Cube changed")]
@@ -78,6 +92,38 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
         ada, "submit", shots / "shot_v3.blend", "-o", tmp_path / "v3", "--reuse", "--frames", "1,6"
     )
     assert "0 of 2 frames unchanged: the material Floor changed" in printed
+
+
+def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, pages):
+    for name in ("shot_v1", "shot_v2"):
+        page = pages.open(farm.link(node="bob"), "/submit")
+        choose_file(page, f"{name}.blend", (shots / f"{name}.blend").read_bytes())
+        page.get_by_label("Job name").fill(f"uploaded {name}")
+        page.get_by_label("Reuse unchanged frames").check()
+        page.get_by_role("button", name="Submit job").click()
+        page.get_by_role("link", name="Open the job").click()
+        farm.wait_for_job(page.url.rpartition("/")[2], lambda job: job.frames_done == 6)
+
+    expect(page.locator("main")).to_contain_text("5 of 6 frames unchanged")
+    expect(page.locator(".tile .flags")).to_have_text([""] * 5 + ["Changed"])
+    check_accessibility(page)
+
+
+def test_a_setting_turns_it_on_and_each_route_can_turn_it_off(farm, shots, tmp_path):
+    bob, scene = farm.nodes["bob"], shots / "shot_v3.blend"
+    with (bob.home / "mesh.toml").open("a") as settings:
+        settings.write("reuse = true\n")
+    jobs = '[[job]]\nfile = "{0}"\nname = "unset"\n[[job]]\nfile = "{0}"\nname = "filed"\nreuse = false\n'
+    (tmp_path / "jobs.toml").write_text(jobs.format(scene))
+
+    mesh(bob, "submit", tmp_path / "jobs.toml", "--detach", "--paused")
+    mesh(bob, "submit", scene, "--name", "typed", "--no-reuse", "--detach", "--paused")
+
+    with bob.connect() as client:
+        features = [
+            client.plan(name).manifest.features & Feature.REUSE for name in ("unset", "filed", "typed")
+        ]
+    assert features == [Feature.REUSE, 0, 0]
 
 
 def test_an_image_of_any_format_gets_the_metadata_of_its_new_frame(shots, tmp_path):
