@@ -17,13 +17,15 @@ from tools.differential.recipes import CHOICES, BadRecipe, is_possible, names_of
 from tools.differential.seeds import pairs_in, recipes_of, valid_pairs
 from tools.differential.trials import Outcome, Verdict, reduce, verdict_on
 
-MODERN = frozenset({"zones", "openvdb", "alembic_support", "sample_ranges", "built_in_configurations"})
+MODERN = frozenset(
+    {"zones", "extensions", "openvdb", "alembic_support", "sample_ranges", "built_in_configurations"}
+)
 OLD = frozenset({"fluids"})
 
 
 @pytest.mark.parametrize("abilities", [MODERN, OLD], ids=["modern", "old"])
-def test_the_first_300_seeds_of_a_series_are_valid_and_cover_every_valid_pair(abilities):
-    recipes = [recipe for _, recipe in recipes_of(range(1000, 1300), abilities)]
+def test_the_first_320_seeds_of_a_series_are_valid_and_cover_every_valid_pair(abilities):
+    recipes = [recipe for _, recipe in recipes_of(range(1000, 1320), abilities)]
 
     assert all(is_possible(recipe, abilities) for recipe in recipes)
     assert set().union(*map(pairs_in, recipes)) == set(valid_pairs(abilities))

@@ -142,8 +142,8 @@ def _opened(path: Path) -> Iterator[dict[str, _File]]:
     """Yield the files by their relative paths."""
     if path.is_dir():
         yield _limited(_in_folder(path, path))
-    elif (file := _on_disk(path)) and path.suffix == ".py":
-        yield {path.name: file}
+    elif path.suffix == ".py" or not path.is_file():
+        yield {path.name: _on_disk(path)}
     else:
         with ZipFile(path) as zipped:
             yield _limited(_in_zip(zipped, path))
