@@ -16,12 +16,12 @@ def install_setting(version: str) -> str:
 
 class InstallQueue:
     def __init__(self, saved: Iterable[InstallReport], applied: Iterable[AppliedOrder]) -> None:
-        """An interrupted installation waits again if its order is still in effect."""
+        """An interrupted installation waits again if its order is still in effect. The others are forgotten."""
         settings = {one.order.setting for one in applied}
         self._reports = {
-            one.version: one if one.has_ended else InstallReport(one.version, ordered=True)
+            one.version: InstallReport(one.version, ordered=True)
             for one in saved
-            if one.has_ended or (one.ordered and install_setting(one.version) in settings)
+            if one.ordered and not one.has_ended and install_setting(one.version) in settings
         }
 
     @property

@@ -54,10 +54,10 @@ def test_an_interrupted_order_continues_and_a_finished_one_is_not_repeated():
     desk.tell(InstallReport("4.5.9", InstallState.DOWNLOADING))
     desk.start()
     assert installs(desk) == (WAITING,)
-    desk.tell(done := replace(WAITING, state=InstallState.DONE))
+    desk.tell(replace(WAITING, state=InstallState.DONE))
     desk.start()
     desk.hear(signed)
-    assert installs(desk) == (done,)
+    assert installs(desk) == ()
 
 
 def test_forbidding_remote_control_cancels_a_waiting_order():

@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import subprocess
+import wave
 import zipfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -220,8 +221,12 @@ def test_pyav_and_the_schemas_are_added_as_the_messages_say(machines: Machines) 
     (second.folder / "plates").mkdir()
     Image.new("RGB", (64, 48)).save(second.folder / "plates/0001.png")
     write_sample(second.folder / "dcp", DCP)
+    # Without sound, the movie would wait for the first machine, which has PyAV.
+    with wave.open(str(second.folder / "mix.wav"), "wb") as sound:
+        sound.setparams((2, 2, 48000, 0, "NONE", ""))
+        sound.writeframes(bytes(8000))
 
-    for command in ("mesh encode plates -o plates.mp4 --fps 24", "mesh verify dcp"):
+    for command in ("mesh encode plates -o plates.mp4 --fps 24 --sound mix.wav", "mesh verify dcp"):
         (inject,) = re.findall(r"`(pipx inject [^`]+)`", second.types(command).text)
         second.does(inject)
         assert "pipx" not in second.does(command)

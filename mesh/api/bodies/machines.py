@@ -139,7 +139,7 @@ class MachineEntry:
     auto_install: bool = False
     """Whether it downloads the Blender that a waiting job needs."""
     installs: tuple[InstallStatus, ...] = ()
-    """Its current and recent installations, oldest first."""
+    """Its current installations and the latest since its node started, oldest first."""
 
 
 @dataclass(frozen=True, slots=True)

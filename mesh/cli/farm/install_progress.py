@@ -28,7 +28,10 @@ def follow_installs(client: Client, accepted: Sequence[OrderResult], version: st
                 is_done = status.state == InstallState.DONE
                 outcome, text = OrderOutcome.ACCEPTED if is_done else OrderOutcome.IMPOSSIBLE, status.message
             elif not (machine and status):
-                outcome, text = OrderOutcome.REFUSED, "the installation was cancelled"
+                outcome, text = (
+                    OrderOutcome.REFUSED,
+                    "it no longer reports this installation. Run the command again",
+                )
             elif not machine.online:
                 outcome, text = OrderOutcome.PENDING, "it is offline, and continues when it returns"
             else:
