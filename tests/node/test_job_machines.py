@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from mesh.cli.jobs.listing import _print_jobs
 from mesh.engines.blender.settings import Options
 from mesh.engines.options import pack
 from mesh.model.builds import accepts, build_for, with_mixing
@@ -29,6 +30,7 @@ from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import Entry, ResultFact
 from mesh.wire.orders import MachineProfile
 from tests.support.sched_bench import ME, A, B, Bench
+from tests.support.statuses import job_status
 from tools.sim.farm import ENGINE, manifest
 
 CUT = Picture(512, 512, 64, ("R", "G", "B"), ("*.png",), has_last_step=True)
@@ -137,7 +139,7 @@ def test_the_status_names_each_reason_and_proposes_what_reaches_more_machines():
         (peer("mac"), {"job": MIXED}, ["Install Blender 4.5.9 on mac"]),
         (peer("mac", "4.5.9-arm64"), {"job": replace(SHOT, frames=(1,))}, []),
         (peer("mac", "4.5.9-arm64", features=SUPPORTED & ~Feature.MIXED_BUILDS), {}, []),
-        (peer("pc"), {"policy": JobPolicy(on=(ME,))}, ["Allow any machine"]),
+        (peer("pc"), {"policy": JobPolicy(on=(ME,))}, ["Lift the restriction to named machines"]),
     ],
 )
 def test_only_fixes_that_would_work_are_proposed(other, given, fixes):
@@ -194,3 +196,11 @@ def test_a_frame_that_two_builds_rendered_is_listed_for_both():
         ledger.facts.learn(node, Entry(result=ResultFact(Unit(frame, 0, 1), pixels, 1, 1.0, build=build)))
         builds = sheet.builds()
     assert list(map(str, builds)) == ["4.5.3: frame 2", "4.5.9: frames 1-2"]
+
+
+@pytest.mark.parametrize("is_terminal", [True, False])
+def test_only_a_terminal_gets_a_column_for_the_machines(is_terminal, capsys, monkeypatch):
+    monkeypatch.setattr("sys.stdout.isatty", lambda: is_terminal)
+    monkeypatch.setenv("COLUMNS", "160")
+    _print_jobs([replace(job_status(), machines=machines(peer("pc", "4.5.9")))])
+    assert ("2 of 2" in capsys.readouterr().out) == is_terminal

@@ -181,7 +181,7 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             for job, name in zip(shown, name_cells(shown), strict=True)
         ],
         right=("done", "rendered", "failed", "left"),
-        spare=("machines", "by", "failed", "left", "done", "delivered", "rendered"),
+        spare=("by", *["machines"] * with_machines, "failed", "left", "done", "delivered", "rendered"),
     )
     waiting: dict[str, list[JobStatus]] = {}
     for job in shown:

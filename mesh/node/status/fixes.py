@@ -112,7 +112,9 @@ class Fixes:
             fix = self._on_job("include", "Include", text, "include", *map(short, nodes))
             yield replace(fix, nodes=tuple(node.hex() for node in nodes))
         if self._with(Obstacle.NODES):
-            yield self._on_job("edit", "Allow Any Machine", "Allow any machine", "edit", "--on", "any")
+            yield self._on_job(
+                "edit", "Allow Any Machine", "Lift the restriction to named machines", "edit", "--on", "any"
+            )
         if self._with(Obstacle.TAGS):
             yield self._on_job("edit", "Remove Tags", "Remove the job's tags", "edit", "--tags=")
         if nodes := self._nodes(Obstacle.DISK):
