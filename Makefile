@@ -5,7 +5,7 @@ READY   := $(VENV)/.ready
 WEB     := node_modules/.ready
 SERIES  ?= 1
 
-.PHONY: help setup demo gallery reference screenshots test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -27,8 +27,12 @@ gallery: $(READY) ## every scene at hand as a picture, and a page to look at: ma
 reference: $(READY) ## regenerate the pages on commands, settings and the API in docs/reference
 	$(PYTHON) -m tools.reference
 
-screenshots: $(READY) ## take the manual's screenshots again; needs Debian's blender, xvfb, ffmpeg and chromium
+screenshots: windowed-blender ## take the manual's screenshots again; needs root
 	$(PYTHON) -m tools.screenshots
+
+windowed-blender: $(READY)
+	sh tools/system_packages.sh debootstrap
+	$(PYTHON) -m tools.harness.windowed_blender
 
 test: $(READY)   ## the test suite, with a sample of its seeds
 	$(PYTHON) -m tools.tests
@@ -59,9 +63,8 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	node_modules/.bin/biome check --write
 
 soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-scenes soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
-soak-tests: $(READY) $(WEB)
+soak-tests: $(READY) $(WEB) windowed-blender
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
-	sh tools/system_packages.sh
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
 soak-newest: $(READY) $(WEB) | $(if $(filter soak,$(MAKECMDGOALS)),soak-tests)  # not beside it: they share installations
 	sh tools/system_packages.sh
@@ -82,7 +85,7 @@ soak-week: $(READY)
 	$(PYTHON) -m tests.week --weeks $(or $(WEEKS),500) --seed $(or $(SEED),1) --jobs 2
 soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: make soak-scenes SERIES=2
 	sh tools/system_packages.sh
-	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)299 --again --fill
+	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)319 --again --fill
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)049 --again --blender debian
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)049 --again --blender newest
 	$(PYTHON) -m tools.differential live $(SERIES)000-$(SERIES)099

@@ -46,6 +46,7 @@ def press(command: list[str | Path], folder: Path, environment: Mapping[str, str
         timeout=400,
         check=False,
     )
+    assert ", in draw\n" not in done.stderr, done.stderr[-2000:]  # Blender only prints the errors of panels
     return printed_json(done)
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import os
 import re
 import subprocess
 import sys
@@ -11,30 +10,35 @@ import tempfile
 from dataclasses import replace
 from pathlib import Path
 
-from PIL import Image
 from rich.console import Console
 
 from mesh.control.submission import submitter
-from mesh.model.status import MeshStatus
+from mesh.model.status import ENDED, MeshStatus
 from mesh.ui.status_view import render_status
 from tools.harness.processes import NodeProcess, running_mesh
+from tools.screenshots.addon import save_addon
 from tools.screenshots.page import save_page
 
 IMAGES = Path(__file__).parents[2] / "docs" / "images"
 _NODES = ("workstation", "render-1", "render-2")
-_SCREEN = "1040x760x24"
 _COLUMNS = 96
 
 
-def run_blender(node: NodeProcess, folder: Path) -> None:
-    """Leave screen.png in the folder, and an animation rendering on the mesh."""
-    environment = {**node.environment, "HOME": str(folder), "XDG_CONFIG_HOME": str(folder)}
-    environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
-    subprocess.run(["mesh", "addon"], cwd=folder, env=environment, check=True)
-    screen = ("xvfb-run", "--auto-servernum", f"--server-args=-screen 0 {_SCREEN}")
-    blender = ("blender", "--factory-startup", "--enable-event-simulate")
-    script = ("--python", str(Path(__file__).with_name("inside.py")))
-    subprocess.run([*screen, *blender, *script], cwd=folder, env=environment, check=True)
+def busy_status(node: NodeProcess, folder: Path) -> MeshStatus:
+    """Return the status in the middle of an animation."""
+    script = Path(__file__).with_name("scene.py")
+    subprocess.run(
+        ("blender", "--background", "--factory-startup", "--python", script), cwd=folder, check=True
+    )
+    animation = ("shot.blend", "--name", "turntable", "--resolution", "160x112", "--deliver")
+    subprocess.run(
+        (sys.executable, "-m", "mesh.cli", "submit", *animation), cwd=folder, env=node.environment, check=True
+    )
+    with node.connect() as client:
+        status = client.status()
+        while status.jobs[0].frames_done < 20 and status.jobs[0].state not in ENDED:
+            status = client.wait_status(status.revision, 1.0)
+    return status
 
 
 def anonymous(status: MeshStatus) -> MeshStatus:
@@ -59,13 +63,11 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         with running_mesh(folder, _NODES, options) as nodes:
-            run_blender(nodes[_NODES[0]], folder)
-            with nodes[_NODES[0]].connect() as client:
-                (IMAGES / "status.svg").write_text(status_svg(anonymous(client.status())), "utf-8")
+            status = busy_status(nodes[_NODES[0]], folder)
+        (IMAGES / "status.svg").write_text(status_svg(anonymous(status)), "utf-8")
         with running_mesh(folder / "web", _NODES, options) as nodes:
             save_page(nodes[_NODES[0]], IMAGES / "web.png")
-        with Image.open(folder / "screen.png") as screen:
-            screen.convert("RGB").save(IMAGES / "addon.jpg", quality=88, subsampling=0, optimize=True)
+        save_addon(folder, IMAGES)
 
 
 if __name__ == "__main__":

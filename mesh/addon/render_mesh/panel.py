@@ -118,7 +118,8 @@ class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
         column, state = self.layout.column(align=True), job["state"]
         row = column.row()
         frames = "frame" if job["frames_total"] == 1 else "frames"
-        row.label(text=f"{job['name']}, {frames} {job['frames']}", icon=job_icon(job))
+        title = job["name"] if job.get("movie") else f"{job['name']}, {frames} {job['frames']}"
+        row.label(text=title, icon=job_icon(job))
         if job.get("destination") and job["frames_delivered"]:
             opener = row.operator("wm.path_open", text="", icon="FILE_FOLDER", emboss=False)
             opener.filepath = os.path.dirname(job["destination"])
