@@ -229,8 +229,8 @@ def test_the_form_enables_the_addon_that_is_ticked(blender, pages, tmp_path):
     code = b"bl_info = {'name': 'Tint', 'blender': (4, 2, 0)}\ndef register(): pass\ndef unregister(): pass\n"
     files = {
         "shots/a.blend": (tmp_path / "a.blend").read_bytes(),
-        "tools/tint/__init__.py": code,
-        "tools/tint/more.py": b"pass",
+        "addons/tint/__init__.py": code,
+        "addons/tint/more.py": b"pass",
         "other.py": code,
     }
     configure_blender(tmp_path / "ada", blender)
@@ -239,8 +239,8 @@ def test_the_form_enables_the_addon_that_is_ticked(blender, pages, tmp_path):
     with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
         page = pages.open(WebFarm(tmp_path, nodes, client).link(node="ada"), "/submit")
         choose_file(page, "film.zip", zipped(files))
-        expect(page.get_by_label("Add-ons").locator("label")).to_have_text(["other.py", "tools/tint"])
-        page.get_by_label("tools/tint").check()
+        expect(page.get_by_label("Add-ons").locator("label")).to_have_text(["addons/tint", "other.py"])
+        page.get_by_label("addons/tint").check()
         page.get_by_label("Start paused").check()
         page.get_by_role("button", name="Submit job").click()
         expect(page.get_by_role("alert")).to_contain_text("Tick “Run the scripts in the file”")
