@@ -43,7 +43,7 @@ def command(folder: Path, project: Path, *visible: Path) -> list[str | Path]:
     `project` appears as /project. While it runs, `folder` has the screen as the XWD image `Xvfb_screen0`.
     """
     screen = ("xvfb-run", "--auto-servernum", f"--server-args=-screen 0 {_SCREEN} -nocursor -fbdir {folder}")
-    shared = ("/proc", "/dev", "/sys", "/tmp", folder, *visible)
+    shared: tuple[str | Path, ...] = ("/proc", "/dev", "/sys", "/tmp", folder, *visible)
     return [*screen, "unshare", "--mount", "sh", "-c", _ENTER, ROOT, project, *shared, "--"]
 
 
