@@ -13,7 +13,7 @@ import platformdirs.unix
 import pytest
 
 from mesh.addon.render_mesh import system
-from mesh.addon.render_mesh.program import BundledInstallation, Output
+from mesh.addon.render_mesh.program import BundledInstallation, Installation, Output
 from mesh.addon.render_mesh.runtime import CannotInstall, Runtimes
 from mesh.addon.render_mesh.words import for_blender, with_commands
 from mesh.cli import handover
@@ -102,6 +102,17 @@ def test_a_blender_with_another_python_uses_an_installed_mesh(tmp_path, monkeypa
     (tmp_path / ".local").mkdir()
     (tmp_path / ".local/bin").symlink_to(Path(sys.executable).parent)
     assert run("--version") == ""
+
+
+@pytest.mark.parametrize(("name", "is_passed"), [("own", False), ("studio", True), ("missing", True)])
+def test_commands_get_every_colour_configuration_but_blender_s_own(tmp_path, monkeypatch, name, is_passed):
+    for file in ("own", "studio"):
+        (tmp_path / file).touch()
+    monkeypatch.setenv("OCIO", str(tmp_path / name))
+    installation = Installation("printenv")
+    installation.own_colors = str(tmp_path / "own")
+
+    assert (installation.run(["OCIO"]) == "") == is_passed
 
 
 def test_commands_are_copied_in_a_form_that_the_terminal_runs(tmp_path, monkeypatch):

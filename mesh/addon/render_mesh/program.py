@@ -25,6 +25,8 @@ class Installation:
 
     runtimes = None
     """Only the extension has these."""
+    own_colors = ""
+    """The OpenColorIO configuration that came with the running Blender."""
 
     def __init__(self, said="", blender=""):
         """`said` is the program in the preferences. `blender` is the running Blender, which the node may render with."""
@@ -107,6 +109,10 @@ class Installation:
         # Blender's own Python settings must not reach the Python that runs `mesh`.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
         environment["PYTHONIOENCODING"] = "utf-8"
+        # Blender 5 sets OCIO to its own configuration, which would then be uploaded like a studio's.
+        with suppress(KeyError, OSError):
+            if os.path.samefile(environment["OCIO"], self.own_colors):
+                del environment["OCIO"]
         if self.home:
             environment["MESH_HOME"] = self.home
         environment["PATH"] = os.pathsep.join([*self._search_first, environment.get("PATH", os.defpath)])

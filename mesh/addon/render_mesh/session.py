@@ -299,6 +299,8 @@ def begin():
     installation = (
         BundledInstallation(blender) if is_extension() and not said else Installation(said, blender)
     )
+    if colors := bpy.utils.system_resource("DATAFILES", path="colormanagement"):
+        installation.own_colors = os.path.join(colors, "config.ocio")
     session = Session(installation)
     session.farm.watch()
     if installation.runtimes and installation.runtimes.installed():  # the first use installs it
