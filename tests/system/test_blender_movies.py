@@ -8,6 +8,7 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 
@@ -19,9 +20,10 @@ from mesh.engines.contract import Wish
 from mesh.media.frames import read_frame
 from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import wait_for
+from tests.system.conftest import blender_or_skip
 from tests.system.movies import Decoded, write_click
 from tools.differential.compare import differences
-from tools.harness.system_blender import blender_mesh
+from tools.harness.system_blender import NEWEST, blender_mesh
 
 RATE = Fraction(24000, 1001)
 SCRIPT = """
@@ -139,6 +141,13 @@ def test_without_pyav_another_machine_encodes_the_movie_and_its_sound(film, ada,
     named = ("--movie", tmp_path / "a.mp4", "--sound", tmp_path / "click.wav", "-o", tmp_path / "other")
     done = submit(ada, film, "--frames", "1-24", *named, "--dry-run")
     assert "no PyAV to check the sound with. Install PyAV with `pipx inject" in done.stdout + done.stderr
+
+
+def test_a_blender_that_mixes_in_the_background_gives_the_whole_sound(film, tmp_path):
+    movie = scene_movie(Scanner(str(blender_or_skip(NEWEST))), wish(film, "Edit"), range(1, 2401), tmp_path)
+
+    with av.open(movie.sound) as sound:
+        assert abs(sum(one.samples / one.sample_rate for one in sound.decode()) - 2400 / RATE) < 1 / RATE
 
 
 def test_an_exr_looks_as_blender_shows_it(blender, film, tmp_path):

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import time
+from contextlib import suppress
 from typing import Any
 
 import bpy
@@ -11,6 +13,7 @@ from .frame_shape import has_file_per_view, rendered_views
 from .outputs import frame_path
 from .settle import open_file, settle
 
+_STALLED_SECONDS = 120.0
 _SETTINGS = (
     *(
         "format",
@@ -61,3 +64,18 @@ def mix_sound(scene: str, path: str) -> None:
     layout = {name: value for name, value in wanted.items() if name in known}
     with bpy.context.temp_override(scene=chosen, view_layer=chosen.view_layers[0]):
         bpy.ops.sound.mixdown(filepath=path, container="FLAC", codec="FLAC", format="S24", **layout)
+    if bpy.app.version >= (5, 0):
+        _wait_for_flac(path)
+
+
+def _wait_for_flac(path: str) -> None:
+    """Newer Blenders mix on a thread that scripts cannot query. A FLAC file gets its length and checksum when it is closed."""
+    size, grown = 0, time.monotonic()
+    while time.monotonic() - grown < _STALLED_SECONDS:
+        with suppress(OSError), open(path, "rb") as file:
+            if any(file.read(42)[22:]):
+                return
+            if file.seek(0, os.SEEK_END) > size:
+                size, grown = file.tell(), time.monotonic()
+        time.sleep(0.02)
+    raise RuntimeError("mixing the movie's sound has stopped before its end")
