@@ -6,6 +6,7 @@ import os
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from itertools import islice, starmap
 
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.reuse import ORIGIN_BYTES, FrameReuse, ReuseOutcome
@@ -13,7 +14,7 @@ from mesh.sched.state.constraints import may_have, participation
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
-from mesh.wire.jobs import Participation
+from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import ResultFact
 from mesh.wire.records import StoredRecord
 
@@ -21,6 +22,7 @@ SPOT_CHECK_EVERY = 50
 MAX_FOLLOWED = 8
 """How many earlier jobs' ledgers a node fetches for one job, if it does not keep them anyway."""
 _MAX_CANDIDATES = 3
+_MAX_EXAMINED = 64
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,9 +88,11 @@ class ReuseAdvisor:
         ]
         if not (found or matches):
             return Advice(earlier_parts=next(self._parts_to_compare(relatives, frame), None))
-        suspect = {_origin(one.facts.results[at][1]) for one, at in matches if self._is_suspect(job, one, at)}
-        found += (self._published(one, index) for one, index in matches)
-        if not (found := [one for one in found if one.reuse.origin not in suspect]):
+        suspect = {origin for one in (job, *relatives) for origin in self._suspect_origins(job, one, key)}
+        found = [one for one in found if one.reuse.origin not in suspect]
+        trusted = ((one, at) for one, at in matches if _origin(one.facts.results[at][1]) not in suspect)
+        found += starmap(self._published, islice(trusted, _MAX_EXAMINED))
+        if not found:
             return Advice(reason="the earlier result was rejected, or its machine was excluded")
         found = [one for one in found if one.pixels.holders]
         found.sort(key=lambda one: self._core.me not in one.pixels.holders)
@@ -117,14 +121,17 @@ class ReuseAdvisor:
             reverse=True,
         )
 
-    def _is_suspect(self, job: Job, source: Job, index: int) -> bool:
-        author, fact = source.facts.results[index]
-        is_barred = any(
-            participation(one, author) is Participation.EXCLUDED
-            or (author in one.barred.distrusted and author not in self._core.removed)
-            for one in (job, source)
-        )
-        return is_barred or source.facts.is_replaced(fact) or not source.facts.is_true(author, fact)
+    def _suspect_origins(self, job: Job, source: Job, key: bytes) -> Iterator[bytes]:
+        facts, barred = source.facts, {*self._barred(job), *self._barred(source)}
+        for index in facts.reuse.by_key.of(key) if barred or facts.rerenders or facts.rejections else ():
+            author, fact = facts.results[index]
+            if author in barred or facts.is_replaced(fact) or not facts.is_true(author, fact):
+                yield _origin(fact)
+
+    def _barred(self, job: Job) -> Iterator[NodeId]:
+        named = map(NodeId, job.edits.subjects(EditName.EXCLUDED))
+        yield from (node for node in named if participation(job, node) is Participation.EXCLUDED)
+        yield from (node for node in job.barred.distrusted if node not in self._core.removed)
 
     def _published(self, source: Job, index: int) -> EarlierResult:
         holders = filter(self._core.here, source.facts.result(index).holders)
@@ -141,6 +148,19 @@ class ReuseAdvisor:
             holders = tuple(filter(self._core.here, dict.fromkeys((author, one.submitter))))
             if fact.reuse and fact.reuse.parts and holders:
                 yield HeldBlob(fact.reuse.parts, holders)
+
+
+def twins_of_replaced(core: Core, job: Job) -> dict[JobId, set[int]]:
+    """Return the frames, of any job, that still have the very pixels that a rerender of this job has rejected."""
+    replaced = [fact for _, fact in job.facts.results if job.facts.is_replaced(fact)]
+    keys = {fact.reuse.key for fact in replaced if fact.reuse}
+    origins, twins = set(map(_origin, replaced)), dict[JobId, set[int]]()
+    for other in (one for one in core.jobs.values() if one.submitter == job.submitter and not one.cancelled):
+        for index in (index for key in keys for index in other.facts.reuse.by_key.of(key)):
+            fact = other.facts.results[index][1]
+            if _origin(fact) in origins and other.facts.counts(index):
+                twins.setdefault(other.id, set()).add(fact.unit.frame)
+    return twins
 
 
 def _origin(result: ResultFact | StoredRecord) -> bytes:

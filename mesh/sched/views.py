@@ -23,6 +23,7 @@ from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobResult
 from mesh.sched.progressive.figures import with_figures
+from mesh.sched.reuse import twins_of_replaced
 from mesh.sched.state.constraints import (
     may_have,
     memory_of,
@@ -177,6 +178,10 @@ class Views:
         """The requests to render frames of a job again, oldest first."""
         job = self._core.jobs.get(job_id)
         return () if job is None else job.facts.rerenders.requests
+
+    def twins_of_replaced(self, job_id: JobId) -> dict[JobId, set[int]]:
+        job = self._core.jobs.get(job_id)
+        return twins_of_replaced(self._core, job) if job and job.manifest.traits.reuses else {}
 
     def missing(self, job_id: JobId) -> tuple[MissingView, ...]:
         """The reports of missing files that frames of a job wait for, oldest first."""

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from mesh.engines.blender import Blender
+from mesh.engines.blender.reuse.backoff import ProbeBackoff
 from mesh.engines.blender.reuse.frames import FrameReuser
 from mesh.engines.blender.reuse.keys import FrameParts
 from mesh.engines.blender.reuse.planning import plan_reuse
@@ -108,3 +109,14 @@ def test_copies_of_one_image_are_different_results_with_the_same_file(tmp_path):
         (tmp_path / "payload").write_bytes(payload)
         (file,) = unpack([tmp_path / "payload"], tmp_path / "shot.0002", Existing.OVERWRITE)
         assert file.read_bytes() == OLD
+
+
+def test_probes_pause_while_frames_cannot_be_compared_and_end_after_a_crash():
+    backoff, probed = ProbeBackoff(), []
+    for frame in range(23):
+        if backoff.is_due():
+            probed.append(frame)
+            backoff.record("a mask" if frame < 15 else "")
+    assert probed == [0, 1, 2, 10, 20, 21, 22]
+    backoff.give_up()
+    assert not any(backoff.is_due() for _ in range(30))

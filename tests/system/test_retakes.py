@@ -10,11 +10,11 @@ from tools.differential.retakes.extras import EXTRAS
 from tools.differential.retakes.trials import RetakeBench
 from tools.harness.system_blender import NEWEST, USUAL
 
-STILL = "fur cloud weights vertex_colours points_and_curves title linked_light custom_property textures tiles"
+STILL = "fur weights vertex_colours points_and_curves title linked_light custom_property textures tiles"
 SAMPLE = [  # The Blender, the shot, its edits, and how many frames are reused.
     (USUAL, f"{STILL} data_passes multilayer_exr", "selection unused_data any_file", 10),
     (USUAL, "file_output jpeg hidden_projector", "keyframe visible_property any_relation", 7),
-    (USUAL, "denoised two_eyes shape_keys", "", 1),
+    (USUAL, "denoised two_eyes shape_keys cloud", "", 1),
     (USUAL, "image_sequence linked", "any_file any_file any_file", 11),
     (USUAL, "volume_sequence", "any_file", 3),
     *(
@@ -24,6 +24,9 @@ SAMPLE = [  # The Blender, the shot, its edits, and how many frames are reused.
     *((USUAL, name, "", 0) for name in ("twitch", "frame_attribute", "scene_time", "animated_seed")),
     (USUAL, "burnt_in_frame", "selection", 4),
     (NEWEST, f"{STILL} fade data_passes denoised multilayer_exr", "selection", 5),
+    (NEWEST, "keyed_effect", "", 1),
+    (NEWEST, "frame_by_default", "", 0),
+    ("debian", "smoke baked_on_disk", "selection", 4),
     ("debian", "shape_keys textures fur", "selection", 5),
 ]
 

@@ -19,6 +19,7 @@ from mesh.engines.blender.frame_log import LogSplitter
 from mesh.engines.blender.log_warnings import SceneWarnings
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
+from mesh.engines.blender.reuse.backoff import ProbeBackoff
 from mesh.engines.blender.scene_view import SceneView, cache_folder
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
@@ -84,8 +85,8 @@ class BlenderSession(Session):
         """Those that every frame has."""
         self._devices: list[str] = []
         """The kinds that Cycles renders on; none for other renderers."""
-        self._first = 0
-        """Bytes that Blender had after its first frame; 0 before."""
+        self._first = self._probed = 0
+        """Bytes that Blender had after its first frame, and after its first probe; 0 before."""
         self._about: dict[str, Any] | None = None
         """What it says of how its frames are cut; None where they are not."""
         self._open_pieces: PieceRenderer | None = None
@@ -93,12 +94,12 @@ class BlenderSession(Session):
         self._warnings = SceneWarnings()
         self._must_bake = False
         """Whether the open Blender bakes the simulations before its next frame."""
-        self._probe_failed = False
+        self._probes = ProbeBackoff()
         self._open_for_job()
 
     def turn_to(self, scene: Scene[Options]) -> None:
         before, self._scene, self._open_pieces = self._scene, scene, None
-        self._probe_failed = False
+        self._probes = ProbeBackoff()
         self._monitor.begin_job()
         self._warnings.begin_job()
         if self._monitor.has_unknown or not _one_blender_does(before, scene):
@@ -148,7 +149,7 @@ class BlenderSession(Session):
         self._note(blender.ask("adjust", look=HangWatch(blender).look, changes=changed, wishes=wishes))
 
     def _start(self) -> Program:
-        self._first = 0
+        self._first = self._probed = 0
         return start_blender(self._scene, self._module, self._log, self._monitor)
 
     def _open(self) -> Program:
@@ -232,22 +233,31 @@ class BlenderSession(Session):
         colors = scene_file(scene.folder, scene.options.colors).parent if scene.options.colors else None
         reuser = FrameReuser(unit, control, lambda: self._rendered(unit, control), self._log.take)
         files = reuser.files(probed, colors)
-        if self._first and "memory" in probed and self._blender:
-            self._give_back_memory(probed["memory"])
+        if (
+            "memory" in probed and self._blender
+        ):  # a full render needs more, so that takes over as the baseline
+            self._probed = self._probed or probed["memory"]
+            if outgrown(self._first or self._probed, probed["memory"], resources.physical_memory()):
+                self.close()
         return files
 
     def _probe(self, unit: Unit, control: Control) -> Any:
-        """A frame must not fail because of its checks, so the job continues without them if they end Blender."""
-        if not self._probe_failed:
-            system_files.remove_tree(self._scene.work / _FRAME)
-            try:
-                return self._ask("probe", wanted=lambda: control.limit() > unit.start, frame=unit.frame)
-            except FrameFailed:
-                self._monitor.check()
-                self._probe_failed = True
-                if self._scene.options.bake:  # only `process` can open that scene again
-                    raise
-        return {"obstacle": "data that made Blender fail during the checks"}
+        if not self._probes.is_due():
+            return {"obstacle": self._probes.obstacle}
+        system_files.remove_tree(self._scene.work / _FRAME)
+        headway, self._headway = self._headway, ProgressEstimator(1)  # its time says nothing about a frame's
+        try:
+            probed = self._ask("probe", wanted=lambda: control.limit() > unit.start, frame=unit.frame)
+        except (FrameFailed, Hanging):
+            self._monitor.check()
+            self._probes.give_up()
+            if self._scene.options.bake:  # only the next attempt can open that scene again
+                raise
+            return {"obstacle": self._probes.obstacle}
+        finally:
+            self._headway = headway
+        self._probes.record(probed.get("obstacle", ""))
+        return probed
 
     def finish(self, frame: int, pieces: Sequence[Payload], control: Control) -> Files:
         count = self._scene.picture.grid.count

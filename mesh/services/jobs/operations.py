@@ -85,7 +85,11 @@ class NodeJobOperations:
         self._exclude(job, excluded)
         dependents = Dependents(self._node, view)
         self._node.feed(sched.RerenderFrames((segments or view).job, text))
-        notes = dependents.record()
+        notes = dependents.record() + [
+            f"reuse has given {self._node.directory.job_name(other)} the same pixels in other frames. "
+            f"If they are wrong too, run: mesh rerender {short(other)} --frames={format_frames(frames)}"
+            for other, frames in self._views.twins_of_replaced(job).items()
+        ]
         await self._node.disk.records_written()
         return RerenderReceipt(self._service.job(job).status, format_frames(chosen), tuple(notes))
 

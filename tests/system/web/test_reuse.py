@@ -1,6 +1,7 @@
 """`--reuse` on real nodes. test_retakes.py covers the fingerprint, and tests/sched/test_reuse.py the choice of sources."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -82,11 +83,14 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
         tiles = [(one.unchanged, one.change) for one in client.frame_tiles("shot_v2")]
     assert tiles == [(True, "")] * 5 + [(False, "the position of Cube changed")]
 
-    mesh(ada, "delete", "shot_v1", "--yes")
-    mesh(ada, "rerender", "shot_v2", "--frames", "3")
+    mesh(ada, "delete", "shot_v1")
+    proposed = re.search(
+        r"wrong too, run: mesh (rerender \S+ --frames=4)\b", mesh(ada, "rerender", "shot_v2", "--frames", "3")
+    )
+    assert "wrong too" not in mesh(ada, *proposed[1].split())
     mesh(ada, "collect", "shot_v2", "-o", tmp_path / "again")
     assert list(differences(shots / "shot_v2", tmp_path / "again")) == []
-    assert status(ada, "shot_v2")["frames_reused"] == 4
+    assert status(ada, "shot_v2")["frames_reused"] == 3
 
     printed = mesh(
         ada, "submit", shots / "shot_v3.blend", "-o", tmp_path / "v3", "--reuse", "--frames", "1,6"
@@ -99,7 +103,7 @@ def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, page
         page = pages.open(farm.link(node="bob"), "/submit")
         choose_file(page, f"{name}.blend", (shots / f"{name}.blend").read_bytes())
         page.get_by_label("Job name").fill(f"uploaded {name}")
-        page.get_by_label("Reuse unchanged frames").check()
+        page.get_by_label("Reuse unchanged frames").select_option("Yes")
         page.get_by_role("button", name="Submit job").click()
         page.get_by_role("link", name="Open the job").click()
         farm.wait_for_job(page.url.rpartition("/")[2], lambda job: job.frames_done == 6)
@@ -109,7 +113,7 @@ def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, page
     check_accessibility(page)
 
 
-def test_a_setting_turns_it_on_and_each_route_can_turn_it_off(farm, shots, tmp_path):
+def test_a_setting_turns_it_on_and_a_job_can_turn_it_off(farm, shots, tmp_path):
     bob, scene = farm.nodes["bob"], shots / "shot_v3.blend"
     with (bob.home / "mesh.toml").open("a") as settings:
         settings.write("reuse = true\n")

@@ -166,11 +166,13 @@ def selection(shot: Shot, random: Random) -> str:
 
 def unused_data(shot: Shot, _: Random) -> str:
     bpy.data.materials.new("A spare").use_fake_user = True
+    bpy.data.materials["Actor"].node_tree.nodes.new("ShaderNodeMath")
+    shot.scene.cycles.preview_samples += 1
     hidden = bpy.data.objects.new("A stand-in", bpy.data.meshes["Actor"].copy())
     hidden.hide_render = True
     for thing in (hidden, bpy.data.objects.new("A guide", None)):
         shot.scene.collection.objects.link(thing)
-    return "a material, an empty and a hidden object"
+    return "a material, a node, an empty and a hidden object"
 
 
 EDITS = {

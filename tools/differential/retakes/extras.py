@@ -245,6 +245,41 @@ def scene_time(shot: Shot) -> None:
     node.id_data.links.new(clock.outputs["Seconds"], node.inputs["Exposure"])
 
 
+def _effect(shot: Shot, kind: str) -> tuple[Any, Any]:
+    """Add a second compositor with an input for its exposure. Returns the effect and that input."""
+    compositor(shot.scene)
+    tree = bpy.data.node_groups.new("Effect", "CompositorNodeTree")
+    for side in ("INPUT", "OUTPUT"):
+        tree.interface.new_socket("Image", in_out=side, socket_type="NodeSocketColor")
+    stops = tree.interface.new_socket("Stops", socket_type=f"NodeSocket{kind}")
+    start, node, end = map(tree.nodes.new, ("NodeGroupInput", "CompositorNodeExposure", "NodeGroupOutput"))
+    for pair in (*zip(start.outputs, node.inputs, strict=False), (node.outputs[0], end.inputs[0])):
+        tree.links.new(*pair)
+    effect = shot.scene.compositor_effects.new("Effect")
+    effect.node_group = tree
+    bpy.context.view_layer.update()
+    return effect, stops
+
+
+@_extra
+def keyed_effect(shot: Shot) -> None:
+    if hasattr(shot.scene, "compositor_effects"):
+        effect, stops = _effect(shot, "Float")
+        key(getattr(effect.properties.inputs, stops.identifier), "value", {1: -1, 2: 0})
+
+
+@_extra
+def frame_by_default(shot: Shot) -> None:
+    if hasattr(shot.scene, "compositor_effects"):
+        effect, stops = _effect(shot, "Int")
+        stops.default_input, effect.enable_for_render = "SCENE_FRAME", False
+        tree, layers, result = compositor(shot.scene)
+        group = tree.nodes.new("CompositorNodeGroup")
+        group.node_tree = stops.id_data
+        tree.links.new(layers.outputs["Image"], group.inputs[0])
+        tree.links.new(group.outputs[0], result)
+
+
 @_extra
 def animated_seed(shot: Shot) -> None:
     shot.scene.cycles.use_animated_seed = True

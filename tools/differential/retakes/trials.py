@@ -37,6 +37,7 @@ from tools.differential.shot import FILE, LAST_FRAME
 
 KINDS = (*HARMLESS, "any_file", *["any_relation"] * 2, *["any_property"] * 6, *["visible_property"] * 8)
 """The edits of one seed. Each starts from the shot's first version."""
+EFFECTIVE = "edits that change the reference"
 UNCHANGED = "unchanged frames after harmless edits"
 RECOGNISED = f"{UNCHANGED} that were reused"
 _ARTIST = "tools.differential.retakes.artist"
@@ -129,7 +130,7 @@ class RetakeBench:
         pixels = {frame: pixels_in(reference / str(frame)) for frame in _FRAMES}
         if results.first_version:
             self.counts["edits"] += 1
-            self.counts["edits that change the reference"] += pixels != results.first_version
+            self.counts[EFFECTIVE] += pixels != results.first_version
         results.first_version = results.first_version or pixels
         try:
             with (self._folder / "engine.log").open("a") as log, redirect_stderr(log):
@@ -175,10 +176,12 @@ class RetakeBench:
         folders = reference / str(frame), reference.with_name("farm") / str(frame)
         how = "reused" if reuse.outcome is ReuseOutcome.COPIED else "rendered"
         self.counts[f"frames {how}"] += 1
-        if not reuse.key:  # some of these show the time of day
+        if not reuse.key:
             self.counts["frames that cannot be compared"] += 1
             self.notes += {reuse.reason}.difference(self.notes)
-        elif problem := next(differences(*folders), "") or next(_wrong_stamps(*folders), ""):
+        if "burnt into" in reuse.reason and not reuse.key:  # such as the time of day
+            return
+        if problem := next(differences(*folders), "") or next(_wrong_stamps(*folders), ""):
             self._fault(f"frames wrongly {how}", f"{where}: {problem}")
 
     def _count_unchanged(self, reuse: FrameReuse, where: str) -> None:
@@ -194,7 +197,8 @@ class RetakeBench:
 
     @property
     def has_passed(self) -> bool:
-        return not self.faults and self.counts[RECOGNISED] >= 0.9 * self.counts[UNCHANGED]
+        has_effects = self.counts[EFFECTIVE] >= 0.3 * self.counts["edits"]
+        return not self.faults and has_effects and self.counts[RECOGNISED] >= 0.9 * self.counts[UNCHANGED]
 
 
 def _wrong_stamps(reference: Path, delivered: Path) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 planning   decides at submit whether a job can reuse frames
 frames     checks one frame, and then copies or renders it
+backoff    skips probes that would be in vain
 keys       a frame's key, and the first difference from an earlier version
 metadata   gives an image the frame number and the other metadata of another one
 

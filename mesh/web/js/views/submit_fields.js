@@ -8,7 +8,12 @@ import { session } from "../session.js";
 
 const MISSING = "Render without missing files";
 const MIX = "Mix Blender builds, so that Macs, PCs and other patch releases share the frames";
-const REUSE = "Reuse unchanged frames from your earlier jobs that had this option";
+/** @type {[value: string, text: string][]} */
+const REUSE = [
+  ["", "This machine's default"],
+  ["yes", "Yes"],
+  ["no", "No"],
+];
 const SCRIPTS = "Run the scripts in the file";
 /** @type {[value: string, text: string][]} */
 const TEXT_USES = [
@@ -32,6 +37,7 @@ export function drawFields(project) {
     textField("samples", "Samples", "For each pixel.", "", { type: "number", min: 1 }),
     textField("camera", "Camera", "Its name in the scene."),
     textField("inner", "Scene", "If the file has several."),
+    mayBeBlender && choiceField("reuse", "Reuse unchanged frames", REUSE),
   ];
   return [
     !archive && scenes.length > 1 && h("div", { key: "scene" }, choiceField("scene", "Scene file", choices(scenes))),
@@ -56,7 +62,6 @@ export function drawFields(project) {
     checkField("paused", "Start paused"),
     !archive && checkField("missing", MISSING),
     session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
-    mayBeBlender && !archive && checkField("reuse", REUSE),
     mayBeBlender && checkField("mix", MIX),
     mayBeBlender && !archive && session.allowed.includes("scripts") && drawAddons(project?.addons ?? []),
   ];
@@ -125,7 +130,7 @@ export function jobSpec(project, form) {
       ...sceneOptions(scene, form),
       samples: given("samples") && Number(given("samples")),
       camera: given("camera"),
-      reuse: (isBlend(scene) && form.has("reuse")) || undefined,
+      reuse: isBlend(scene) && given("reuse") ? given("reuse") === "yes" : undefined,
     },
     ...terms(form),
     allow_missing: form.has("missing"),

@@ -3,6 +3,7 @@
 probe         renders a frame at one sample, and takes its fingerprint on the way
 fingerprint   the digests of everything that one view layer shows
 geometry      the arrays of meshes, hair, point clouds and volumes
+nodes         which nodes lead to an output
 contents      the files that a frame reads
 limits        what reads the frame number, and what cannot be compared
 properties    reads every property that Blender lists for a structure

@@ -6,6 +6,7 @@ Rigs, modifiers and keyframes count only through their results.
 
 from __future__ import annotations
 
+import marshal
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -16,8 +17,9 @@ import bpy
 
 from ..datablocks import node_trees
 from . import contents, geometry
-from .limits import NotComparable, clock_readers, reads_clock, stamp_values
-from .properties import layout_of, own_values, plain
+from .limits import NotComparable, clock_readers, has_implicit_input, reads_clock, stamp_values
+from .nodes import used_in
+from .properties import forget_layouts, layout_of, own_values, plain
 
 _KINDS = {
     "Scene": "settings of the scene",
@@ -69,21 +71,14 @@ class Fingerprint:
         self._parts: defaultdict[str, Any] = defaultdict(sha256)
         self._blocks: list[Any] = []
         self._identities: dict[int, tuple[str, int]] = {}
-        self._namesakes: Counter[tuple[type, str]] = Counter()
+        self._namesakes: Counter[tuple[type | None, str]] = Counter()
         self._shapes: dict[int, bytes] = {}
+        forget_layouts()
 
     def motion(self) -> dict[str, bytes]:
         """Return the digests of what Cycles reads again at each motion step, by their names for users."""
-        objects: dict[Any, None] = {}
-        for instance in self._graph.object_instances:
-            thing = instance.object
-            if thing.type not in _WITHOUT_SURFACE:
-                self._add_instance(instance, thing)
-                objects[thing.original] = None
-                if instance.parent:
-                    objects[instance.parent.original] = None
-        for thing in (one.evaluated_get(self._graph) for one in objects):
-            self._follow(thing)
+        self._add_instances()
+        for thing in [one for one in self._blocks if isinstance(one, bpy.types.Object)]:
             for system in thing.particle_systems:
                 self._add(f"the particles of {thing.name}", geometry.particles_of(thing, system))
         for camera in (one.evaluated_get(self._graph) for one in self._cameras()):
@@ -135,15 +130,27 @@ class Fingerprint:
         if scene.render.use_multiview:  # views find their cameras by name
             yield from (one for one in scene.original.objects if one.type == "CAMERA")
 
-    def _add_instance(self, instance: Any, thing: Any) -> None:
-        """`thing` may be a temporary object, which is valid only until the next instance."""
-        name, place = thing.name, [row[:] for row in instance.matrix_world]
-        place += instance.show_self, instance.show_particles
-        if instance.is_instance:
-            place += self._follow(instance.parent.original), instance.persistent_id[:], instance.random_id
-            place += instance.orco[:], instance.uv[:]
-        self._add(f"the position of {name}", [*place, self._follow(thing.original)])
-        self._add("the list of objects", [name])
+    def _add_instances(self) -> None:
+        """There may be millions, so whatever alike instances share is read once."""
+        kinds: dict[object, tuple[int, Any]] = {}
+        for instance in self._graph.object_instances:
+            thing, parent = instance.object, instance.parent
+            if thing.type in _WITHOUT_SURFACE:
+                continue
+            kind = thing.original, parent, thing.data.as_pointer()
+            if kind not in kinds:
+                positions = self._parts[f"the position of {thing.name}"]
+                kinds[kind] = self._add_object(thing, parent), positions
+            (number, positions), (a, b, c, d) = kinds[kind], instance.matrix_world
+            place = [number, a[:], b[:], c[:], d[:], instance.show_self, instance.show_particles]
+            if parent:
+                place += instance.persistent_id[:], instance.random_id, instance.orco[:], instance.uv[:]
+            positions.update(marshal.dumps(place, 2))  # later versions also record which values are shared
+
+    def _add_object(self, thing: Any, parent: Any) -> int:
+        """Return a number that tells it from others of its name. `thing` is valid only until the next instance."""
+        name = thing.name
+        self._add("the list of objects", [self._follow(one.original) for one in (thing, parent) if one])
         if thing.type in _GEOMETRY:
             if (address := thing.data.as_pointer()) not in self._shapes:
                 self._shapes[address] = sha256(_encoded(self._shape(thing))).digest()
@@ -151,6 +158,8 @@ class Fingerprint:
         elif thing.type not in ("LIGHT", *_CONVERTED):
             kind = thing.bl_rna.properties["type"].enum_items[thing.type].name
             raise NotComparable(f"the {kind} object {name}")
+        self._namesakes[None, name] += 1
+        return self._namesakes[None, name]
 
     def _shape(self, thing: Any) -> Iterator[object]:
         data = thing.data
@@ -163,7 +172,7 @@ class Fingerprint:
 
     def _walk(self, thing: Any, seen: dict[tuple[int, str], int]) -> Iterator[object]:
         """Yield all values of a structure and of those inside it. `seen` numbers them, so that links keep their meaning."""
-        if thing is None:
+        if thing is None or (isinstance(thing, bpy.types.CameraDOFSettings) and not thing.use_dof):
             yield None
         elif seen and isinstance(thing, bpy.types.ID) and not thing.is_embedded_data:
             yield self._follow(thing)
@@ -175,10 +184,9 @@ class Fingerprint:
             yield own_values(thing)
             if isinstance(thing, bpy.types.Node):
                 yield from self._node(thing)
+            used = used_in(thing) if isinstance(thing, bpy.types.NodeTree) else {}
             for name in layout.collections:
-                items = list(getattr(thing, name))
-                if name == "nodes":  # selecting a node moves it to the end in older versions
-                    items.sort(key=lambda node: node.name)
+                items = used[name] if name in used else getattr(thing, name)
                 yield [list(self._walk(one, seen)) for one in items]
             for name in layout.pointers:
                 yield from self._walk(getattr(thing, name), seen)
@@ -212,6 +220,9 @@ class Fingerprint:
             yield stamp_values(block), list(self._lookups.values_in(self._graph.view_layer_eval))
             for reader in clock_readers(block):
                 self._add_frame(reader)
+        elif isinstance(block, types.NodeTree):
+            if has_implicit_input(block):
+                self._add_frame(f"the node group {block.name}")
         elif isinstance(block, types.Image):
             if block.source == "VIEWER" or (block.use_multiview and self._scene.render.use_multiview):
                 raise NotComparable(f"the image {block.name}")

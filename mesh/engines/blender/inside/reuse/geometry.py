@@ -34,9 +34,9 @@ def arrays_of(thing: Any, shader_names: Collection[str]) -> Iterator[object]:
             yield [[(groups.get(one.group), one.weight) for one in vertex.groups] for vertex in data.vertices]
 
 
-def _attributes(data: Any) -> Iterator[object]:
+def _attributes(data: Any, unset: str = "") -> Iterator[object]:
     for one in sorted(data.attributes, key=lambda one: one.name):
-        if not one.name.startswith(_EDITING_STATE):
+        if not one.name.startswith(_EDITING_STATE) and one.name != unset:
             yield one.name, one.domain, one.data_type, columns(one.data)
 
 
@@ -92,5 +92,5 @@ def instance_attributes(thing: Any) -> Iterator[object]:
     pending = [thing.evaluated_geometry()]
     for geometry in pending:
         if points := geometry.instances_pointcloud():
-            yield from _attributes(points)
+            yield from _attributes(points, unset="position")  # Blender leaves that memory as it finds it
             pending += [one for one in geometry.instance_references() if hasattr(one, "instances_pointcloud")]

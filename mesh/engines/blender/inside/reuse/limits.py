@@ -12,7 +12,7 @@ from ..piece_versions import CUTS_BEFORE
 from ..pieces import scenes_of
 from ..sequencer import is_sequence
 
-_CLOCK_NODES = re.compile(r"Time|ParticleInfo|StripInfo")
+_CLOCK_NODES = re.compile(r"Time|StripInfo")
 _CLOCK_OUTPUTS = ("Frame", "Seconds", "Time", "Age")
 _OPAQUE_NODES = re.compile(r"Script|PointDensity|Import")
 """These read files or particles by themselves."""
@@ -57,7 +57,16 @@ def stamp_values(scene: Any) -> list[object]:
     """Return what only a burnt-in text shows of the scene."""
     if not scene.render.use_stamp:
         return []
-    return [scene.frame_start, scene.frame_end, [(one.name, one.frame) for one in scene.timeline_markers]]
+    markers = [(one.name, one.frame) for one in scene.timeline_markers]
+    return [scene.frame_start, scene.frame_end, markers, scene.render.stamp_note_text]
+
+
+def has_implicit_input(tree: Any) -> bool:
+    """Return whether an input of a node group has a default that may be the frame number."""
+    items = tree.interface.items_tree if hasattr(tree, "interface") else ()
+    return any(
+        getattr(one, "default_input", "VALUE") not in ("VALUE", "UNIFORM_IMAGE_COORDINATES") for one in items
+    )
 
 
 def reads_clock(node: Any) -> bool:

@@ -22,20 +22,21 @@ _IGNORED = {
     "NodeSocket": """node hide hide_value label description display_shape link_limit pin_gizmo is_icon_visible is_inactive
         inferred_structure_type""",
     "NodeTree": "view_center grease_pencil annotation",
-    "Material": "texture_paint_images texture_paint_slots paint_active_slot paint_clone_slot preview_render_type",
+    "Material": "texture_paint_images texture_paint_slots paint_active_slot paint_clone_slot",
     "Camera": "background_images",
     "Modifier": "execution_time persistent_uid",
     # `limits.py` adds the frame if something reads it. Objects count if the dependency graph shows them.
     "Scene": """frame_current frame_subframe frame_float frame_current_final frame_start frame_end frame_step
-        use_preview_range frame_preview_start frame_preview_end timeline_markers objects collection background_set
+        frame_preview_start frame_preview_end timeline_markers objects collection background_set
         rigidbody_world sequence_editor active_clip tool_settings cursor transform_orientation_slots keying_sets
-        keying_sets_all grease_pencil annotation display""",
+        keying_sets_all grease_pencil annotation display eevee""",
     "ViewLayer": "objects layer_collection active_layer_collection depsgraph",
-    "RenderSettings": "threads threads_mode use_persistent_data bake",
+    "RenderSettings": "threads threads_mode use_persistent_data bake stamp_note_text",
     # These reach the picture only through evaluated matrices and geometry.
     "Object": """data parent constraints modifiers instance_collection rigid_body rigid_body_constraint soft_body collision
         field bound_box dimensions matrix_local mode motion_path animation_visualization active_material
-        active_material_index active_shape_key active_shape_key_index vertex_groups particle_systems image_user""",
+        active_material_index active_shape_key active_shape_key_index vertex_groups particle_systems image_user
+        hide_select hide_viewport display show_wire show_all_edges show_name show_axis show_bounds show_in_front""",
     "PoseBone": "bone constraints custom_shape motion_path",
     "ParticleSystem": "particles child_particles point_cache cloth targets reactor_target_object parent dt_frac",
     "ParticleSettings": "texture_slots active_texture effector_weights collision_collection instance_collection",
@@ -51,6 +52,7 @@ _IGNORED = {
     "Curves": "surface",
     "Volume": "packed_file",
 }
+_IGNORED_PREFIXES = ("bl_", "preview_", "use_preview_")
 _PATHS = ("FILE_PATH", "DIR_PATH")
 """These differ from node to node."""
 _TYPE_CODES = {"FLOAT": "f", "INT": "i", "BOOLEAN": "?"}
@@ -69,22 +71,25 @@ class PropertyLayout:
     collections: list[str]
 
 
-_layouts: dict[str, PropertyLayout] = {}
+_layouts: dict[int, PropertyLayout] = {}
+
+
+def forget_layouts() -> None:
+    """Blender makes types for the inputs of node groups. They share their names, and last only as long as the group."""
+    _layouts.clear()
 
 
 def layout_of(thing: Any) -> PropertyLayout:
     """Raises NotComparable for a kind of property that Blender did not have when this was written."""
     struct = thing.bl_rna
-    if struct.identifier not in _layouts:
+    if (address := struct.as_pointer()) not in _layouts:
         ignored, layout = set(_ignored_in(struct)), PropertyLayout([], [], [], [], [])
         for one in struct.properties:
-            is_of_type = one.identifier.startswith("bl_")
-            if not (
-                one.identifier in ignored or is_of_type or (one.type == "STRING" and one.subtype in _PATHS)
-            ):
+            is_ignored = one.identifier in ignored or one.identifier.startswith(_IGNORED_PREFIXES)
+            if not (is_ignored or (one.type == "STRING" and one.subtype in _PATHS)):
                 _group_for(one, layout).append(one.identifier)
-        _layouts[struct.identifier] = layout
-    return _layouts[struct.identifier]
+        _layouts[address] = layout
+    return _layouts[address]
 
 
 def _ignored_in(struct: Any) -> Iterator[str]:
