@@ -187,6 +187,15 @@ def test_what_this_machine_offers_is_never_uploaded(tmp_path, value):
     addons = planned(tmp_path, value, offered=[str(tmp_path / "licensed/tool")])
 
     assert (addons.needs, addons.generated) == (["tool@1.2"], {})
+    assert any(f"is used instead of {value}" in note for note in addons.notes) == (value == "copy/tool.py")
+
+
+def test_a_changed_copy_of_an_offered_addon_is_uploaded_under_another_version(tmp_path):
+    write(tmp_path, {"licensed/tool.py": SOURCE, "copy/tool.py": SOURCE.replace("(1, 2)", "(1, 3)")})
+
+    addons = planned(tmp_path, "copy/tool.py", offered=[str(tmp_path / "licensed/tool.py")])
+
+    assert (addons.needs, list(addons.generated)) == ([], [".mesh-addons/tool.zip"])
 
 
 def test_an_offer_that_is_gone_is_reported_and_leaves_the_others(tmp_path):

@@ -54,7 +54,7 @@ def plan_addons(wish: Wish[Options], build: Build, program: str, offered: Iterab
     planned, mistakes, chosen = PlannedAddons(), Mistakes(), dict[str, Path]()
     for value in wish.options.addons:
         with mistakes:
-            found = _resolve(value, wish, program, [describe(Path(one)) for one in offered])
+            found = _resolve(value, wish, program, [describe(Path(one)) for one in offered], planned.notes)
             addon = found.addon if isinstance(found, PackedAddon) else found
             if chosen.get(addon.name) == addon.path:
                 continue
@@ -87,7 +87,9 @@ def _add_upload(planned: PlannedAddons, packed: PackedAddon, build: Build, *, is
         )
 
 
-def _resolve(value: str, wish: Wish[Options], program: str, offered: list[Addon]) -> Addon | PackedAddon:
+def _resolve(
+    value: str, wish: Wish[Options], program: str, offered: list[Addon], notes: list[str]
+) -> Addon | PackedAddon:
     """Return an add-on that machines must offer, or one to upload. What this machine offers is never uploaded."""
     versioned = _VERSIONED.fullmatch(value)
     name, version = versioned.groups() if versioned else (value, "")
@@ -107,7 +109,13 @@ def _resolve(value: str, wish: Wish[Options], program: str, offered: list[Addon]
                 raise BadAddon(
                     path=path, reason="it contains files of the node. Move it to a folder of its own"
                 )
-            return next((one for one in offered if one.capability == packed.addon.capability), packed)
+            own = next((one for one in offered if one.capability == packed.addon.capability), None)
+            if own:
+                notes.append(
+                    f"the installed {own.capability} is used instead of {value}, because this machine offers that version. "
+                    "To upload a changed copy, give it another version number"
+                )
+            return own or packed
     if other:
         reason = f"it has the version {other.version}. Install {version} on this machine, or use {name}@{other.version}"
         raise BadAddon(path=other.path, reason=reason)
