@@ -195,7 +195,7 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
         if job.outdated:
             click.echo(f"{_names([job])} is outdated: {job.outdated}")
-        if job.reuse_summary:
+        if job.reuse_summary and not (job.successor or job.overwritten):
             click.echo(f"{_names([job])}: {job.reuse_summary}")
 
 

@@ -102,6 +102,7 @@ class RetakeBench:
         if self._session:
             self._session.close()
         self._session = None
+        shutil.rmtree(self._folder / "engine", ignore_errors=True)
 
     def try_shot(self, names: Sequence[str], kinds: Sequence[str], seed: int) -> None:
         """The shot's folder is kept if it shows a fault. Raises BadRecipe and BlenderFailed."""
@@ -204,7 +205,7 @@ class RetakeBench:
 def _wrong_stamps(reference: Path, delivered: Path) -> Iterator[str]:
     for file in reference.rglob("*.*"):
         one, other = (
-            OpenImageIO.ImageInput.open(str(folder / file.relative_to(reference))).spec()
+            OpenImageIO.ImageBuf(str(folder / file.relative_to(reference))).spec()
             for folder in (reference, delivered)
         )
         for name in (*_STAMPS, *(f"Blender:{name}" for name in _STAMPS)):
