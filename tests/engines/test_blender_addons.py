@@ -229,3 +229,14 @@ def test_a_job_and_its_bake_need_the_feature_and_the_same_addons():
 
     assert bake.needs == ("tool@1.2", "linux-x64|windows-x64", "cp311")
     assert features_of(options) & features_of(bake.options) & Feature.ADDONS
+
+
+def test_a_machine_with_many_devices_still_announces_that_it_has_no_sandbox(monkeypatch):
+    offers = ("gpu", "cuda", "optix", "hip", "oneapi", "eevee", "denoise", "fluids", *HERE)
+    monkeypatch.setattr(Blender, "builds", lambda *_: (Build("4.5.0", offers=offers),))
+
+    found = installed_engines({"blender": {"sandbox": False}})
+
+    (told,) = (one.told for one in found if one.told.name == "blender")
+    assert told.offers == offers[:8]
+    assert told.more_offers == ("unsandboxed", *HERE)

@@ -83,8 +83,9 @@ def installed_engines(
         table = settings.get(engine.name, {})
         for build in engine.builds(table):
             offers = offers_of(engine.name, build, table)
-            basic = tuple(one for one in offers if not is_for_addons(one))
-            one = Installed(EngineBuild(engine.name, build.name, basic[:_MAX_OFFERS]), build)
+            basic = tuple(one for one in offers if not is_for_addons(one))[: _MAX_OFFERS + _MAX_MORE_OFFERS]
+            told = EngineBuild(engine.name, build.name, basic[:_MAX_OFFERS], basic[_MAX_OFFERS:])
+            one = Installed(told, build)
             room -= len(encode_record(one.told))
             if room >= 0 and len(found) < MOST_BUILDS:
                 found.append(one)
@@ -97,11 +98,11 @@ def installed_engines(
 
 
 def _with_more_offers(found: list[Installed]) -> Iterator[Installed]:
-    """Add the other offers, in the space that all builds leave."""
+    """Add the offers for add-ons, in the space that all builds leave."""
     room = _ROOM - sum(len(encode_record(one.told)) for one in found)
     for one in found:
         told = one.told
-        for offer in [offer for offer in one.here.offers if offer not in told.offers][:_MAX_MORE_OFFERS]:
+        for offer in [*filter(is_for_addons, one.here.offers)][: _MAX_MORE_OFFERS - len(told.more_offers)]:
             longer = replace(told, more_offers=(*told.more_offers, offer))
             if (size := len(encode_record(longer)) - len(encode_record(told))) <= room:
                 told, room = longer, room - size
