@@ -29,7 +29,7 @@ class Earlier(Message):
     must_check: bool = False
     """Render the frame anyway, and compare it with the source."""
     label: str = ""
-    """Names the source, or says why there is none although the frame may be unchanged."""
+    """Names the origin of `file`, or says why there is no source although the frame may be unchanged."""
 
 
 @runtime_checkable

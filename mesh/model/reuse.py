@@ -47,6 +47,10 @@ class FrameReuse:
     """A blob from which the engine can name what has changed in a later version."""
 
 
+def is_copy(reuse: FrameReuse | None) -> bool:
+    return reuse is not None and reuse.outcome is ReuseOutcome.COPIED
+
+
 @dataclass(frozen=True, slots=True)
 class ReuseSummary:
     """What the results of one job add up to."""

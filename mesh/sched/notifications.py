@@ -102,6 +102,7 @@ class JobResult:
     """The renderer among them; newest knowledge at the time of asking."""
     epoch: int = 0
     """As in `ResultFact`."""
+    is_copy: bool = False
 
 
 @dataclass(frozen=True, slots=True)

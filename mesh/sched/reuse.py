@@ -48,6 +48,8 @@ class Advice:
     """Why the frame is rendered if no candidate arrives. If this is empty, the frame has changed."""
     earlier_parts: HeldBlob | None = None
     """The parts of the same frame in the most similar job."""
+    compared_with: str = ""
+    """The name of that job, which may be another shot."""
 
 
 class ReuseAdvisor:
@@ -87,7 +89,7 @@ class ReuseAdvisor:
             if reuse.key == key and one.epoch >= job.facts.rerenders.epoch(one.unit.frame)
         ]
         if not (found or matches):
-            return Advice(earlier_parts=next(self._parts_to_compare(relatives, frame), None))
+            return next(self._comparisons(relatives, frame), Advice())
         suspect = {origin for one in (job, *relatives) for origin in self._suspect_origins(job, one, key)}
         found = [one for one in found if one.reuse.origin not in suspect]
         trusted = ((one, at) for one, at in matches if _origin(one.facts.results[at][1]) not in suspect)
@@ -137,7 +139,7 @@ class ReuseAdvisor:
         holders = filter(self._core.here, source.facts.result(index).holders)
         return _candidate(source, source.facts.results[index][1], tuple(holders))
 
-    def _parts_to_compare(self, relatives: list[Job], frame: int) -> Iterator[HeldBlob]:
+    def _comparisons(self, relatives: list[Job], frame: int) -> Iterator[Advice]:
         same = [
             (one, one.facts.results[index])
             for one in relatives[:MAX_FOLLOWED]
@@ -147,7 +149,8 @@ class ReuseAdvisor:
         for one, (author, fact) in same:
             holders = tuple(filter(self._core.here, dict.fromkeys((author, one.submitter))))
             if fact.reuse and fact.reuse.parts and holders:
-                yield HeldBlob(fact.reuse.parts, holders)
+                name = f"{one.manifest.name} ({short(one.id)})"
+                yield Advice(earlier_parts=HeldBlob(fact.reuse.parts, holders), compared_with=name)
 
 
 def twins_of_replaced(core: Core, job: Job) -> dict[JobId, set[int]]:

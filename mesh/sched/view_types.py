@@ -71,6 +71,7 @@ class AttemptView:
     log: Digest | None = None
     forgiven: bool = False
     """It failed before somebody said retry."""
+    is_copy: bool = False
 
 
 @dataclass(frozen=True, slots=True)

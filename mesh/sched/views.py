@@ -11,6 +11,7 @@ from mesh.model.live_status import LiveNotice
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.rerenders import Rerender
+from mesh.model.reuse import is_copy
 from mesh.sched.eligibility import NodeGroup, node_groups
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.lending import LiveShare, live_share
@@ -277,7 +278,10 @@ class Views:
         if frame is None or frame not in job.manifest.frames:
             return failed
         done = (facts.results[index] for index in facts.results_of(job.layout.place(frame)))
-        return failed + tuple(AttemptView(node, fact.unit, fact.seconds, log=fact.log) for node, fact in done)
+        return failed + tuple(
+            AttemptView(node, fact.unit, fact.seconds, log=fact.log, is_copy=is_copy(fact.reuse))
+            for node, fact in done
+        )
 
     def log_holders(self, job_id: JobId, log: Digest) -> tuple[NodeId, ...]:
         """Return the nodes that should have the log of an attempt, or none if the log is not the job's."""

@@ -94,6 +94,24 @@ def test_either_check_alone_changes_the_key(probed, change, reason):
     assert after.first_difference(before.table()) == reason
 
 
+@pytest.mark.parametrize(
+    ("before", "after", "is_same"),
+    [
+        ("v001/mist v001/depth", "v002/mist v002/depth", True),
+        ("shot_V9", "shot_V10", True),
+        ("v001/mist", "v002/depth", False),
+        ("aov1", "aov2", False),
+        ("v1 v2", "v2 v3", False),
+    ],
+)
+def test_a_retake_may_write_its_passes_to_a_new_version_folder(probed, before, after, is_same):
+    def key(folders):
+        files = [(f"{folder}/Image0001.png", probed["files"][0][1]) for folder in folders.split()]
+        return FrameParts.of(probed | {"files": files}, 1, None).key
+
+    assert (key(before) == key(after)) is is_same
+
+
 def test_the_tables_of_the_colour_configuration_are_part_of_the_key(probed, tmp_path):
     for name, table in (("a", "0"), ("b", "0"), ("c", "1")):
         (tmp_path / name).mkdir()

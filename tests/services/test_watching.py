@@ -256,3 +256,8 @@ def test_a_missing_folder_is_reported_once(tmp_path, requests):
     node.scan_at(0, 1)
     assert len(node.reports) == 1
     assert "cannot be scanned" in node.reports[0]
+
+
+def test_the_status_file_reports_reuse():
+    job = WatchedJob.of(job_status("shot", frames_reused=2, reuse_summary="2 of 3 frames unchanged"))
+    assert (job.frames_reused, job.reuse_summary) == (2, "2 of 3 frames unchanged")

@@ -153,6 +153,8 @@ class ResultEntry:
     """The payload holds the files of the whole frame, even if it was rendered in pieces."""
     epoch: int = 0
     """The `epoch` of the newest rerender of this frame that came before it, or 0."""
+    copied: bool = False
+    """With `--reuse`: the node copied an earlier result instead of rendering the frame."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,6 +194,8 @@ class AttemptEntry:
     """The attempt failed before the job was retried."""
     last_step: bool = False
     """The job's frames have a post-processing step after their buckets."""
+    copied: bool = False
+    """With `--reuse`: the node copied an earlier result instead of rendering the frame."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -36,7 +36,13 @@ class JsonReport(QuietReport):
         if isinstance(update, FrameWritten):
             files = [{"path": path, "sha256": digest} for path, digest in update.files]
             self._print(
-                "frame", frame=update.frame, files=files, kept=update.kept, nodes=update.nodes, job=self._job
+                "frame",
+                frame=update.frame,
+                files=files,
+                kept=update.kept,
+                nodes=update.nodes,
+                copied=update.copied,
+                job=self._job,
             )
             return
         if isinstance(update, Writing):

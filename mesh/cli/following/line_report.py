@@ -63,9 +63,10 @@ class LineReport(QuietReport):
             self._written += 1
             left = self._job.eta_seconds if self._job else None
             tail = "" if left is None else f", {duration(left)} left"
+            how = "unchanged, copied" if update.copied else "rendered"
             by = listed(update.nodes)
             self._say(
-                f"frame {update.frame} written ({self._written} of {self._frames}{tail}), rendered by {by}"
+                f"frame {update.frame} written ({self._written} of {self._frames}{tail}), {how} by {by}"
             )
             return
         if isinstance(update, Writing):

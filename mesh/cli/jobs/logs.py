@@ -110,7 +110,8 @@ def _print_attempts(client: Client, job: str, alike: list[AttemptEntry], lines: 
     attempt = alike[0]
     what = _what(attempt) if len(alike) == 1 else frames_in_words(one.frame for one in alike)
     if attempt.failure is None:
-        click.echo(f"{what} rendered by {attempt.node} in {duration(attempt.seconds)}")
+        how = "copied" if attempt.copied else "rendered"
+        click.echo(f"{what} {how} by {attempt.node} in {duration(attempt.seconds)}")
         if attempt.log is None:
             return
     else:

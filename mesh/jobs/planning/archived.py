@@ -90,7 +90,7 @@ def _check_options(file: Path, renderer: Engine[Any], archived: Any, typed: Any,
     )
     if changes or spec.resolution or spec.extra or spec.wait_for_files or spec.snapshot:
         raise BadSpec(
-            reason=f"{file} is rendered with the files and settings that it holds. To change them, unpack it and submit its scene."
+            reason=f"The archive {file} is rendered with the files and settings that it holds. To change them, unpack it and submit its scene."
         )
 
 

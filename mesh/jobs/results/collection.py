@@ -63,6 +63,8 @@ class FrameWritten:
     """Stops of exposure that suit the job; None where nobody knows."""
     kept: tuple[str, ...] = ()
     """Those of `files` that were there already, and are left as they were."""
+    copied: bool = False
+    """With `--reuse`: the node copied an earlier result instead of rendering the frame."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -272,7 +274,9 @@ class Collector:
         pieces = [one for one in known if entries[0].finished and not one.finished]
         nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
         self._own[frame] = [file for file, _ in written.files if file not in written.kept]
-        return FrameWritten(frame, written.files, nodes, written.remark, written.suits, written.kept)
+        return FrameWritten(
+            frame, written.files, nodes, written.remark, written.suits, written.kept, entries[0].copied
+        )
 
     def _request(
         self, frame: int, picture: Picture, payloads: Sequence[Path], existing: Existing

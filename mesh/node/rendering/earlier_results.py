@@ -35,7 +35,7 @@ class EarlierResults:
                 if await self._fetch(one.pixels, file, MAX_INPUT_BYTES):
                     return Earlier(asked.attempt, file.name, one.reuse, advice.must_check, one.label)
             if advice.earlier_parts and await self._fetch(advice.earlier_parts, file, MAX_PARTS_BYTES):
-                return Earlier(asked.attempt, file.name)
+                return Earlier(asked.attempt, file.name, label=advice.compared_with)
         return Earlier(asked.attempt, label=advice.reason)
 
     async def _fetch(self, blob: HeldBlob, file: Path, max_bytes: int) -> bool:

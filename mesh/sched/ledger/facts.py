@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.rerenders import Rerenders
+from mesh.model.reuse import is_copy
 from mesh.model.scene_parts import ALL_PARTS, unpack_parts
 from mesh.sched.ledger.effort import Effort
 from mesh.sched.ledger.failures import Failures
@@ -257,7 +258,9 @@ class Facts:
     def result(self, index: int) -> JobResult:
         author, fact = self.results[index]
         holders = self.holders.of(author, fact)
-        return JobResult(fact.unit, fact.pixels, fact.size, author, fact.seconds, holders, fact.epoch)
+        return JobResult(
+            fact.unit, fact.pixels, fact.size, author, fact.seconds, holders, fact.epoch, is_copy(fact.reuse)
+        )
 
     def results_of(self, place: int) -> tuple[int, ...]:
         """Indices into `results` of one frame."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from mesh.model.rerenders import Rerenders
-from mesh.model.reuse import FrameReuse, ReuseOutcome, ReuseSummary
+from mesh.model.reuse import FrameReuse, ReuseOutcome, ReuseSummary, is_copy
 from mesh.sched.ledger.index import Index
 from mesh.wire.ledger import ResultFact
 
@@ -29,7 +29,7 @@ class ReuseFacts:
                 self.by_key.add(reuse.key, index)
 
     def rejects(self, fact: ResultFact) -> bool:
-        return self.is_refuted and fact.reuse is not None and fact.reuse.outcome is ReuseOutcome.COPIED
+        return self.is_refuted and is_copy(fact.reuse)
 
     def summary(self, rerenders: Rerenders) -> ReuseSummary:
         if self._summary is None or self._summary[0] is not rerenders:

@@ -28,6 +28,7 @@ def result_page(node: Node, view: JobView, after: int) -> ResultPage:
             node.directory.node_name(result.renderer),
             finished=picture.has_last_step and result.unit.stop == picture.positions,
             epoch=result.epoch,
+            copied=result.is_copy,
         )
         for result in results
     )
@@ -55,6 +56,7 @@ def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:
             one.log,
             one.forgiven,
             last_step=manifest.picture.has_last_step or manifest.is_progressive,
+            copied=one.is_copy,
         )
         for one in node.jobs.attempts(view.job, frame)
     )

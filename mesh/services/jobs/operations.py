@@ -89,9 +89,15 @@ class NodeJobOperations:
             f"reuse has given {self._node.directory.job_name(other)} the same pixels in other frames. "
             f"If they are wrong too, run: mesh rerender {short(other)} --frames={format_frames(frames)}"
             for other, frames in self._views.twins_of_replaced(job).items()
+            if other == job or not self._is_superseded(other)
         ]
         await self._node.disk.records_written()
         return RerenderReceipt(self._service.job(job).status, format_frames(chosen), tuple(notes))
+
+    def _is_superseded(self, job: JobId) -> bool:
+        """Whether a later job has replaced it or its files, so that no rerender should be proposed for it."""
+        status = self._service.job(job).status
+        return bool(status.successor or status.overwritten) or status.delivery is DeliveryState.REPLACED
 
     def _segments(self, view: JobView) -> JobView | None:
         """A movie's segments, if they can be encoded again."""

@@ -56,6 +56,8 @@ class WatchedJob:
     """A digest of all its keys."""
     scene: str = ""
     """A digest of the names, sizes and times of its scene's files."""
+    frames_reused: int = 0
+    reuse_summary: str = ""
 
     @classmethod
     def of(cls, job: JobStatus) -> WatchedJob:
@@ -69,7 +71,16 @@ class WatchedJob:
         elif job.state is JobState.DONE and job.delivery is DeliveryState.DELIVERED:
             state = WatchState.DONE
         counts = job.frames_total, job.frames_done, job.frames_delivered
-        return cls(job.name, job.job, state or WatchState.SUBMITTED, *counts, message, job.ticket)
+        return cls(
+            job.name,
+            job.job,
+            state or WatchState.SUBMITTED,
+            *counts,
+            message,
+            job.ticket,
+            frames_reused=job.frames_reused,
+            reuse_summary=job.reuse_summary,
+        )
 
     def with_progress(self, known: Mapping[str, JobStatus]) -> WatchedJob:
         """Follows resubmissions. A job that the farm has forgotten stays as it was."""

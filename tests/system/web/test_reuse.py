@@ -68,7 +68,9 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
         ]
         return printed
 
-    assert "3 of 6 frames unchanged" in submit("shot_v1", "--on", "ada")
+    printed = submit("shot_v1", "--on", "ada")
+    assert "3 of 6 frames unchanged" in printed
+    assert (printed.count("rendered by ada"), printed.count("unchanged, copied by ada")) == (4, 2)
 
     assert "5 of 6 frames unchanged" in submit("shot_v2", "--on", "bob", "--movie", tmp_path / "v2.mp4")
     with av.open(tmp_path / "v2.mp4") as movie:
@@ -79,9 +81,12 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
         1,
         4,
     )
+    assert (logs.count("rendered by bob"), logs.count("copied by bob")) == (1, 4)
+    assert "matches no enum" not in logs
+    change = f"the position of Cube changed, compared with shot_v1 ({status(ada, 'shot_v1')['short']})"
     with ada.connect() as client:
         tiles = [(one.unchanged, one.change) for one in client.frame_tiles("shot_v2")]
-    assert tiles == [(True, "")] * 5 + [(False, "the position of Cube changed")]
+    assert tiles == [(True, "")] * 5 + [(False, change)]
 
     mesh(ada, "delete", "shot_v1")
     proposed = re.search(
@@ -96,6 +101,11 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
         ada, "submit", shots / "shot_v3.blend", "-o", tmp_path / "v3", "--reuse", "--frames", "1,6"
     )
     assert "0 of 2 frames unchanged: the material Floor changed" in printed
+
+    replaced = status(ada, "shot_v3")["short"]
+    newest = re.search(r"resubmitted as ([\w-]+)", mesh(ada, "resubmit", replaced))[1]
+    assert "2 of 2 frames unchanged" in mesh(ada, "collect", newest, "-o", tmp_path / "v3 again")
+    assert replaced not in mesh(ada, "rerender", newest, "--frames", "1")
 
 
 def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, pages):

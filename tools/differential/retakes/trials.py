@@ -80,7 +80,7 @@ class Results:
         if not self.first_parts.exists():
             self.first_parts.write_bytes(parts)
         file, source = self.by_key.get(key, (self.first_parts, None))
-        return Earlier(0, str(file), source)
+        return Earlier(0, str(file), source, label="an earlier version")
 
     def progress(self, fraction: float) -> None: ...
 

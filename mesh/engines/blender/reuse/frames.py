@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -15,6 +16,9 @@ from mesh.engines.payloads.finished import BadFiles, read_table
 from mesh.engines.reuse import FindsEarlier
 from mesh.model.reuse import MAX_REASON, FrameReuse, ReuseOutcome
 from mesh.model.units import Unit
+
+_UNSET_ENUM = re.compile(r"^.* matches no enum in .*\n?", re.MULTILINE)
+"""Blender prints this harmless warning when the fingerprint reads a property that was never set."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,9 +35,10 @@ class FrameReuser:
         parts = FrameParts.of(probed, self.unit.frame, colors)
         earlier = self.node.find_earlier(parts.key, parts.table())
         if earlier.source is None:
-            reason = (
-                parts.first_difference(Path(earlier.file).read_bytes()) if earlier.file else earlier.label
-            )
+            reason = earlier.label
+            if earlier.file:
+                difference = parts.first_difference(Path(earlier.file).read_bytes())
+                reason = f"{difference}, compared with {earlier.label}"
             return self._rendered(parts.key, reason)
         paths = [Path(path) for _, path in probed["files"]]
         try:
@@ -44,9 +49,8 @@ class FrameReuser:
         if earlier.must_check:
             return self._checked(reuse, pixel_digests(paths), earlier.label)
         files = tuple(File(name, Path(path)) for name, path in probed["files"])
-        return Files(
-            self.unit, files, f"{self.take_log()}\nUnchanged: copied from {earlier.label}", reuse=reuse
-        )
+        log = _UNSET_ENUM.sub("", self.take_log())
+        return Files(self.unit, files, f"{log}\nUnchanged: copied from {earlier.label}", reuse=reuse)
 
     def _rendered(self, key: bytes, reason: str) -> Files:
         self.take_log()  # of the probe

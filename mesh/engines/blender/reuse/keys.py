@@ -31,7 +31,7 @@ class FrameParts:
     @classmethod
     def of(cls, probed: Any, frame: int, colors: Path | None) -> FrameParts:
         """`probed` is what `inside/render.py` has returned, and `colors` is the folder of the job's colour configuration."""
-        names = [_without_frame(name, frame) for name, _ in probed["files"]]
+        names = _without_versions([_without_frame(name, frame) for name, _ in probed["files"]])
         return cls(
             {
                 "the version of Blender": ascii(probed["build"]),
@@ -111,6 +111,12 @@ def _without_frame(name: str, frame: int) -> str:
     runs = [] if name.startswith("*") else list(re.finditer(f"-?0*{abs(frame)}(?![0-9])", name))
     run = max(reversed(runs), key=lambda one: len(one[0]), default=None)
     return f"{name[: run.start()]}#{name[run.end() :]}" if run else name
+
+
+def _without_versions(names: list[str]) -> list[str]:
+    """Remove version numbers such as v002, which change with each retake, unless they distinguish two files."""
+    bare = [re.sub(r"(?<![A-Za-z])[vV][0-9]+", "v", name) for name in names]
+    return bare if len(set(bare)) == len(names) else names
 
 
 def _short(text: str) -> bytes:

@@ -228,7 +228,7 @@ function drawPicture(job, frame, tile, running) {
 
 /** @param {Api.FrameTile} tile */
 function changeLabel(tile) {
-  return tile.change.endsWith(" changed") ? "Changed" : "Rendered";
+  return tile.change.includes(" changed, compared with ") ? "Changed" : "Rendered";
 }
 
 /**
