@@ -402,7 +402,10 @@ def submit(
     prepared.check_unchanged()
     submits()
     receipt = client.submit(request)
-    machines = client.job(receipt.job.hex()).status.machines
+    try:
+        machines = client.job(receipt.job.hex()).status.machines
+    except MeshError:
+        return receipt  # the job was accepted, and only the warning is lost
     exploring = {node.node for node in mesh.nodes if node.exploring}
     if machines and machines.lacking - exploring:
         warn(machines.text)
