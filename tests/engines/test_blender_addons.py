@@ -67,6 +67,17 @@ def test_only_the_content_decides_what_is_uploaded(tmp_path, prefix):
     assert shutil.which(tmp_path / "node/tool/run")
 
 
+@pytest.mark.parametrize("main", ["tool.py", "tool/__init__.py"])
+def test_files_outside_the_module_are_reported(tmp_path, main):
+    zipped(tmp_path / "loose.zip", {main: SOURCE, "helper.py": "", "data/a.json": ""})
+    zipped(tmp_path / "whole.zip", {"tool/__init__.py": SOURCE, "tool/helper.py": ""})
+
+    (note,) = planned(tmp_path, "./loose.zip").notes
+
+    assert "uploaded without 'data/a.json', 'helper.py'." in note
+    assert planned(tmp_path, "./whole.zip").notes == []
+
+
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252"])
 def test_a_file_from_windows_is_read(tmp_path, encoding):
     (tmp_path / "tool 1.2.py").write_text(f"{SOURCE}# é", encoding, newline="\r\n")

@@ -80,6 +80,12 @@ def _add_upload(planned: PlannedAddons, packed: PackedAddon, build: Build, *, is
     planned.needs += [need for need in needs if need not in planned.needs]
     if is_named:
         planned.notes.append(f"the add-on {addon.name} {addon.version} is uploaded from {addon.path}")
+    if left_out := packed.left_out:
+        more = f" and {len(left_out) - 3} more" if left_out[3:] else ""
+        planned.notes.append(
+            f"the add-on {addon.name} is uploaded without {', '.join(map(repr, left_out[:3]))}{more}. "
+            f"If it needs such files, put them into a folder {addon.name} that has its main file as __init__.py"
+        )
     if needs:
         machines = " with ".join(needs).replace("|", " or ").replace("cp3", "Python 3.")
         planned.notes.append(

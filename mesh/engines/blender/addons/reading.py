@@ -67,6 +67,8 @@ class PackedAddon:
     """A zip that depends only on the add-on's content. It is not compressed, so that versions share their blocks."""
     names: tuple[str, ...]
     sources: tuple[Path, ...]
+    left_out: tuple[str, ...]
+    """The files of the zip or folder that are outside the add-on's module."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +109,9 @@ def pack(path: Path) -> PackedAddon:
                 entry.external_attr = (stat.S_IFREG | (0o755 if is_program else 0o644)) << 16
                 zipped.writestr(entry, data)
         sources = tuple(dict.fromkeys(file.source for file in files.values()))
-        return PackedAddon(addon, archive.getvalue(), tuple(files), sources)
+        kept = set(files.values())
+        left_out = sorted(name for name, file in found.items() if file not in kept and name != MANIFEST)
+        return PackedAddon(addon, archive.getvalue(), tuple(files), sources, tuple(left_out))
 
 
 def unpack(archive: Path, folder_for: Callable[[Addon], Path]) -> Addon:
