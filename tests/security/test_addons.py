@@ -14,6 +14,7 @@ from mesh.engines.blender.scanning import AddonsNeedSandbox
 from mesh.engines.blender.settings import AddonsNeedScripts, Options
 from mesh.engines.contract import Build, Scene, Wish
 from mesh.engines.playback_files import VIEW_TABLE
+from mesh.engines.scene_access import SceneAccess
 from mesh.model.traits import Picture
 from mesh.services.watching.status import WatchState
 from mesh.system import sandbox
@@ -135,6 +136,20 @@ def test_without_a_sandbox_an_addon_needs_the_owners_consent(farm, addon, monkey
     assert plan(farm, addon()).options.addons == ("tool",)
 
 
+def test_an_offered_addon_is_readable_without_being_required(farm, addon, monkeypatch, tmp_path):
+    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
+    scene = tmp_path / "share/shot.blend"
+    scene.parent.mkdir()
+    scene.write_text(json.dumps(SCENE | {"scan reads": [addon(), str(farm.private)]}))
+    settings = {"programs": [farm.program], "addons": [addon()]}
+
+    planned = Blender().plan(
+        Wish(scene, Options(), settings=settings, access=SceneAccess(confined_to=scene.parent))
+    )
+
+    assert str(planned.problems[0]).endswith(f"It has read {addon()}.")
+
+
 def test_no_other_job_sees_an_addon(farm, addon, tmp_path):
     submit(farm, "--addon", addon("marks = ['loaded']"), "--allow-scripts", "-o", tmp_path / "first/#")
     submit(farm, "--allow-scripts", "-o", tmp_path / "second/#")
@@ -153,6 +168,18 @@ def test_a_watched_scene_is_scanned_in_the_sandbox(farm):
     for folder in (farm.share, farm.wide):
         (error,) = reaches(farm, folder / "prying.toml", WatchState.REFUSED).errors
         assert error.endswith(f"It has read {folder}/prying.blend.")
+
+
+def test_without_a_sandbox_a_watched_scene_is_scanned_with_the_nodes_rights(farm, monkeypatch, tmp_path):
+    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
+    monkeypatch.setattr(sandbox, "confinement", lambda: Confined(0, seccomp=False))
+    scene = tmp_path / "shot.blend"
+    scene.write_text(json.dumps(SCENE | {"scan reads": [str(farm.private)]}))
+    access = SceneAccess(confined_to=tmp_path)
+
+    planned = Blender().plan(Wish(scene, Options(), settings={"programs": [farm.program]}, access=access))
+
+    assert str(planned.problems[0]).endswith(f"It has read {farm.private}.")
 
 
 def test_a_watched_folder_names_only_its_own_addons(farm, addon):
