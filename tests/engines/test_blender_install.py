@@ -82,6 +82,11 @@ def test_a_release_that_pypi_lacks_comes_from_blender_org(mirror):
     fails("4.4.9", r"PyPI does not have it.*4\.4\.9\.sha256 does not exist")
 
 
+def test_the_error_for_a_missing_release_names_one_that_exists(mirror):
+    mirror.add("4.5.3")
+    fails("4.5.18", r"does not exist \(the latest release there is 4\.5\.3\)")
+
+
 @pytest.mark.parametrize("place", ["url", "folder"])
 def test_a_series_means_its_latest_release_for_this_system(mirror, place):
     mirror.add("4.5.9")

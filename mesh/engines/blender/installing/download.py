@@ -25,6 +25,10 @@ _CHUNK = 1 << 18
 _MAX_TEXT = 1 << 22
 
 
+class NotFound(SourceFailed):
+    """The source answered, but lacks the file."""
+
+
 def read_text(place: str) -> str:
     """Return a small file, or the listing of a folder. Raises SourceFailed."""
     with _reading(place):
@@ -111,6 +115,6 @@ def _reading(place: str) -> Iterator[None]:
         yield
     except (OSError, HTTPException, ValueError) as error:
         if isinstance(error, FileNotFoundError) or getattr(error, "code", 0) == HTTPStatus.NOT_FOUND:
-            raise SourceFailed(f"{place} does not exist") from error
+            raise NotFound(f"{place} does not exist") from error
         cause = error.reason if isinstance(error, URLError) else error
         raise SourceFailed(f"{place} cannot be read ({getattr(cause, 'strerror', '') or cause})") from error

@@ -10,7 +10,7 @@ import hashlib
 import re
 from pathlib import Path
 
-from mesh.engines.blender.installing.download import download, read_text
+from mesh.engines.blender.installing.download import NotFound, download, read_text
 from mesh.engines.blender.installing.storage import Workspace
 from mesh.engines.blender.installing.task import InstallTask, SourceFailed
 from mesh.engines.blender.installing.unpack import unpack
@@ -33,7 +33,10 @@ def fetch_release(task: InstallTask, work: Workspace) -> None:
     folder = f"{task.config.mirror or OFFICIAL}/Blender{dotted(numbers(task.version)[:2])}/"
     release = task.version if numbers(task.version)[2:] else _latest(folder, task.version)
     name = f"blender-{release}-{archive_suffix()}"
-    checksum = _checksum(f"{folder}blender-{release}.sha256", name)
+    try:
+        checksum = _checksum(f"{folder}blender-{release}.sha256", name)
+    except NotFound as error:
+        raise SourceFailed(f"{error}{_alternative(folder, release)}") from error
     archive = work.download(name)
 
     def progress(done: int, total: int) -> None:
@@ -61,6 +64,14 @@ def _latest(folder: str, series: str) -> str:
     if not releases:
         raise SourceFailed(f"{folder} lists no release for this system ({archive_suffix()})")
     return max(releases, key=numbers)
+
+
+def _alternative(folder: str, release: str) -> str:
+    try:
+        latest = _latest(folder, dotted(numbers(release)[:2]))
+    except SourceFailed:
+        return ""
+    return "" if latest == release else f" (the latest release there is {latest})"
 
 
 def _checksum(place: str, name: str) -> str:
