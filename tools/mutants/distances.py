@@ -76,7 +76,11 @@ MUTANTS = (
         f"{_CALLS} -k through_a_third",
     ),
     Mutant(
-        "rendered-at-any-site", "sched/state/constraints", "if not may_have(job, peer):", "if False:", _BOUND
+        "rendered-at-any-site",
+        "sched/state/constraints",
+        "if not _is_at_site(job, peer):",
+        "if False:",
+        _BOUND,
     ),
     Mutant(
         "floors-are-not-of-their-site",

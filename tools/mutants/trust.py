@@ -21,8 +21,8 @@ MUTANTS = (
     Mutant(
         "false-pixels-still-count",
         "sched/ledger/facts",
-        "                self._add_up_all()\n        elif",
-        "                pass\n        elif",
+        "                self._add_up_all()\n        elif entry.speculation",
+        "                pass\n        elif entry.speculation",
         _VERDICTS,
     ),
     Mutant(

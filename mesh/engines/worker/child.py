@@ -47,7 +47,7 @@ from mesh.engines.sandbox.launch import confine_to
 from mesh.engines.support.memory import SceneTooLarge
 from mesh.engines.worker.scene import scene_of
 from mesh.errors import MeshError
-from mesh.model.reuse import ReuseOutcome
+from mesh.model.reuse import is_copy
 from mesh.model.units import Unit
 from mesh.system import processes, resources
 from mesh.wire.base import Message
@@ -234,8 +234,8 @@ class RendererChild:
 
 def _packed(unit: Unit, result: bytes | Payload | Files, request: RenderUnit) -> tuple[Files, bytes | None]:
     if isinstance(result, Files):
-        is_copy = result.reuse is not None and result.reuse.outcome is ReuseOutcome.COPIED
-        return replace(result, unit=unit), _kept(pack(result.files, unit.frame if is_copy else None), request)
+        copied_to = unit.frame if is_copy(result.reuse) else None
+        return replace(result, unit=unit), _kept(pack(result.files, copied_to), request)
     from mesh.render.pixels import encode  # already loaded by the engine
 
     return Files(unit, ()), _kept([result if isinstance(result, bytes) else encode(result)], request)

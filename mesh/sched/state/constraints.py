@@ -70,7 +70,11 @@ def is_current(job: Job, peer: PeerInfo) -> bool:
 
 def may_have(job: Job, peer: PeerInfo) -> bool:
     """Whether the node may have anything of the job's scene and pixels."""
-    return understands(job, peer) and (not job.policy.site or is_in(job.policy.site, peer.site))
+    return understands(job, peer) and _is_at_site(job, peer)
+
+
+def _is_at_site(job: Job, peer: PeerInfo) -> bool:
+    return not job.policy.site or is_in(job.policy.site, peer.site)
 
 
 def _lacks_memory(job: Job, peer: PeerInfo) -> bool:
@@ -116,7 +120,7 @@ def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
         return Obstacle.NODES
     if not set(tags) <= set(peer.tags):
         return Obstacle.TAGS
-    if job.policy.site and not is_in(job.policy.site, peer.site):
+    if not _is_at_site(job, peer):
         return Obstacle.SITE
     if peer.exclusive and not tags and peer.node not in nodes:
         return Obstacle.RESERVED
