@@ -452,3 +452,24 @@ def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
     assert cut_short_words("3", overwrites=False).startswith(
         "cancelled after writing frame 3. Press Render Animation to render the missing"
     )
+
+
+def test_an_animation_waits_for_the_successor_that_has_taken_over_its_files(monkeypatch):
+    statuses = {
+        "old": [
+            {"state": "waiting", "delivery": "replaced"},
+            {"state": "cancelled", "delivery": "replaced", "successor": "new"},
+        ],
+        "new": [{"state": "done", "delivery": "delivered"}],
+    }
+    delivery = {"displaced": [], "cursor": 0, "written": "", "recent": []}
+    node = SimpleNamespace(get=lambda *_, **__: delivery)
+    farm = SimpleNamespace(
+        is_left=False, node=node, job=lambda job: statuses[job].pop(0), wait=lambda _: None
+    )
+    animation = Animation(farm, "shot", ["shot.blend"])
+    animation.job = "old"
+    monkeypatch.setattr(animation, "_look", lambda _: None)
+    monkeypatch.setattr("mesh.addon.render_mesh.animation.delivery_words", lambda _: "")
+
+    assert (animation._follow(), animation.job, animation.notes) == ("", "new", [])

@@ -73,5 +73,5 @@ def test_a_watched_scene_reaches_no_library_or_output_outside(unsaved, blender):
     (share / "farm").symlink_to(folder / "farm")
     (share / "job.toml").write_text("".join(f"[[job]]\n{keys}\n" for keys in jobs))
     library, output = reaches(unsaved, share / "job.toml", WatchState.REFUSED).errors
-    assert f"a file elsewhere: {folder}/film/shots/shot.blend" in library
+    assert "a file elsewhere: //../film/shots/shot.blend" in library
     assert "leads outside" in output

@@ -55,7 +55,8 @@ class Animation(Sending):
             self._look(job)
             self.stage = ", ".join(filter(None, (self.stage, delivery_words(job))))
             self._take_frames(delivery)
-            if job["delivery"] == "replaced" or (job["state"] in ENDED and job["delivery"] not in UNDER_WAY):
+            # A resubmission takes over the files before it names the successor, and only then cancels the job.
+            if job["state"] in ENDED and job["delivery"] not in UNDER_WAY:
                 return self._finish(job, delivery)
             self._farm.wait(1.0)
         return ""
