@@ -18,9 +18,12 @@ from PIL import Image
 from mesh.api.bodies.exports import ExportState, PackageExportRequest, PackageStandard
 from mesh.api.bodies.movies import MovieRequest
 from mesh.api.errors import RefusedByNode
+from mesh.api.terms import JobChange
 from mesh.blocks.split import VOLUMES_FILE
 from mesh.engines.file_map import MAP_FILE
+from mesh.jobs.inputs.archives.reading import open_archive
 from mesh.media.description import SourceOverrides
+from mesh.model.features import Feature
 from mesh.model.look import Look, OcioView
 from mesh.packages.reading.package import read_package
 from mesh.packages.verifying import verify
@@ -198,7 +201,8 @@ def test_a_job_s_movie_takes_an_uploaded_sound_but_no_path(client):
 
 def test_an_archive_keeps_the_frame_timeout_and_the_machine_limit(client):
     Path("limited.glb").write_bytes(little_room().glb())
-    job = client.submit_scene("limited.glb", terms={"paused": True, "frame_timeout": 90, "max_nodes": 2})
+    job = client.submit_scene("limited.glb", terms={"paused": True})
+    client.change(job, JobChange(frame_timeout=90, max_nodes=2))
     client.act(job, "cancel")
     client.save_export(client.export_archive(job).id, "limited.zip")
 
@@ -209,3 +213,5 @@ def test_an_archive_keeps_the_frame_timeout_and_the_machine_limit(client):
     client.delete_jobs(job, *(one.job for one in jobs))
     assert [(one.frame_timeout, one.max_nodes) for one in jobs] == [(90, 2), (90, 3)]
     assert uploaded.notes[0].text.endswith("--frame-timeout 1m30s --max-nodes 2")
+    with open_archive(Path("limited.zip")) as archive:
+        assert archive.job.features & Feature.JOB_CONTROLS, "0.2.0 would render it without its limits"
