@@ -1,6 +1,8 @@
 """A real node of the previous release works with this one's nodes and commands."""
 
-from contextlib import ExitStack
+import shutil
+import subprocess
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 
 import numpy as np
@@ -14,6 +16,7 @@ from mesh.api.errors import NodeIsOlder
 from mesh.api.terms import JobTerms
 from mesh.media.description import SourceOverrides
 from mesh.media.subtitles.request import SubtitleRequest
+from mesh.model.features import Feature
 from mesh.model.status import JobState
 from mesh.model.traits import Traits
 from tests.integration.test_processes import check_every_pixel, submit_naps
@@ -22,21 +25,42 @@ from tests.support.charts import CHART, STORED, error, write_image
 from tests.support.packages import ffmpeg
 from tests.support.real_nodes import PATIENCE, is_done, wait_for
 from tests.support.subtitles import cue, in_movie, saved
+from tests.system.test_blender import same
+from tests.system.test_lowest_versions import run
+from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
-from tools.releases.install import PREVIOUS, has_history, install_previous
+from tools.harness.system_blender import configure_blender, wait_for_blender
+from tools.releases.install import PREVIOUS, ROOT, has_history, install_previous
+
+TITLE = """
+import os, bpy
+bpy.ops.wm.read_factory_settings()
+scene, render = bpy.context.scene, bpy.context.scene.render
+render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
+render.resolution_x, render.resolution_y, scene.frame_end, render.film_transparent = 32, 18, 1, True
+scene.view_settings.view_transform = "Show"
+render.filepath = os.path.abspath("expected.png")
+bpy.ops.render.render(write_still=True)
+render.image_settings.file_format, render.ffmpeg.format, render.ffmpeg.codec = "FFMPEG", "WEBM", "WEBM"
+render.image_settings.color_mode, render.filepath = "RGBA", "//title.webm"
+bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("title.blend"))
+os._exit(0)
+"""
 
 
 @pytest.fixture(scope="module")
-def nodes(tmp_path_factory):
+def nodes(blender, tmp_path_factory):
     if not has_history(PREVIOUS):
         pytest.skip(f"this checkout does not have commit {PREVIOUS}: run `git fetch --unshallow`")
     folder = tmp_path_factory.mktemp("mixed")
+    for name in ("old", "new"):
+        configure_blender(folder / name, blender)
+    with (folder / "new/mesh.toml").open("a") as settings:
+        settings.write(f"[installs]\nmirror = '{folder}'")
     with ExitStack() as stack:
         old = start_node("old", folder / "old", "--create", *LOOPBACK, python=install_previous())
         stack.callback(old.end)
         old.connect().close()
-        (folder / "new").mkdir()
-        (folder / "new/mesh.toml").write_text(f"[installs]\nmirror = '{folder}'")
         new = start_node("new", folder / "new", *LOOPBACK, code=does(old, "invite", "--role=admin").strip())
         stack.callback(new.end)
         for node in (old, new):
@@ -104,6 +128,57 @@ def test_no_control_is_left_to_a_node_that_would_ignore_it(nodes, tmp_path):
         does(new, "resume", job)
         wait_for(older, is_done(after))
         assert [share.name for share in client.job(job).status.shares] == ["new"]
+
+
+@pytest.mark.parametrize(
+    ("terms", "edit", "is_refused"),
+    [
+        (JobTerms(max_nodes=1), "--priority=2", True),
+        (JobTerms(scout=1, max_nodes=1), "--max-nodes=none", False),
+    ],
+)
+def test_it_refuses_an_archive_only_if_it_would_drop_a_control(nodes, tmp_path, terms, edit, is_refused):
+    archive = str(tmp_path / "naps.zip")
+    with nodes["new"].connect() as client:
+        job = submit_naps(client, tmp_path, frames=1, milliseconds=10, terms=replace(terms, paused=True))
+        does(nodes["new"], "edit", job, edit)
+        client.act(job, JobAction.CANCEL)
+    types(nodes["new"], "archive", job, archive)
+
+    with pytest.raises(AssertionError, match="newer release") if is_refused else nullcontext():
+        run(install_previous(), nodes["old"], "submit", archive, "--paused", "--detach")
+
+
+@pytest.fixture(scope="module")
+def title(nodes, blender, tmp_path_factory):
+    """The folder of a transparent WebM scene that the old node has rendered. A variable chooses its grade."""
+    folder = tmp_path_factory.mktemp("title")
+    config = shutil.copytree(ROOT / "tools/differential/ocio", folder / "ocio") / "variable.ocio"
+    environment = {**nodes["new"].environment, "OCIO": str(config), "SHOT": "sh010"}
+    subprocess.run((blender, "-c", TITLE), cwd=folder, env=environment, check=True, capture_output=True)
+    wait_for_blender(nodes["new"])
+    words = ("submit", f"{folder}/title.blend", "--on", "old", "-o", f"{folder}/out/#")
+    done = run_mesh(environment, *words, timeout=PATIENCE)
+    assert done.returncode == 0, done.stderr
+    return folder
+
+
+def test_it_renders_with_a_colour_configuration_that_it_could_not_resolve_itself(title):
+    assert same(title / "out/1.png", title / "expected.png")
+
+
+@pytest.mark.needs("ffmpeg")
+def test_a_vp9_movie_is_transparent_although_the_old_node_would_make_it_opaque(nodes, title):
+    with nodes["new"].connect() as client:
+        for job in ("title.webm segments", "title.webm"):
+            assert client.plan(job).manifest.features & Feature.SOURCE_TAGS
+    movie = ffmpeg(
+        "-c:v", "libvpx-vp9", "-i", title / "out/title.webm", "-f", "rawvideo", "-pix_fmt", "rgba", "-"
+    )
+    with Image.open(title / "expected.png") as image:
+        expected = np.asarray(image, float)[..., 3].ravel()
+    assert (expected.min(), expected.max()) == (0, 255)
+    assert np.abs(np.frombuffer(movie, np.uint8)[3::4] - expected).mean() < 2
 
 
 @pytest.mark.needs("ffmpeg")
