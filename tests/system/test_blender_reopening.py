@@ -10,6 +10,7 @@ from PIL import Image
 
 from mesh.engines.blender import Blender
 from mesh.engines.blender.addons.loading import archive_name
+from mesh.engines.blender.program import BlenderFailed
 from mesh.engines.blender.settings import Options
 from mesh.model.live_view import DeltaKind, SceneDelta
 from mesh.model.units import Unit
@@ -45,6 +46,17 @@ bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("cloth.blend"))
 bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
 bpy.context.scene.render.filepath = "//alone#"
 bpy.data.objects["Cube"].modifiers["Smooth"].levels = 3
+bpy.ops.ptcache.bake_all()
+bpy.ops.render.render(animation=True)
+bpy.app.handlers.render_init.clear()
+bpy.app.handlers.render_complete.clear()
+bpy.ops.wm.open_mainfile(filepath=os.path.abspath("plain.blend"))
+text = bpy.data.texts.new("drape.py")
+text.use_module = True
+text.write(open("drape.py").read() + "register()")
+bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("scripted.blend"))
+bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
+bpy.context.scene.render.filepath = "//draped#"
 bpy.ops.ptcache.bake_all()
 bpy.ops.render.render(animation=True)
 os._exit(0)
@@ -99,6 +111,7 @@ bl_info = {"name": "Drape", "version": (1, 0), "blender": (3, 0, 0)}
 @bpy.app.handlers.persistent
 def drape(*_):
     cube = bpy.data.objects["Cube"]
+    bpy.data.cameras[0].shift_y += 0.1
     assert "draped" not in cube, "twice"
     cube["draped"] = True
     if "Cloth" not in cube.modifiers:
@@ -123,6 +136,7 @@ def register():
 @pytest.fixture(scope="module")
 def folder(blender, tmp_path_factory):
     folder = tmp_path_factory.mktemp("shot")
+    (folder / "drape.py").write_text(DRAPE)
     subprocess.run([blender, "-I", "-c", SHOT], cwd=folder, check=True, capture_output=True)
     return folder
 
@@ -177,21 +191,44 @@ def test_a_script_changes_a_relocated_file_once_and_may_choose_its_bake(blender,
         assert same(image.content, folder / "zones.png")
 
 
-@pytest.mark.parametrize("scene", ["plain.blend", "cloth.blend"])
-def test_an_addon_may_create_the_simulation_and_otherwise_changes_the_file_once(
-    blender, folder, tmp_path_factory, scene
-):
-    file, archive = folder / scene, folder / archive_name("drape")
-    (folder / "drape.py").write_text(DRAPE)
-    plan = planned(blender, file, Options(allow_scripts=True, addons=(str(folder / "drape.py"),)))
+def with_drape(blender, file):
+    archive = file.parent / archive_name("drape")
+    plan = planned(blender, file, Options(allow_scripts=True, addons=(str(file.with_name("drape.py")),)))
     archive.parent.mkdir(exist_ok=True)
     archive.write_bytes(plan.generated[archive_name("drape")])
-    control = Watcher()
+    return plan
 
-    frames = {
-        Image.open(image).tobytes()
-        for _, image in behind_bake(blender, file, plan, control, tmp_path_factory)
-    }
 
-    assert len(frames) == 3
-    assert scene == "plain.blend" or "twice" not in str(control.warnings)
+def last_frame(blender, file, plan, tmp_path_factory):
+    if plan.options.bake:
+        return dict(behind_bake(blender, file, plan, Watcher(), tmp_path_factory))[3]
+    with closing(opened(blender, file, plan, tmp_path_factory.mktemp("alone"))) as session:
+        return session.render(Unit(3, 0, plan.picture.positions), Watcher()).files[0].content
+
+
+def test_behind_a_bake_an_addon_changes_the_file_once(blender, folder, tmp_path_factory):
+    file, control = folder / "cloth.blend", Watcher()
+    frames = behind_bake(blender, file, with_drape(blender, file), control, tmp_path_factory)
+
+    assert len({Image.open(image).tobytes() for _, image in frames}) == 3
+    assert "twice" not in str(control.warnings)
+
+
+def test_an_addon_that_creates_the_simulation_changes_the_file_once(blender, folder, tmp_path_factory):
+    file = folder / "plain.blend"
+    plan = with_drape(blender, file)
+
+    assert same(last_frame(blender, file, plan, tmp_path_factory), folder / "draped3.png")
+    assert "an add-on sets up the simulation of Cube" in str(plan.notes)
+
+
+def test_a_simulation_that_a_script_creates_is_refused_unless_one_node_bakes_it(
+    blender, folder, tmp_path_factory
+):
+    file = folder / "scripted.blend"
+    plan = planned(blender, file, Options(allow_scripts=True, play_simulations=True))
+
+    assert same(last_frame(blender, file, plan, tmp_path_factory), folder / "draped3.png")
+    usual = replace(plan, options=replace(plan.options, simulates=False))
+    with pytest.raises(BlenderFailed, match=r"simulation of Cube.*--play-simulations"):
+        last_frame(blender, file, usual, tmp_path_factory)

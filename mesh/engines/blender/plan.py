@@ -87,7 +87,9 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         wish = replace(
             wish, options=replace(wish.options, addons=tuple(addons.local), addon_renderers=renderers)
         )
-    options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=bool(facts["simulated"]))
+    # Scripts may add simulations that the scan cannot see.
+    simulates = bool(facts["simulated"]) or (wish.options.play_simulations and wish.options.allow_scripts)
+    options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=simulates)
     options = replace(options, origin=origin_of(scene))
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
     first, last, step = facts["frames"]
@@ -169,7 +171,7 @@ def _build_for(scene: Path, wish: Wish[Options]) -> Build:
 def _kept_whole_by(facts: Any, options: Options) -> Iterator[str]:
     """Frames are cut where their pieces add up to the same picture, as they do on processors and not on all cards."""
     yield from facts["whole"]
-    if facts["simulated"]:
+    if options.simulates:
         yield "a simulation that is not baked"
     if _device(facts, options) is not Device.CPU:
         yield "GPU rendering (use --device cpu to render on CPUs)"

@@ -46,7 +46,8 @@ class NotBakeable(MeshError):
 def plan_rendering(plan: Plan[Options], facts: Any, size: Size | None, file: str) -> Plan[Options]:
     """Have a job render behind a bake if its pictures are sure to be right. Otherwise one node bakes and renders."""
     about, end = facts["bakes"], facts["frames"][1]
-    options = replace(plan.options, play_simulations=False, exact_simulations=not about["plain"])
+    is_exact = not about["plain"] or (plan.options.play_simulations and plan.options.allow_scripts)
+    options = replace(plan.options, play_simulations=False, exact_simulations=is_exact)
     if not facts["simulated"]:
         return replace(plan, options=options)
     found = [one for group in about["groups"] for one in group]

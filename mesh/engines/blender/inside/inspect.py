@@ -35,7 +35,7 @@ from .settle import (
     write_images,
 )
 from .sim_graph import needed
-from .sim_limits import bake_facts
+from .sim_limits import bake_facts, listing_saved
 from .styles import style_modules
 from .timing import frames_ahead, timing
 from .unkeyed import SavedValues
@@ -67,7 +67,7 @@ def look(
     Raises RuntimeError if the file cannot be opened or lacks something that the options name.
     """
     saved = SavedValues()
-    with saved.reading() if mode == "live" else nullcontext():
+    with saved.reading() if mode == "live" else nullcontext(), listing_saved() as in_file:
         open_file(file, scripts=False)  # whatever the job allows: this process may have no sandbox
     has_unkeyed = bool(saved.replaced())
     map_prefixes(mapped or {})
@@ -138,7 +138,7 @@ def look(
         "scripts_may_show": sorted({one.name for one in simulations.unused})
         if any(text.use_module for text in bpy.data.texts)
         else [],
-        "bakes": bake_facts(scene, simulations, last_frame),
+        "bakes": bake_facts(scene, simulations, last_frame, in_file),
         "missing_bakes": sorted(set(missing_bakes(simulations.with_bakes))),
         "timing": timing(scene),
         **scan.facts([one.settings for one in used]),

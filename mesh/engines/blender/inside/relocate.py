@@ -44,10 +44,10 @@ def runs_code(scripts: bool) -> bool:
     return scripts or bool(addons.sources)
 
 
-def open_untouched(file: str, root: str, *, absolute: bool, handlers: bool = False) -> None:
+def open_untouched(file: str, root: str, *, absolute: bool) -> None:
     """Open a file in order to save a copy in which scripts and add-ons find what the artist saved. Only libraries move."""
     os.chdir(os.path.dirname(file))
-    with nullcontext() if handlers else without_handlers():
+    with without_handlers():
         open_file(file, scripts=False)
         _move_libraries(root, absolute)
 

@@ -7,12 +7,15 @@ Each reason is a clause that continues `because`.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from graphlib import CycleError
 from typing import Any
 
 import bpy
 
+from . import addons
 from .datablocks import reachable
+from .open_render import handling
 from .overrides import curves, is_animated
 from .pieces import scenes_of
 from .sequencer import is_sequence
@@ -26,13 +29,26 @@ from .timing import frames_ahead
 _SCENE_NODES = ("GeometryNodeInputActiveCamera", "GeometryNodeCameraInfo")
 
 
-def bake_facts(scene: Any, found: SceneSimulations, last_frame: int) -> dict[str, object]:
-    """Return what `baking/planning.py` needs. It describes the keys."""
+@contextmanager
+def listing_saved() -> Iterator[set[str]]:
+    """Open a file within this block. With add-ons, the set gets its simulation keys and scene names before their handlers run."""
+    saved: set[str] = set()
+
+    def record(*_: object) -> None:
+        if addons.sources:
+            saved.update(bpy.data.scenes.keys(), (one.key for one in simulations(bpy.context.scene)))
+
+    with handling(bpy.app.handlers.version_update, bpy.app.handlers.persistent(record)):
+        yield saved
+
+
+def bake_facts(scene: Any, found: SceneSimulations, last_frame: int, saved: set[str]) -> dict[str, object]:
+    """Return what `baking/planning.py` needs. It describes the keys. `saved` comes from `listing_saved`."""
     wanted = found.unbaked
     uses = Uses(wanted) if wanted else None
     links = uses.links(wanted) if uses else {}
     blocks = {block for one in wanted for block in uses.blocks(one)} if uses else set()
-    refused = _refusals(scene, links, max(last_frame, scene.frame_end))
+    refused = _refusals(scene, links, max(last_frame, scene.frame_end), saved)
     able = {one: others for one, others in links.items() if one not in refused}
     matched = [one for one in wanted if one in found.rendered and render_changes(one)]
     return {
@@ -66,9 +82,13 @@ def _has_cycle(group: Sequence[Simulation], links: Links) -> bool:
     return False
 
 
-def _refusals(scene: Any, links: Links, end: int) -> dict[Simulation, str]:
+def _refusals(scene: Any, links: Links, end: int, saved: set[str]) -> dict[Simulation, str]:
     found = list(links)
     own = {one: reason for one in found if (reason := next(_faults(scene, one, found, end), ""))}
+    # Caches are attached to a saved copy. If that had the add-on's changes, opening it would apply them a second time.
+    for one in found if addons.sources else ():
+        if not saved.issuperset((one.key, scene.name)):
+            own.setdefault(one, f"an add-on sets up the simulation of {one.name} when the file is opened")
     for group in groups(links):
         if _has_cycle(group, links):
             reason = f"{group[0].name} is among simulations of different kinds that affect each other"
