@@ -13,6 +13,7 @@ from mesh.config.monitoring import MetricsConfig, NotifyConfig
 from mesh.config.names import MAX_NAME_BYTES
 from mesh.config.settings import ANY_ADDRESS, NodeConfig
 from mesh.config.web import WebConfig
+from mesh.model.bounds import cut_to_bytes
 
 _DEFAULT_FLAGS: Mapping[str, object] = {
     "name": "",
@@ -42,7 +43,7 @@ def worker_config(config: NodeConfig, flags: Mapping[str, object]) -> NodeConfig
     keeps_host = flags.get("listen.host") or _is_local(config.listen.host)
     return replace(
         config,
-        name=config.name.encode()[: MAX_NAME_BYTES - len(suffix)].decode(errors="ignore") + suffix,
+        name=cut_to_bytes(config.name, MAX_NAME_BYTES - len(suffix)) + suffix,
         keep_awake=False,
         listen=config.listen if keeps_host else replace(config.listen, host=ANY_ADDRESS),
         site=replace(config.site, cloud=CloudConfig(temporary=True)),

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import unicodedata
 
+from mesh.model.bounds import cut_to_bytes
+
 MAX_NAME_BYTES = 63
 MAX_TAG_BYTES = 32
 
@@ -31,7 +33,7 @@ def name_from_host(host: str) -> str:
     name = "".join(one if _is_allowed(one) else "-" for one in composed(host.split(".", maxsplit=1)[0]))
     while name and not name[0].isalnum():
         name = name[1:]
-    return name.encode()[:MAX_NAME_BYTES].decode(errors="ignore") or "node"
+    return cut_to_bytes(name, MAX_NAME_BYTES) or "node"
 
 
 def _read(value: object, max_bytes: int, subject: str) -> str:

@@ -56,6 +56,7 @@ from mesh.identity.keys import ROOT_KEY_FILE, has_root_key, key_pem, load_key, l
 from mesh.identity.renewal import sign_own
 from mesh.identity.roles import Role
 from mesh.identity.warrants import warrant_in
+from mesh.model.bounds import cut_to_bytes
 from mesh.system.staging import publish_folder, remove_folder, restore_folder
 
 ROSTER_FILE = "roster"
@@ -70,7 +71,7 @@ def found_mesh(folder: Path, mesh_name: str, node_name: str) -> Identity:
     root_key = Ed25519PrivateKey.generate()
     now = utc_now()
     # The mesh is named after its first node, whose name may already fill a certificate's field.
-    mesh_name = mesh_name.encode()[: certificates.MAX_NAME].decode(errors="ignore")
+    mesh_name = cut_to_bytes(mesh_name, certificates.MAX_NAME)
     root = certificates.make_root(root_key, mesh_name, now)
     issuer = certificates.make_issuer(root_key, root, node_key.public_key(), now)
     public_key = certificates.raw_public(node_key.public_key())

@@ -7,6 +7,7 @@ from collections import deque
 from itertools import count
 
 from mesh.live.events import LiveFarm, RendererEffect
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.ids import NodeId
 from mesh.wire.base import Message
 from mesh.wire.effects import Notify, Send, SetTimer
@@ -58,4 +59,4 @@ class LiveContext:
 def shortened(text: str, size: int) -> str:
     """Return the printable beginning of a text that fits into `size` bytes."""
     printable = "".join(letter if letter.isprintable() else " " for letter in text[:size])
-    return printable.encode()[:size].decode(errors="ignore")
+    return cut_to_bytes(printable, size)

@@ -15,6 +15,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.migration import format1_job_records as old
 from mesh.migration.format1_blocks import planes_of
 from mesh.migration.format1_job_ids import series_for
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
@@ -108,8 +109,8 @@ def convert_policy(policy: old.Policy, new_ids: Mapping[JobId, JobId]) -> JobPol
     """Format 1 had fewer bounds, so values are cut to today's. `new_ids` maps old job ids to new ones."""
     return JobPolicy(
         priority=_priority(policy.priority),
-        category=_cut(policy.category, 256),
-        tags=tuple(_cut(tag, 128) for tag in policy.tags[:MOST_TAGS]),
+        category=cut_to_bytes(policy.category, 256),
+        tags=tuple(cut_to_bytes(tag, 128) for tag in policy.tags[:MOST_TAGS]),
         on=policy.on[:MOST_NODES],
         chunk=min(policy.chunk, MAX_FRAMES),
         order=FrameOrder(policy.order),
@@ -138,7 +139,3 @@ def convert_edits(job: old.Job, new_ids: Mapping[JobId, JobId]) -> Iterator[Edit
 
 def _priority(number: int) -> int:
     return max(1, min(number, MOST_PRIORITY))
-
-
-def _cut(text: str, size: int) -> str:
-    return text.encode()[:size].decode(errors="ignore")

@@ -27,6 +27,11 @@ class AtMost:
     """A regular expression that all of a str has to match."""
 
 
+def cut_to_bytes(text: str, size: int) -> str:
+    """Return the beginning of a text that fits into `size` UTF-8 bytes. Lone surrogates become question marks."""
+    return text.encode(errors="replace")[:size].decode(errors="ignore")
+
+
 HOST_FORM = r"[A-Za-z0-9._:%-]*"
 """A name or an address; the system's functions raise all kinds of errors for other letters."""
 SITE_FORM = r"([A-Za-z0-9._%-]+(/[A-Za-z0-9._%-]+)*)?"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from mesh.model.bounds import cut_to_bytes
 from mesh.sched import events as ev
 from mesh.sched.components import Components
 from mesh.sched.ledger.edits import rerender_subject
@@ -98,6 +99,6 @@ class Wishes:
 
     def _warn(self, job: Job, text: str) -> None:
         printable = "".join(one if one.isprintable() else " " for one in text[:1000])
-        warning = printable.encode()[:1000].decode(errors="ignore")
+        warning = cut_to_bytes(printable, 1000)
         if warning not in job.facts.warnings:
             self._components.recorder.append(job, Entry(warning=warning))

@@ -21,6 +21,7 @@ from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, Scene
 from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
 from mesh.engines.sandbox.launch import cache_folders
+from mesh.model.bounds import cut_to_bytes
 from mesh.system import file_access, files, paths
 
 if TYPE_CHECKING:
@@ -312,4 +313,4 @@ def _is_probed(path: str, probed: list[str]) -> bool:
 def _printable(text: str) -> str:
     """Return text that is safe in a terminal and fits into a message."""
     safe = re.sub(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]", "?", text)
-    return safe.encode()[:_MAX_PATH].decode(errors="ignore")
+    return cut_to_bytes(safe, _MAX_PATH)

@@ -14,6 +14,7 @@ from mesh.engines.contract import Control, FailedHere, File, Files, Scene, Sessi
 from mesh.engines.payloads.complete import is_complete
 from mesh.engines.sandbox.launch import is_confined
 from mesh.engines.support.programs import run
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.previews import IMAGE_EXTENSIONS
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
@@ -67,7 +68,7 @@ class CommandSession(Session):
         except FailedHere as error:
             if not is_confined():
                 raise
-            reason = str(error).encode(errors="replace")[:_MAX_REASON_BYTES].decode(errors="ignore")
+            reason = cut_to_bytes(str(error), _MAX_REASON_BYTES)
             raise FailedHere(reason=f"{reason} {advice(name, reversed(log.copy()))}") from error
 
     def _command(self, frame: int, folder: Path) -> tuple[str, ...]:

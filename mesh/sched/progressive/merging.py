@@ -7,6 +7,7 @@ anyway. A merged sum is copied and published like any result, and its inputs are
 from __future__ import annotations
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.ids import Digest, JobId
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.ledger.sums import LedgerSum, SumFacts
@@ -129,5 +130,5 @@ class SumMerger:
         reason = f"the samples{author and f' of {author}'} cannot be merged: {event.reason}"
         unit = job.layout.unit(job.layout.total - 1, job.layout.total)
         epoch = job.facts.failures.epoch_of(unit.frame)
-        failure = FailureFact(unit, reason.encode()[:1000].decode(errors="ignore"), None, False, epoch)
+        failure = FailureFact(unit, cut_to_bytes(reason, 1000), None, False, epoch)
         self._recorder.append(job, Entry(failure=failure))

@@ -13,6 +13,7 @@ from __future__ import annotations
 from dataclasses import replace
 from itertools import accumulate
 
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.ids import NodeId
 from mesh.model.units import Unit
 from mesh.sched.ledger.intervals import Interval, IntervalSet
@@ -54,7 +55,7 @@ class Failing:
         needs = event.scene_needs if event.scene_needs > core.capacity.memory_bytes else 0
         if (needs and core.me in failures.too_small) or (event.no_room and core.me in failures.no_room):
             return  # another unit of the same scene, which had been asked for
-        reason = event.reason.encode()[:1000].decode(errors="ignore")
+        reason = cut_to_bytes(event.reason, 1000)
         if event.log is not None:
             core.out.append(Pin(job.id, event.log))
         epoch = failures.epoch_of(unit.frame)

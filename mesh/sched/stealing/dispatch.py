@@ -15,6 +15,7 @@ from functools import cache, partial
 from itertools import islice
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.frames import FrameSet
 from mesh.model.ids import NodeId
 from mesh.model.inputs import Inputs
@@ -114,10 +115,7 @@ class InputDispatch:
                 self._fail(job, unit, f"{source.manifest.name} has failed: {cause.reason}")
 
     def _fail(self, job: Job, unit: Unit, reason: str) -> None:
-        reason, epoch = (
-            reason.encode()[:1000].decode(errors="ignore"),
-            job.facts.failures.epoch_of(unit.frame),
-        )
+        reason, epoch = cut_to_bytes(reason, 1000), job.facts.failures.epoch_of(unit.frame)
         self._recorder.append(job, Entry(failure=FailureFact(unit, reason, None, False, epoch)))
 
     def _results(self, source: Job, frames: Sequence[int], usable: int | None) -> list[JobResult]:

@@ -15,6 +15,7 @@ from mesh.api.bodies.machines import AutoInstallStatus
 from mesh.config.installs import PYPI, auto_install, save_auto_install
 from mesh.engines.installer import blender_installer
 from mesh.model.blender_releases import FLUIDS, matches, own_processor, release_of
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.builds import BLENDER, accepts
 from mesh.model.installs import MAX_REASON, InstallReport, InstallState
 from mesh.model.status import JobState
@@ -144,11 +145,7 @@ class InstallService:
             self._node.event_log.say("blender-installed", str(result))
         else:
             self._node.event_log.warn("install-failed", str(result))
-        self._node.feed(
-            replace(
-                result, reason=result.reason.encode(errors="replace")[:MAX_REASON].decode(errors="ignore")
-            )
-        )
+        self._node.feed(replace(result, reason=cut_to_bytes(result.reason, MAX_REASON)))
 
     async def _run_worker(self, report: InstallReport, *, fluids: bool) -> InstallReport:
         node, report_at = self._node, 0.0

@@ -22,6 +22,7 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from mesh.identity.certificates import BACKDATED, key_usage, pem, utc_now
 from mesh.identity.files import make_private_folder, write_private
+from mesh.model.bounds import cut_to_bytes
 from mesh.system.changes import FileVersion, version_of
 
 LIFE = timedelta(days=820)
@@ -125,7 +126,7 @@ def _general_name(name: str) -> x509.GeneralName:
 def _generate(node_name: str, names: list[str]) -> bytes:
     """Return the server's key, its certificate and the authority's certificate, as one PEM file."""
     authority_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
-    now, short_name = utc_now(), node_name.encode()[:24].decode(errors="ignore")
+    now, short_name = utc_now(), cut_to_bytes(node_name, 24)
     # Browsers look an authority up by its name, so no two may share one.
     issuer = _common_name(f"Render mesh on {short_name} {x509.random_serial_number() % 16**8:08x}")
 

@@ -15,6 +15,7 @@ from mesh.engines.contract import File, Files
 from mesh.engines.payloads.finished import BadFiles, read_table
 from mesh.engines.reuse import FindsEarlier
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.bounds import cut_to_bytes
 from mesh.model.reuse import MAX_REASON, FrameReuse, ReuseOutcome
 from mesh.model.units import Unit
 
@@ -58,7 +59,7 @@ class FrameReuser:
         began = time.monotonic()
         files = self.render()
         reason = "".join(one if one.isprintable() else "?" for one in reason)
-        reason = reason.encode()[:MAX_REASON].decode(errors="ignore")
+        reason = cut_to_bytes(reason, MAX_REASON)
         log = f"{files.log}\nNot reused: {reason}" if reason else files.log
         return replace(
             files, log=log, reuse=FrameReuse(key, reason=reason, full_seconds=time.monotonic() - began)
