@@ -7,8 +7,7 @@ member can make a machine run anything else.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path, PurePath
 
@@ -16,6 +15,7 @@ from mesh.config.node_files import node_file_test
 from mesh.engines.command.options import BadArguments, Options, chosen
 from mesh.engines.command.templates import GIVEN, BadArgument, read_templates, template_of
 from mesh.engines.contract import Build, Engine, Needed, NoBuild, Plan, Scene, Session, Wish
+from mesh.engines.support.folders import left_out_notes, walk_files
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Picture, Traits
 
@@ -83,11 +83,7 @@ class Command(Engine[Options]):
             wish.frames or (1,),
             picture,
             replace(options, extra=()),
-            notes=tuple(
-                f"{folder} is not uploaded, because it is a link or cannot be read. To upload a link, name it with --with"
-                for folder in skipped
-                if not any(name.startswith(folder) for name in files)
-            ),
+            notes=tuple(left_out_notes(skipped, [str(one.local) for one in files.values()])),
             problems=tuple(problems),
         )
 
@@ -116,7 +112,11 @@ def _like(scene: Path, pattern: str, skipped: list[str]) -> list[Needed]:
     if inside.anchor or ".." in inside.parts or not pattern:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
     if (folder / pattern).is_dir():
-        names = sorted(_files_below(folder, f"{inside.as_posix()}/" if inside.parts else "", skipped))
+        found, start = (
+            walk_files(str(folder / pattern), skipped.append, hidden=True),
+            os.path.join(folder, ""),
+        )
+        names = sorted(file.removeprefix(start).replace(os.sep, "/") for file in found)
     else:
         names = sorted(file.relative_to(folder).as_posix() for file in folder.glob(pattern) if file.is_file())
     is_node_file = node_file_test(scene)
@@ -124,19 +124,3 @@ def _like(scene: Path, pattern: str, skipped: list[str]) -> list[Needed]:
     if not names:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
     return [Needed(name, folder / name) for name in names]
-
-
-def _files_below(folder: Path, prefix: str, skipped: list[str]) -> Iterator[str]:
-    """Yield the files under `prefix`, relative to `folder`. For large projects this is several times faster than a glob."""
-    waiting = [prefix]
-    for parent in waiting:
-        if not os.access(folder / parent, os.R_OK):
-            skipped.append(parent)
-        with suppress(PermissionError), os.scandir(folder / parent) as entries:
-            for entry in entries:
-                if entry.is_dir(follow_symlinks=False):
-                    waiting.append(f"{parent}{entry.name}/")
-                elif (folder / parent / entry.name if entry.is_symlink() else entry).is_file():
-                    yield parent + entry.name
-                elif os.path.isdir(entry.path):
-                    skipped.append(f"{parent}{entry.name}/")

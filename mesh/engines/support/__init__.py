@@ -1,1 +1,1 @@
-"""Helpers that engines share: running programs and child processes, time slices, job names and memory errors."""
+"""Helpers that engines share: running programs and child processes, time slices, job names, folders and memory errors."""

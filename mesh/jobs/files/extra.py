@@ -13,6 +13,7 @@ from mesh.blocks.tree import FILES_MAX
 from mesh.config.node_files import node_file_test
 from mesh.engines.contract import Needed, Plan, Wish
 from mesh.engines.file_map import TreeNames
+from mesh.engines.support.folders import left_out_notes
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.files.lookup import files_below
 from mesh.system import paths
@@ -49,11 +50,8 @@ def find_extra(
             mistakes.add(TooManyExtraFiles(pattern=pattern, limit=FILES_MAX))
         found.update(dict.fromkeys(files))
     mistakes.tell()
-    for folder in dict.fromkeys(left_out):
-        if not any(file.startswith(folder + os.sep) for file in found):
-            note(
-                f"{folder} is not uploaded, because it is a link or cannot be read. To upload a link, name it with --with"
-            )
+    for text in left_out_notes(left_out, found):
+        note(text)
     return tuple(map(Path, found))
 
 

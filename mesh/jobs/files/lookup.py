@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
 from itertools import filterfalse, islice
 from pathlib import Path
 
@@ -11,6 +11,7 @@ from mesh.api.bodies.missing import MissingState, Source
 from mesh.blocks.tree import FILES_MAX
 from mesh.config.node_files import node_file_test
 from mesh.engines.file_map import normalized
+from mesh.engines.support.folders import walk_files
 from mesh.jobs.files.outside import files_outside
 from mesh.lazy.dataclasses import dataclass
 from mesh.scenes.pack import on_disk
@@ -80,13 +81,6 @@ def files_below(
 ) -> list[str]:
     """Return `path` if it is a regular file, or else up to `limit` files below it that are not hidden, without those to `skip`.
     `left_out` is called with each subfolder that is a link or cannot be read."""
-    return list(islice(filterfalse(skip, [path] if os.path.isfile(path) else _walk(path, left_out)), limit))
-
-
-def _walk(folder: str, left_out: Callable[[str], None]) -> Iterator[str]:
-    for place, folders, names in os.walk(folder, onerror=lambda error: left_out(error.filename)):
-        folders[:] = sorted(name for name in folders if not name.startswith("."))
-        for link in filter(os.path.islink, (os.path.join(place, name) for name in folders)):
-            left_out(link)
-        paths = (os.path.join(place, name) for name in sorted(names) if not name.startswith("."))
-        yield from filter(os.path.isfile, paths)
+    return list(
+        islice(filterfalse(skip, [path] if os.path.isfile(path) else walk_files(path, left_out)), limit)
+    )
