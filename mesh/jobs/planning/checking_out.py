@@ -62,7 +62,7 @@ def _differences(
         return
     if spec.rev is None and own is not None:
         text = f"revision {checkout.source.revision} is rendered, but {own.root} has other versions of these files"
-        yield text, svn.other_versions(own.root, checkout.root)
+        yield text, svn.other_versions(own, checkout.root)
     elif spec.rev not in (None, "HEAD"):
         text = "--rev does not apply to externals, so the newest versions of these files are rendered"
         yield text, svn.floating_files(checkout.root)

@@ -24,38 +24,40 @@ def find_copy(folder: Path, revision: str | None) -> UserCopy | None:
     except CheckoutFailed:
         return None
     url = run_tool(("svn", "info", "--show-item", "url"), root)
+    status = _status(root)
+    externals = tuple(path + os.sep for path, state in status if state.get("item") == "external")
+    own = (state for path, state in status if not (path + os.sep).startswith(externals))
     # A commit raises the revision of the committed files only, so the root's own may be older.
-    newest = max(int(state.get("revision", 0)) for state in _status(root, "--ignore-externals").values())
-    changes = tuple(path for path, state in _status(root).items() if state.get("item") not in _UNCHANGED)
-    return UserCopy(root, parse_repository("svn", url, root), revision or str(newest), changes)
+    newest = max(int(state.get("revision", 0)) for state in own)
+    changes = tuple(path for path, state in dict(status).items() if state.get("item") not in _UNCHANGED)
+    dates = tuple(_commit_dates(status).items())
+    return UserCopy(root, parse_repository("svn", url, root), revision or str(newest), changes, dates)
 
 
-def other_versions(own: Path, kept: Path) -> list[str]:
+def other_versions(own: UserCopy, kept: Path) -> list[str]:
     """Return the files of which the user has another committed version, because they are switched, backdated or out of date."""
-    rendered = _commit_dates(kept)
+    rendered = _commit_dates(_status(kept))
     return [
-        path
-        for path, date in _commit_dates(own).items()
-        if date != rendered.get(path) and (own / path).is_file()
+        path for path, date in own.commit_dates if date != rendered.get(path) and (own.root / path).is_file()
     ]
 
 
 def floating_files(kept: Path) -> list[str]:
     """Return the files that were committed after the checked-out tree. Only an external without a fixed revision has such files."""
-    dates = _commit_dates(kept)
+    dates = _commit_dates(_status(kept))
     return [path for path, date in dates.items() if date > dates.get(".", date) and (kept / path).is_file()]
 
 
-def _commit_dates(root: Path) -> dict[str, str]:
+def _commit_dates(status: list[tuple[str, ET.Element]]) -> dict[str, str]:
     """Unlike revision numbers, these ISO dates can be compared between repositories."""
-    return {path: date for path, state in _status(root).items() if (date := state.findtext("commit/date"))}
+    return {path: date for path, state in status if (date := state.findtext("commit/date"))}
 
 
-def _status(root: Path, *options: str) -> dict[str, ET.Element]:
-    """Return the state of each path, relative to `root`."""
-    status = ET.fromstring(run_tool(("svn", "status", "--verbose", "--xml", *options), root))
+def _status(root: Path) -> list[tuple[str, ET.Element]]:
+    """Return the state of each path, relative to `root`. An external folder appears twice."""
+    status = ET.fromstring(run_tool(("svn", "status", "--verbose", "--xml"), root))
     real = root.resolve()
-    return {os.path.relpath(real / entry.attrib["path"], real): entry[0] for entry in status.iter("entry")}
+    return [(os.path.relpath(real / entry.attrib["path"], real), entry[0]) for entry in status.iter("entry")]
 
 
 def resolve(repository: Repository, revision: str, folder: Path, lock: int) -> str:

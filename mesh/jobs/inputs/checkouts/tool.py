@@ -51,6 +51,8 @@ class UserCopy:
     """The exact revision that was asked for, if this copy knows it, and otherwise the text that was given."""
     changes: tuple[str, ...]
     """The files with uncommitted changes, relative to `root`."""
+    commit_dates: tuple[tuple[str, str], ...] = ()
+    """Each path with the date of its version. Only Subversion can mix versions in one copy."""
 
 
 class VersionControl(Protocol):
