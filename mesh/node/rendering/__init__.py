@@ -1,6 +1,8 @@
 """Renders units with the engines of `mesh/engines`.
 
-executor            performs Render effects and stores the results
+executor            performs Render effects
+attempt             the state of one attempt
+storing             stores results and logs
 frame_timeout       fails units that take too long
 scene_folders       unpacks scenes for renderers
 expected_jobs       starts renderers for jobs that are about to be submitted

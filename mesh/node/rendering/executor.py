@@ -34,21 +34,20 @@ from mesh.engines.payloads.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.reuse import FindEarlier
 from mesh.engines.work import FinishSums, SumSamples
 from mesh.errors import MeshError
-from mesh.lazy.dataclasses import dataclass
 from mesh.model.builds import build_for
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.manifest import Manifest
-from mesh.model.previews import UnitPhases
 from mesh.model.samples import max_sums_bytes
 from mesh.model.scene_parts import ALL_PARTS
 from mesh.model.status import Stage
 from mesh.model.units import Unit
 from mesh.node.monitoring.internal_errors import origin_of
+from mesh.node.rendering.attempt import RunningAttempt
 from mesh.node.rendering.earlier_results import EarlierResults
 from mesh.node.rendering.installed import Installed
 from mesh.node.rendering.merging import merge_sums
 from mesh.node.rendering.scene_folders import SceneFolders
-from mesh.node.storage.blob_writer import BlobNotStored, Outcome
+from mesh.node.rendering.storing import ResultStorer, ended
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import DiskDamaged, ReportWarning
@@ -58,9 +57,7 @@ from mesh.wire.effects import (
     MergeFailed,
     MergeSums,
     Render,
-    RenderDone,
     RenderEnded,
-    RenderFailed,
     RenderPreparing,
     RenderProgress,
     Shorten,
@@ -71,28 +68,6 @@ from mesh.wire.effects import (
 _NEEDS_ALL = (
     "a frame may read the caches or sequences of other frames, so this node fetches all files of the scene"
 )
-
-
-@dataclass(slots=True)
-class _Running:
-    attempt: Attempt
-    job: JobId
-    unit: Unit
-    scene: Digest
-    limit: int
-    """The end of the unit, which a Shorten effect can lower."""
-    of_frame: int
-    """The number of positions in a whole frame."""
-    started: bool = False
-    """Whether the engine has the unit. Until then, its scene is being unpacked."""
-    unpack_seconds: float = 0.0
-    log: Digest | None = None
-    has_all_parts: bool = True
-    work: SumSamples | FinishSums | None = None
-    build: str = ""
-    """The build that renders it, if that is not the manifest's."""
-    parts: Digest | None = None
-    """As in `FrameReuse`."""
 
 
 class RenderExecutor:
@@ -121,7 +96,7 @@ class RenderExecutor:
         self._scenes, self._pixels = spool / "scenes", spool / "pixels"
         self._answer = answer
         self._warn = warn
-        self._rendered = rendered
+        self._storer = ResultStorer(disk, room, self._pixels, answer, rendered, self._forget)
         self._cancelled = cancelled
         self._room = room
         self._earlier = earlier
@@ -129,7 +104,7 @@ class RenderExecutor:
         """The results of jobs with reuse that the scheduler has not heard of yet."""
         self.failure_delay = 0.0
         """Seconds before a renderer's failure is reported. It is dropped if the unit is stopped meanwhile."""
-        self._running: dict[Attempt, _Running] = {}
+        self._running: dict[Attempt, RunningAttempt] = {}
         self._unpacked = SceneFolders(disk, self._scenes, self._start)
         self._nursery: trio.Nursery | None = None
         self._builds: dict[tuple[str, str], Build] = {}
@@ -159,7 +134,7 @@ class RenderExecutor:
 
     def render(self, effect: Render) -> None:
         manifest, unit = effect.manifest, effect.unit
-        running = _Running(
+        running = RunningAttempt(
             effect.attempt, effect.job, unit, manifest.scene_root, unit.stop, manifest.picture.positions
         )
         running.has_all_parts = effect.parts == ALL_PARTS
@@ -173,12 +148,13 @@ class RenderExecutor:
         self._running[effect.attempt] = running
         folder = scene_folder(self._scenes, manifest, effect.submitter)
         if effect.pieces or not self._unpacked.has(folder, effect.parts):
-            self._start(self._render_when_unpacked, effect, running, folder)
+            self._start_for(running, self._render_when_unpacked, effect, folder)
         else:
             self._render(effect, running, folder)
 
     def merge(self, effect: MergeSums) -> None:
-        self._start(self._merge, effect)
+        failed = partial(MergeFailed, effect.job, effect.attempt)
+        self._start(self._merge, effect, fail=lambda reason: self._answer(failed(reason)))
 
     async def _merge(self, effect: MergeSums) -> None:
         try:
@@ -223,28 +199,37 @@ class RenderExecutor:
         roots = needed | {running.scene for running in self._running.values()}
         self._unpacked.keep(roots, self.host.folders | self.live_folders())
 
-    def _start(self, task: Callable[..., Awaitable[object]], *args: object) -> None:
+    def _start(
+        self,
+        task: Callable[..., Awaitable[object]],
+        *args: object,
+        fail: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        """Run a task. An internal error calls `fail` with the reason, so that the scheduler does not wait for ever."""
+
+        async def guarded() -> None:
+            try:
+                await task(*args)
+            except Exception as error:
+                fail(f"internal error: {origin_of(error)}")
+                with self._disk.survived(task):
+                    raise
+
         assert self._nursery is not None
-        self._nursery.start_soon(self._run_task, task, args)
+        self._nursery.start_soon(guarded)
 
-    async def _run_task(self, task: Callable[..., Awaitable[object]], args: Sequence[object]) -> None:
-        """An internal error fails the attempt or merge among `args`, for which the scheduler would wait for ever."""
-        try:
-            await task(*args)
-        except Exception as error:
-            for subject in args:
-                self._abandon(subject, f"internal error: {origin_of(error)}")
-            with self._disk.survived(task):
-                raise
+    def _start_for(
+        self, running: RunningAttempt, task: Callable[..., Awaitable[object]], *args: object
+    ) -> None:
+        """Run `task(*args, running)`."""
+        self._start(task, *args, running, fail=partial(self._abandon, running))
 
-    def _abandon(self, subject: object, reason: str) -> None:
-        if isinstance(subject, MergeSums):
-            self._answer(MergeFailed(subject.job, subject.attempt, reason))
-        elif isinstance(subject, _Running) and self._forget(subject.attempt):
-            self.host.stop(subject.attempt, 0.0)
-            self._answer(RenderFailed(subject.job, subject.unit, subject.attempt, reason))
+    def _abandon(self, running: RunningAttempt, reason: str) -> None:
+        if self._forget(running.attempt):
+            self.host.stop(running.attempt, 0.0)
+            self._answer(running.failed(reason))
 
-    async def _render_when_unpacked(self, effect: Render, running: _Running, folder: Path) -> None:
+    async def _render_when_unpacked(self, effect: Render, folder: Path, running: RunningAttempt) -> None:
         try:
             began = trio.current_time()
             await self._unpacked.unpack(running.scene, folder, effect.parts)
@@ -255,10 +240,7 @@ class RenderExecutor:
             if isinstance(error, DiskFault):
                 self._room.refused(error)
             if self._running.pop(effect.attempt, None) is not None:
-                failed = RenderFailed(
-                    running.job,
-                    running.unit,
-                    effect.attempt,
+                failed = running.failed(
                     str(error),
                     scene_gone=gone,
                     no_room=isinstance(error, NoRoomToUnpack),
@@ -272,7 +254,9 @@ class RenderExecutor:
         pieces = await self._pieces(effect, running) if effect.pieces else ()
         self._render(effect, running, folder, pieces)
 
-    def _render(self, effect: Render, running: _Running, folder: Path, pieces: Sequence[Path] = ()) -> None:
+    def _render(
+        self, effect: Render, running: RunningAttempt, folder: Path, pieces: Sequence[Path] = ()
+    ) -> None:
         if self._running.get(effect.attempt) is not running:
             for piece in pieces:
                 discard(piece)
@@ -285,7 +269,7 @@ class RenderExecutor:
         if running.limit < effect.unit.stop:
             self.host.shorten(effect.attempt, running.limit)
 
-    async def _pieces(self, effect: Render, running: _Running) -> Sequence[Path]:
+    async def _pieces(self, effect: Render, running: RunningAttempt) -> Sequence[Path]:
         """Write the inputs of a post-processing step, or the source results that a unit reads, to files.
 
         An invalid input is left out, and the renderer renders that part again. If an input is lost or the
@@ -311,9 +295,7 @@ class RenderExecutor:
                     discard(inputs.pop())
                     continue
                 if self._running.pop(effect.attempt, None) is not None:
-                    self._answer(
-                        RenderFailed(running.job, running.unit, effect.attempt, str(error), unstored=True)
-                    )
+                    self._answer(running.failed(str(error), unstored=True))
                 if isinstance(error, BlockAbsent | BlockCorrupt):
                     self._answer(DiskDamaged())
                 else:
@@ -342,7 +324,7 @@ class RenderExecutor:
             self._storing[news.attempt] = trio.Event()
         match news:
             case EngineAsked(question=question):
-                self._start(self._offer_earlier, question, running)
+                self._start_for(running, self._offer_earlier, question)
             case EngineProgress(attempt=attempt, fraction=fraction):
                 return RenderProgress(running.job, running.unit, attempt, fraction)
             case EnginePreparing(attempt=attempt):
@@ -354,52 +336,30 @@ class RenderExecutor:
                 self._warn(running.job, sentence)
             case EngineDone(payload=bytes(payload)):
                 if news.log:
-                    self._start(self._put_after_log, news, payload, running)
+                    self._start_for(running, self._storer.put_after_log, news, payload)
                 else:
-                    self._put(news, payload, running)
-                return _ended(news, running, len(payload))
+                    self._storer.put(news, payload, running)
+                return ended(news, running)
             case EngineDone(payload=Path() as payload):
-                self._start(self._store, news, payload, running)
-                return _ended(news, running, _size_of(payload))
+                self._start_for(running, self._storer.put_file, news, payload)
+                return ended(news, running)
             case EngineFailed(missing=missing) if missing == (FRAMES_FILE,) and not running.has_all_parts:
                 del self._running[news.attempt]
                 self._warn(running.job, _NEEDS_ALL)
-                self._answer(
-                    RenderFailed(running.job, running.unit, news.attempt, _NEEDS_ALL, needs_all=True)
-                )
+                self._answer(running.failed(_NEEDS_ALL, needs_all=True))
             case EngineFailed():
-                self._start(self._report, news, running)
+                self._start_for(running, self._report, news)
         return None
 
-    async def _offer_earlier(self, question: FindEarlier, running: _Running) -> None:
+    async def _offer_earlier(self, question: FindEarlier, running: RunningAttempt) -> None:
         """The previous frame is the likeliest source, so wait until it is stored."""
         for stored in list(self._storing.values()):
             await stored.wait()
-        running.parts = await self._store_log(question.parts)
+        running.parts = await self._storer.put_log(question.parts)
         file = self._pixels / f"{secrets.token_hex(4)}.earlier"
         answer = await self._earlier.answer(running.job, running.unit.frame, question, file)
         self.host.offer_earlier(question, answer, file)
         discard(file)
-
-    def _done(
-        self, news: EngineDone, running: _Running, pixels: Digest, size: int, block: bytes = b""
-    ) -> RenderDone:
-        if running.of_frame:
-            self._rendered(news.unit.size, running.of_frame)
-        return RenderDone(
-            running.job,
-            news.unit,
-            news.attempt,
-            pixels,
-            size,
-            news.seconds,
-            block,
-            running.log,
-            _phases(news, running),
-            news.lineage,
-            running.build,
-            news.reuse,
-        )
 
     def _forget(self, attempt: Attempt) -> bool:
         """A result has been stored, or could not be. Returns whether it is still wanted."""
@@ -407,62 +367,18 @@ class RenderExecutor:
             stored.set()
         return self._running.pop(attempt, None) is not None
 
-    def _put(self, news: EngineDone, payload: bytes, running: _Running) -> None:
-        self._disk.blob_writer.put(running.job, payload, partial(self._stored, news, running))
-
-    async def _put_after_log(self, news: EngineDone, payload: bytes, running: _Running) -> None:
-        running.log = await self._store_log(news.log)
-        self._put(news, payload, running)
-
-    async def _store_log(self, log: bytes) -> Digest | None:
-        """An attempt is reported even if its log cannot be stored."""
-        try:
-            return (await self._disk.put_bytes(log))[0] if log else None
-        except DiskFault:
-            return None
-
-    def _stored(self, news: EngineDone, running: _Running, outcome: Outcome) -> RenderDone | RenderFailed:
-        """Return the event for a small payload's outcome. The scheduler ignores it if the unit was
-        stopped."""
-        self._forget(news.attempt)
-        if isinstance(outcome, BlobNotStored):
-            return RenderFailed(running.job, running.unit, news.attempt, outcome.reason, unstored=True)
-        assert isinstance(news.payload, bytes)
-        return self._done(news, running, outcome.root, len(news.payload), outcome.block)
-
-    async def _store(self, news: EngineDone, payload: Path, running: _Running) -> None:
-        try:
-            running.log = await self._store_log(news.log)
-            pixels, size = await self._disk.put_file(payload)
-        except (DiskFault, OSError) as error:
-            self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
-            answer: RenderDone | RenderFailed = RenderFailed(
-                running.job, running.unit, news.attempt, str(error), unstored=True
-            )
-        else:
-            answer = self._done(news, running, pixels, size)
-        finally:
-            discard(payload)
-        if self._forget(news.attempt):
-            self._answer(answer)
-
-    async def _report(self, news: EngineFailed, running: _Running) -> None:
+    async def _report(self, news: EngineFailed, running: RunningAttempt) -> None:
         if self.failure_delay:
             await trio.sleep(self.failure_delay)
         if not news.scene_needs and not news.unit_needs and await self._room.look() is not None:
             # A full disk is the real cause, whatever error the engine reports.
             if self._running.pop(news.attempt, None) is not None:
-                self._answer(
-                    RenderFailed(running.job, running.unit, news.attempt, news.reason, unstored=True)
-                )
+                self._answer(running.failed(news.reason, unstored=True))
             return
-        log = await self._store_log(news.log.encode())
+        log = await self._storer.put_log(news.log.encode())
         if self._running.pop(news.attempt, None) is not None:
             self._answer(
-                RenderFailed(
-                    running.job,
-                    running.unit,
-                    news.attempt,
+                running.failed(
                     news.reason,
                     log,
                     news.retryable,
@@ -472,22 +388,3 @@ class RenderExecutor:
                     scene=running.scene,
                 )
             )
-
-
-def _phases(news: EngineDone, running: _Running) -> UnitPhases:
-    # All units that waited for the scene have the same unpacking time, so only the first one counts it.
-    load = news.load_seconds and news.load_seconds + running.unpack_seconds
-    return replace(news.phases, loading=load)
-
-
-def _ended(news: EngineDone, running: _Running, size: int) -> RenderEnded:
-    return RenderEnded(
-        running.job, news.unit, news.attempt, size, news.seconds, _phases(news, running).loading
-    )
-
-
-def _size_of(payload: Path) -> int:
-    try:
-        return payload.stat().st_size
-    except OSError:
-        return 0  # storing the payload will report the error

@@ -1,0 +1,37 @@
+"""The state of one attempt to render a unit on this node."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from mesh.engines.work import FinishSums, SumSamples
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.ids import Digest, JobId
+from mesh.model.units import Unit
+from mesh.wire.effects import Attempt, RenderFailed
+
+
+@dataclass(slots=True)
+class RunningAttempt:
+    attempt: Attempt
+    job: JobId
+    unit: Unit
+    scene: Digest
+    limit: int
+    """The end of the unit, which a Shorten effect can lower."""
+    of_frame: int
+    """The number of positions in a whole frame."""
+    started: bool = False
+    """Whether the engine has the unit. Until then, its scene is being unpacked."""
+    unpack_seconds: float = 0.0
+    log: Digest | None = None
+    has_all_parts: bool = True
+    work: SumSamples | FinishSums | None = None
+    build: str = ""
+    """The build that renders it, if that is not the manifest's."""
+    parts: Digest | None = None
+    """As in `FrameReuse`."""
+
+    @property
+    def failed(self) -> partial[RenderFailed]:
+        return partial(RenderFailed, self.job, self.unit, self.attempt)
