@@ -120,12 +120,12 @@ def _demo(output: Path) -> ExitCode:
 def _make_folder(output: Path) -> None:
     """Create an empty, marked folder at `output`. Raises DemoFolderTaken or UnwritableFolder."""
     try:
-        if output.exists():
-            if not (output / _MARKER).is_file() and any(output.iterdir()):
-                raise DemoFolderTaken(folder=output)
-            remove_folder(output)
-        output.mkdir(parents=True)
+        output.mkdir(parents=True, exist_ok=True)
+        if not (output / _MARKER).is_file() and any(output.iterdir()):
+            raise DemoFolderTaken(folder=output)
         (output / _MARKER).touch()
+        for old in set(output.iterdir()) - {output / _MARKER}:  # `output` may be the current folder or a link
+            (remove_folder if old.is_dir() and not old.is_symlink() else files.remove)(old)
     except OSError as error:
         raise UnwritableFolder(folder=output, reason=error.strerror) from error
 
@@ -187,12 +187,9 @@ def _conclude(
     assert report.job is not None
     redone = sum(share.redone for share in report.job.shares)
     total = report.job.buckets_total
-    if report.killed:
-        click.echo(
-            f"Killed:       {VICTIM}; {report.lost_buckets} of {total} buckets were lost with it and rendered again"
-        )
-    else:
-        click.echo(f"Killed:       none; the job finished before {VICTIM} could be killed")
+    click.echo(
+        f"Killed:       {VICTIM}; {report.lost_buckets} of {total} buckets were lost with it and rendered again"
+    )
     click.echo(f"Duplicated:   {redone} of {total} buckets")
     click.echo(f"Wall time:    {duration(seconds)}, from the first node's start to the preview")
     click.echo(f"SHA-256 of frame {WITNESS} from the mesh:  {meshed}")

@@ -99,8 +99,12 @@ def start_mesh(stack: ExitStack, homes: Path) -> tuple[Client, DemoNode]:
     others = [start(stack, name, homes / name, "--threads", "1", *here, code=code) for name in _NODES[1:]]
     desk = start(stack, _DESK, homes / _DESK, "--no-render", *here, code=code)
     client = stack.enter_context(desk.connect())
-    status = client.status()
+    status, deadline = client.status(), time.monotonic() + _START_SECONDS
     while not _all_here(status, len(_NODES) + 1):
+        if time.monotonic() > deadline:
+            raise DemoNodeFailed(
+                name=_DESK, reason="it did not find the other nodes. Check that no firewall blocks 127.0.0.1."
+            )
         status = client.wait_status(status.revision, 1.0)
         for node in (first, *others):
             if node.process.poll() is not None:
@@ -121,7 +125,7 @@ class KillingReport:
         self._victim = victim
         self.lost_buckets = 0
         """Rendered by the victim and not yet stored anywhere else when it was killed."""
-        self.killed = False
+        self._killed = False
         self.job: JobStatus | None = None
 
     def __enter__(self) -> Report:
@@ -149,7 +153,7 @@ class KillingReport:
         self._inner.update(update)
         if isinstance(update, Looked):
             self.job = update.job
-            if not self.killed and update.job.fraction >= KILL_AT:
+            if not self._killed and update.job.fraction >= KILL_AT:
                 self._kill(update)
 
     def close(self, closing: Closing) -> None:
@@ -158,7 +162,7 @@ class KillingReport:
     def _kill(self, look: Looked) -> None:
         """Kill the victim with SIGKILL while it is rendering."""
         self._victim.process.kill()
-        self.killed = True
+        self._killed = True
         doing = ""
         for node in look.mesh.nodes:
             if node.name == self._victim.name and node.activities:
