@@ -2,12 +2,15 @@
 
 import sys
 import threading
+from unittest.mock import Mock
 
 import pytest
 import trio
 
 import mesh
 from mesh.node import loading
+from mesh.node.rendering.merging import merge_sums
+from mesh.node.storage.disk import NodeDisk
 
 
 @pytest.fixture
@@ -39,3 +42,14 @@ def test_after_an_upgrade_loaded_features_work_and_others_ask_for_a_restart(inst
     with pytest.raises(loading.InstallationChanged, match="Restart the node"):
         trio.run(loading.load_module, "late_feature")
     assert "late_feature" not in sys.modules
+
+
+def test_the_code_of_another_release_neither_merges_sums_nor_judges_an_audit(installation, monkeypatch):
+    for name in ("mesh.sums.codec", "mesh.render.pixels"):
+        monkeypatch.delitem(sys.modules, name, raising=False)
+    installation.write_text("0.10")
+    disk = Mock()
+
+    assert "Restart the node" in trio.run(merge_sums, disk, Mock()).reason
+    trio.run(NodeDisk._compare, disk, Mock())
+    assert not disk.mock_calls

@@ -12,6 +12,7 @@ from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.samples import max_sums_bytes
+from mesh.node.loading import InstallationChanged, load_module
 from mesh.wire.effects import MergeFailed, MergeSums, SumsMerged
 
 if TYPE_CHECKING:
@@ -20,6 +21,11 @@ if TYPE_CHECKING:
 
 async def merge_sums(store: BlockStore, effect: MergeSums) -> SumsMerged | MergeFailed:
     """Raises DiskFault."""
+    try:
+        await load_module("mesh.sums.codec")
+        await load_module("mesh.sums.noise")
+    except InstallationChanged as error:
+        return MergeFailed(effect.job, effect.attempt, str(error))
     return await trio.to_thread.run_sync(partial(_merge, store, effect))
 
 

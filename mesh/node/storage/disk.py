@@ -27,6 +27,7 @@ from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.scene_parts import ALL_PARTS, FileSelection
 from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.model.transfer import UNPACKING
+from mesh.node.loading import InstallationChanged, load_module
 from mesh.node.monitoring.internal_errors import STRICT, origin_of
 from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWriter, Outcome
 from mesh.node.storage.block_exchange import BlockExchange
@@ -202,9 +203,10 @@ class NodeDisk:
 
     async def _compare(self, effect: Compare) -> None:
         try:
+            await load_module("mesh.render.pixels")
             mine = await at_most(effect.most, self.read_blob(effect.again))
             theirs = await at_most(effect.most, self.read_blob(effect.pixels))
-        except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault):
+        except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault, InstallationChanged):
             return  # skip this audit
         if len(theirs) == FRAME_IN_MEMORY:
             return  # too large to compare, and it may be correct

@@ -15,6 +15,7 @@ from mesh.model.ids import JobId, short
 from mesh.model.previews import PREVIEW_SIDE
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import JobHasEnded
+from mesh.node.loading import load_module
 from mesh.node.previews.images import FrameImages
 from mesh.node.rendering.merging import read_sums
 from mesh.node.runtime import Node
@@ -97,6 +98,7 @@ class NodeStills:
                 + mean.astype("<f4").tobytes()
             )
 
+        await load_module("mesh.sums.codec")
         return await trio.to_thread.run_sync(decode, limiter=self._decoding)
 
     async def image(self, job: JobId) -> bytes:
