@@ -172,6 +172,8 @@ class Plan(Generic[Options]):
     """How to bake the scene's simulations, if the wish is `to_bake`."""
     consulted: tuple[Path, ...] = field(default=(), kw_only=True)
     """Files that are not uploaded, but that `generated` depends on. If one changes, the scene has changed."""
+    output_notes: tuple[str, ...] = ()
+    """Further `notes`, which apply only if `output` is used."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------

@@ -261,6 +261,7 @@ FACTS = {
     "scripts_may_show": (),
     "beside": (),
     "output": "/tmp/####",
+    "output_notes": (),
     "rate": 24.0,
     "view": {"scene": "Scene", "exposure": 0.0, "key": ""},
     "scenes": ["Scene"],

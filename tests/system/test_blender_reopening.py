@@ -23,6 +23,7 @@ scene = bpy.context.scene
 scene.render.engine, scene.frame_end = "CYCLES", 3
 scene.render.resolution_x, scene.render.resolution_y = 32, 18
 scene.cycles.samples, scene.cycles.use_denoising = 1, False
+scene.render.use_file_extension = False
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("plain.blend"))
 scene.objects["Cube"].modifiers.new("Smooth", "SUBSURF").render_levels = 2
 scene.objects["Cube"].modifiers.new("Cloth", "CLOTH").point_cache.frame_end = 3
@@ -44,7 +45,7 @@ bpy.app.handlers.render_complete.append(while_rendering(0.5))
 """)
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("cloth.blend"))
 bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
-bpy.context.scene.render.filepath = "//alone#"
+bpy.context.scene.render.filepath = "//alone#.png"
 bpy.data.objects["Cube"].modifiers["Smooth"].levels = 3
 bpy.ops.ptcache.bake_all()
 bpy.ops.render.render(animation=True)
@@ -56,7 +57,7 @@ text.use_module = True
 text.write(open("drape.py").read() + "register()")
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("scripted.blend"))
 bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
-bpy.context.scene.render.filepath = "//draped#"
+bpy.context.scene.render.filepath = "//draped#.png"
 bpy.ops.ptcache.bake_all()
 bpy.ops.render.render(animation=True)
 os._exit(0)
@@ -100,7 +101,7 @@ modifier.bake_directory = bpy.path.abspath(modifier.bake_directory).removesuffix
 """)
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("zones.blend"))
 bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
-bpy.context.scene.render.filepath = "//zones"
+bpy.context.scene.render.filepath = "//zones.png"
 bpy.ops.render.render(write_still=True)
 os._exit(0)
 '''
@@ -220,6 +221,7 @@ def test_an_addon_that_creates_the_simulation_changes_the_file_once(blender, fol
 
     assert same(last_frame(blender, file, plan, tmp_path_factory), folder / "draped3.png")
     assert "an add-on sets up the simulation of Cube" in str(plan.notes)
+    assert plan.output_notes == ("the frames get the usual file extension, .png",)
 
 
 def test_a_simulation_that_a_script_creates_is_refused_unless_one_node_bakes_it(

@@ -135,6 +135,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         beside=tuple(facts["beside"]),
         name=name,
         output=facts["output"],
+        output_notes=tuple(facts["output_notes"]),
         file_map=sent.file_map,
         generated=facts["generated"] | sent.generated | colors.generated | addons.generated,
         consulted=(*colors.sources, *addons.sources),

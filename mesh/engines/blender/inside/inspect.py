@@ -16,7 +16,7 @@ from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
 from .live_scene import inspect_live
 from .machine import device_of, of_cycles
-from .outputs import compositing_nodes, node_files, output_path, redirect
+from .outputs import compositing_nodes, node_files, output_notes, output_path, redirect
 from .overrides import contested, is_animated
 from .pieces import about, kept_whole_by, scenes_of
 from .request_checks import against_layers, against_size, empty_layers
@@ -80,6 +80,7 @@ def look(
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
     of_addons = addons.renderers()
     moved, beside, output = {}, [], output_path(scene)
+    name_notes = list(output_notes(scene))
     try:
         check_camera(scene)
     except RuntimeError as error:
@@ -118,6 +119,7 @@ def look(
         "sound": any(strip.type == "SOUND" for strip in strips(scene))
         or any(thing.type == "SPEAKER" for thing in scene.objects),
         "output": output,
+        "output_notes": name_notes,
         "moved": moved,
         "beside": beside,
         "problems": list(filter(None, problems)),

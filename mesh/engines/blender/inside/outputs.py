@@ -63,6 +63,18 @@ def output_path(scene: Any) -> str:
     return one[: end - digits] + "#" * digits + (rest.rpartition(".")[0] if "." in rest else rest)
 
 
+def output_notes(scene: Any) -> Iterator[str]:
+    """Yield the ways in which the names from `output_path` differ from Blender's. A job has one pattern for all frames."""
+    render = scene.render
+    if render.is_movie_format:
+        return
+    path, cameras = frame_path(scene, 1), {marker.camera for marker in scene.timeline_markers}
+    if cameras - {None, scene.camera} and "{camera_name" in render.filepath and "{camera_name" not in path:
+        yield "all frames are named after the current camera, although markers switch cameras"
+    if not path.endswith(render.file_extension):
+        yield f"the frames get the usual file extension, {render.file_extension}"
+
+
 def redirect(scene: Any, folder: str) -> dict[str, str]:
     """Have everything written below `folder`. Gives the folders that nodes name and do not get, each with its place below the
     user's. Raises RuntimeError for a node whose names would leave it."""
