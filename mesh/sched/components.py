@@ -91,6 +91,7 @@ class Components:
             self.audits,
             self.availability,
             self.sources,
+            self.dissemination,
         )
         self.imports = Imports(core, self.recorder, self.dissemination, self.replication, rights)
         migration = Migration(core, self.recorder, rights)

@@ -159,6 +159,10 @@ class JobGraph:
             yield from self._changes(
                 self.core.jobs[version], None if version == job.id else self.opened_ms(job.id)
             )
+        if shown := self.shot(job.id):
+            shot = self.core.jobs[shown]
+            if shot.edits.written_since((EditName.OVERWRITTEN,), self.opened_ms(job.id)):
+                yield Outdated(Cause.CHANGED, shot.manifest.name)
         if kind is Kind.MOVIE and source is not None:
             yield from filter(None, [self._outdated.get(source.id)])
         elif kind is Kind.MOVIE and (owner := self.owner(job.id)):
@@ -184,6 +188,8 @@ class JobGraph:
             times = [one.epoch for one in earlier.facts.rerenders.requests]
             if is_done(self.core, earlier.id):  # otherwise `job` was still waiting for it
                 times.append(_replaced_ms(earlier))
+            if (overwritten := earlier.edits.get(EditName.OVERWRITTEN)) and overwritten.number:
+                times.append(overwritten.counter)
             if any(since < time and (until is None or time < until) for time in times):
                 yield Outdated(Cause.CHANGED, earlier.manifest.name)
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, NodeId
+from mesh.sched.graph import JobGraph
 from mesh.sched.notifications import JobChanged, JobDropped, JobFinished
 from mesh.sched.running.runner import Runner
 from mesh.sched.sources import SourceTracker
@@ -23,6 +24,7 @@ from mesh.sched.state.end import TRANSITIONS, EndState, JobCondition
 from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
+from mesh.sched.sync.dissemination import Dissemination
 from mesh.sched.sync.replication import Replication
 from mesh.sched.sync.tombstones import tombstone_of
 from mesh.sched.trust.audits import Audits
@@ -55,8 +57,11 @@ class Lifecycle:
         audits: Audits,
         availability: Availability,
         sources: SourceTracker,
+        dissemination: Dissemination,
     ) -> None:
         self._core = core
+        self._graph = JobGraph(core)
+        self._write = dissemination.write
         self._sources = sources
         self._availability = availability
         self._runner = runner
@@ -124,7 +129,18 @@ class Lifecycle:
             if left > 0:
                 self._core.wake((Alarm.RETAIN, job.id), self._core.now + left)
             else:
+                self._keep_marks(job)
                 self._forget(job)
+
+    def _keep_marks(self, job: Job) -> None:
+        """This node's jobs must stay outdated when the cause is forgotten. The node that deleted it may lack the right to mark them."""
+        core = self._core
+        for later in filter(None, map(core.jobs.get, self._graph.downstream(job.id))):
+            is_unmarked = later.submitter == core.me and not (
+                later.deleted or later.edits.get(EditName.OUTDATED)
+            )
+            if is_unmarked and (found := self._graph.outdated(later.id)):
+                self._write(later, EditName.OUTDATED, words=(found.name,))
 
     def _left(self, job: Job) -> float:
         """Seconds until it may be forgotten."""

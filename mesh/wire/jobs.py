@@ -56,11 +56,12 @@ class EditName(OpenEnum):
     FINISH = "finish", Feature.PROGRESSIVE  # nothing: a user stops a progressive still
     LIMIT_REACHED = "limit-reached", Feature.PROGRESSIVE  # words: the limit and the epoch
     CONTINUE = "continue", Feature.PROGRESSIVE  # words: the new time and noise limits
-    # These four are described in docs/design/job-graph.md.
+    # These five are described in docs/design/job-graph.md.
     PART_OF = "part-of", Feature.JOB_GRAPH  # words: the job whose request also created this one, in hex
     OPENED = "opened", Feature.JOB_GRAPH  # nothing: the job waited for its files until this write
     UNAFFECTED = "unaffected", Feature.JOB_GRAPH  # words: dependents that had not used its frames yet, in hex
     OUTDATED = "outdated", Feature.JOB_GRAPH  # words: the name of a job that changed, and was then deleted
+    OVERWRITTEN = "overwritten", Feature.JOB_GRAPH  # number: 1 if it was done when its files were replaced
     # These four replace the fields of `JobControls`.
     SCOUT = "scout", Feature.JOB_CONTROLS  # number
     FRAME_TIMEOUT = "frame-timeout", Feature.JOB_CONTROLS  # number
@@ -84,6 +85,7 @@ BOOKKEEPING = frozenset(
         EditName.OPENED,
         EditName.UNAFFECTED,
         EditName.OUTDATED,
+        EditName.OVERWRITTEN,
     }
 )
 """The registers that nodes write by themselves. They are not part of a job's history."""

@@ -44,6 +44,8 @@ class Tombstone:
     name: str
     deletion: Edit
     cancel: Edit | None
+    changes: Edits = added(())
+    """The edits by which those nodes find out whether their own jobs were made from its last frames."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -34,6 +34,7 @@ _NUMBERS = {
     EditName.DURATION: range(2**31),
     EditName.UNLISTED: range(2),
     EditName.SCENE: range(2),
+    EditName.OVERWRITTEN: range(2),
     EditName.SCOUT: range(MAX_SCOUTS + 1),
     EditName.FRAME_TIMEOUT: range(MAX_TIMEOUT + 1),
     EditName.MAX_NODES: range(MAX_NODES + 1),

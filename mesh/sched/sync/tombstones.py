@@ -13,13 +13,22 @@ from mesh.sched.state.job import Job
 from mesh.wire.jobs import EditName, JobEdits
 from mesh.wire.records import Tombstone
 
+_CHANGES = (
+    EditName.RERENDER,
+    EditName.SUCCESSOR,
+    EditName.OVERWRITTEN,
+    EditName.OUTDATED,
+    EditName.UNAFFECTED,
+)
+
 
 def tombstone_of(job: Job) -> Tombstone | None:
     """What to keep of the job, or None if it was not deleted."""
     deletion = job.edits.get(EditName.DELETED)
     if deletion is None:
         return None
-    return Tombstone(job.manifest.name, deletion, job.edits.get(EditName.CANCELLED))
+    changes = tuple(edit for edit in job.edits.all() if edit.name in _CHANGES)
+    return Tombstone(job.manifest.name, deletion, job.edits.get(EditName.CANCELLED), changes)
 
 
 def send_tombstone(core: Core, to: NodeId, job: JobId) -> bool:
@@ -28,5 +37,5 @@ def send_tombstone(core: Core, to: NodeId, job: JobId) -> bool:
     if tombstone is None:
         return False
     cancel = () if tombstone.cancel is None else (tombstone.cancel,)
-    core.send(to, JobEdits(job, (*cancel, tombstone.deletion)))
+    core.send(to, JobEdits(job, (*tombstone.changes, *cancel, tombstone.deletion)))
     return True
