@@ -311,6 +311,9 @@ class PathRules(Protocol):
     def native(self, path: str) -> str:
         """Return the path of this machine for a result of `portable`."""
 
+    def fold_case(self, path: str) -> str:
+        """Return the path in lower case, if this system's disks usually ignore case."""
+
     def max_length(self) -> int | None:
         """Return the length of the longest path, if that limit is low enough to matter."""
 

@@ -18,6 +18,7 @@ from mesh.control.client import Client
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode
 from mesh.jobs.planning.clashes import ReadsOldFrames
+from mesh.jobs.results.claims import mark
 from mesh.jobs.results.client_delivery import FramesTaken
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import DestinationBusy, Owners
@@ -219,3 +220,29 @@ def test_an_outdated_job_is_no_success_for_the_command_that_submitted_it(mesh, n
     outcomes = mesh("submit", "triangle.gltf"), mesh("collect", "triangle", "-o", "copy")
     assert [one.code for one in outcomes] == [ExitCode.FRAMES_FAILED, ExitCode.DONE]
     assert all("triangle is outdated: layout was resubmitted" in one.out for one in outcomes)
+
+
+@pytest.mark.parametrize("flag", ["--deliver", "--skip-existing"])
+def test_collect_reports_an_outdated_job_even_if_it_writes_nothing_itself(
+    mesh, node, monkeypatch, flag
+) -> None:
+    monkeypatch.setattr("mesh.jobs.results.outputs.is_complete", Path.exists)
+    mesh("submit", "triangle.gltf")
+    change(node, "triangle", outdated="layout was resubmitted")
+    assert "triangle is outdated: layout was resubmitted" in mesh("collect", "triangle", flag).err
+
+
+def test_a_command_fails_if_a_later_job_has_an_extra_file_of_its_frames(
+    mesh, node, home, monkeypatch
+) -> None:
+    class Writer(JoiningWriter):
+        def write(self, request):
+            (folder,) = home.owners.iterdir()
+            Owners(home.owners).take("cd" * 32, replace(SHOT, stem="v2.#"), (1,), Existing.OVERWRITE)
+            for number in "12":
+                mark(folder / number, "mask1.png", 1)
+            return super().write(request)
+
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", Writer)
+    outcome = mesh("submit", "triangle.gltf", "-o", "out/#.png")
+    assert (outcome.code, "all files of frame 1" in outcome.out) == (ExitCode.FRAMES_FAILED, True)

@@ -77,6 +77,11 @@ WEEKS = {
         submit_comp(job=0, waits_for_files=True)
         retry(job=0)
         edit_controls(job=0)""",
+    "replaced_masks": """
+        submit_with_masks()
+        submit_with_masks(paused=True)
+        submit_with_masks(frames=(2, 3))
+        resume(job=1)""",
     "trial_frame": "try_one_frame()",
 }
 
@@ -98,6 +103,11 @@ def violation(run, *arguments):
 @pytest.mark.parametrize("name", WEEKS)
 def test_a_second_pass_keeps_the_rules(farm, name):
     found = violation(replay, farm, f'start(disk="shared")\n{WEEKS[name]}')
+    assert not found, found
+
+
+def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(farm):
+    found = violation(replay, farm, 'start(disk="direct")\nreplace_overnight()')
     assert not found, found
 
 

@@ -19,6 +19,7 @@ from mesh.model.ids import Digest, JobId
 from mesh.sched.events import ActOnJob, RerenderFrames
 from mesh.wire.jobs import EditName
 from tests.support.desk import Desk
+from tests.support.statuses import job_status
 from tests.week.painter import png_of, values_in_png
 
 
@@ -42,6 +43,9 @@ class PassDesk(Desk):
 
     def shot(self, name: str, **changes: object) -> JobId:
         return self.submit(1, self.destination(output=str(self.out / f"{name}.#.png"), **changes), name)
+
+    def overwritten(self, job: JobId) -> str:
+        return self.deliveries.describe(job_status(job=job.hex())).overwritten
 
     def finish(self) -> int:
         self.renders += 1
@@ -84,6 +88,28 @@ def test_an_extra_file_is_from_the_latest_request_whatever_is_done_to_older_ones
             render = desk.finish()
         expected = render if name == latest else expected
         assert (shown(frame), shown(desk.mask)) == (render, expected), f"after {step} of {name}"
+        assert [one for one, job in jobs.items() if not desk.overwritten(job)] == [latest]
+
+
+def test_an_older_job_takes_its_extra_files_back_on_request(tmp_path: Path) -> None:
+    desk, jobs = PassDesk(tmp_path), []
+    for name in ("v1", "v2"):
+        jobs.append(desk.shot(name, overwrite=True))
+        desk.finish()
+    place = desk.destination(output=str(desk.out / "v1.#.png"), overwrite=True)
+    desk.call(desk.deliveries.deliver, jobs[0], place)
+    desk.wait()
+    assert (shown(desk.mask), *map(desk.overwritten, jobs)) == (1, "", "1")
+
+
+def test_an_extra_file_that_a_newer_job_has_skipped_stays_with_its_job(tmp_path: Path) -> None:
+    desk = PassDesk(tmp_path)
+    old = desk.shot("v1")
+    desk.finish()
+    desk.shot("v2", skip_existing=True)
+    desk.finish()
+    desk.bench.tell(RerenderFrames(old, "1"))
+    assert (desk.finish(), desk.overwritten(old)) == (shown(desk.mask), "")
 
 
 def test_two_shots_without_a_flag_do_not_share_an_extra_file_silently(tmp_path: Path) -> None:

@@ -397,3 +397,52 @@ def test_a_successor_overwrites_only_the_frames_that_the_user_has_named(desk: De
     desk.wait()
     assert desk.files() == {"1.png": b"painted", "2.png": b"y"}
     assert "already exists" in desk.problem(new)
+
+
+@pytest.mark.parametrize("cause", ["outdated", "resubmitted", "replaced"])
+def test_the_hook_does_not_run_for_a_job_without_a_check_mark(tmp_path: Path, cause: str) -> None:
+    log = tmp_path / "log"
+    desk = Desk(tmp_path, hook=DeliveryConfig((sys.executable, "-c", f"open({str(log)!r}, 'a')")))
+    job = desk.submit(2, desk.destination())
+    desk.render(b"a")
+    desk.wait()
+    desk.render(b"b")
+    if cause == "outdated":
+        desk.bench.tell(ActOnJob(job, EditName.OUTDATED, words=("bg",)))
+    elif cause == "resubmitted":
+        desk.bench.tell(ActOnJob(job, EditName.SUCCESSOR, words=(desk.submit(2, None).hex(),)))
+    else:
+        collect_another_job(desk, 1)
+    desk.wait()
+    assert (desk.state(job), log.exists()) == (("delivered", 2), False)
+
+
+def test_two_requests_at_once_both_add_their_frames(desk: Desk) -> None:
+    job = desk.submit(3, desk.destination(frames="1"))
+    desk.render(b"a", b"b", b"c")
+
+    async def ask_twice() -> None:
+        async with trio.open_nursery() as nursery:
+            for frames in "23":
+                nursery.start_soon(desk.deliveries.deliver, job, desk.destination(frames=frames))
+
+    desk.call(ask_twice)
+    desk.wait()
+    assert desk.state(job) == ("delivered", 3)
+
+
+@pytest.mark.parametrize("output", ["{}.#.png", "{}/#.png"])
+def test_names_that_differ_only_in_their_unicode_form_have_one_owner(desk: Desk, output: str) -> None:
+    jobs = []
+    for name in ("caf\u00e9", "cafe\u0301"):
+        jobs.append(
+            desk.submit(1, desk.destination(output=str(desk.out / output.format(name)), overwrite=True))
+        )
+        desk.render(b"a")
+        desk.wait()
+    assert [overwritten(desk, job) for job in jobs] == ["1", ""]
+
+
+def test_an_existing_frame_is_looked_for_in_either_unicode_form(tmp_path: Path) -> None:
+    (tmp_path / "cafe\u0301.2.png").touch()
+    assert OutputPattern(tmp_path, "caf\u00e9.#", (".png",)).listed((1, 2)) == [2]

@@ -28,6 +28,8 @@ from mesh.node.status.relations import with_relations
 from mesh.node.status.report import reasons
 from mesh.sched.events import ActOnJob, DeleteJob, ReplaceScene, SubmitJob
 from mesh.sched.ledger.delivery import delivery_words
+from mesh.sched.sync.tombstones import send_tombstone
+from mesh.services.delivery.takeover import Takeovers
 from mesh.services.jobs import actions, resubmitting
 from mesh.services.jobs.operations import JobIsNeeded, NodeJobOperations
 from mesh.services.jobs.resubmitting import BakeIsReused
@@ -529,3 +531,39 @@ def test_an_absent_machines_movie_is_outdated_if_its_shot_is_deleted_during_a_re
     studio.rerender(shot)
     studio.delete(shot)
     assert studio.graph.outdated(movie).name == "shot"
+
+
+@pytest.mark.parametrize("change", ["rerender", "resubmit", "overwrite", "none"])
+def test_a_machine_that_was_off_learns_what_happened_to_a_shot_before_it_was_deleted(studio, change):
+    absent = Studio()
+    for one in (studio, absent):
+        shot = one.add("shot")
+        comp, (movie, segments) = one.add("comp", after=[shot]), one.add_movie(shot, attached=False)
+        one.finish(shot, segments, movie, comp)
+    if change == "overwrite":
+        studio.feed(ActOnJob(shot, EditName.OVERWRITTEN, number=1))
+    elif change != "none":
+        getattr(studio, change)(shot)
+    studio.feed(DeleteJob(shot))
+    core = Mock(tombstones=studio.views.tombstones())
+    send_tombstone(core, ME, shot)
+
+    absent.bench.wait(1.0)
+    absent.bench.peer(A)
+    absent.bench.hear(A, core.send.call_args.args[1])
+    absent.bench.wait(0)
+
+    assert absent.views.job(shot) is None
+    assert ["✓" in delivered_cell(absent.job(job).status) for job in (movie, comp)] == [change == "none"] * 2
+
+
+def test_a_shot_whose_files_are_replaced_outdates_the_jobs_of_other_users(studio):
+    shot = studio.add("shot")
+    comp, (movie, _) = studio.add("comp", after=[shot], by=A), studio.add_movie(shot, attached=False, by=A)
+    studio.finish(shot)
+    host = Mock(views=studio.views, feed=studio.feed, steers=studio.node.rights.steers)
+
+    Takeovers(host, {}).outdate_dependents(shot)
+
+    later = studio.add("later", after=[shot], by=A)
+    assert [bool(studio.outdated(job)) for job in (movie, comp, later)] == [True, True, False]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -12,7 +12,7 @@ from mesh.api.bodies.machines import MachineRequest
 from mesh.control.client import Client
 from tests.support.fake_service import free_port
 from tests.support.real_nodes import wait_for
-from tests.week import painter
+from tests.week import painter, passes_engine
 from tests.week.model import DESK, RACK
 from tools.harness import fork_server
 from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
@@ -49,13 +49,14 @@ class Farm:
     def environment(self, machine: str) -> dict[str, str]:
         return dict(self.nodes[machine].environment)
 
-    def restart(self, machine: str, *, kill: bool) -> None:
+    def restart(self, machine: str, *, kill: bool, meanwhile: Callable[[], None] = lambda: None) -> None:
         old = self.nodes[machine]
         self.clients[machine].close()
         if kill:
             old.kill()
         old.end()
-        new = self.nodes[machine] = start_node(machine, old.home, *LOOPBACK)
+        meanwhile()
+        new = self.nodes[machine] = start_node(machine, old.home, *LOOPBACK, environment=old.environment)
         self._stack.callback(new.end)
         self.clients[machine] = new.connect()
         for node in self.nodes.values():
@@ -106,7 +107,8 @@ def running_farm(root: Path) -> Iterator[Farm]:
             f'[[paths]]\nname = "shared"\nlinux = "{shared}"\nmacos = "{shared}"\n'
             f'[[paths]]\nname = "direct"\nlinux = "{root / "direct"}"\nmacos = "{root / "direct"}"\nwrite = true\n'
         )
-    with running_mesh(root, (RACK, DESK)) as nodes, ExitStack() as stack:
+    environments = {RACK: passes_engine.install(root / "installed")}
+    with running_mesh(root, (RACK, DESK), environments=environments) as nodes, ExitStack() as stack:
         farm = Farm(root, nodes, stack)
         farm.wait_for_renderer()
         yield farm

@@ -55,6 +55,11 @@ class Request:
         return "/".join(filter(None, (self.shot, self.folder, self.version_folder, f"{self.scene}.####.png")))
 
     @property
+    def masks(self) -> str:
+        """The pattern of its extra files, which all scenes that have any share."""
+        return replace(self, scene="mask").pattern if self.scene.startswith("v") else ""
+
+    @property
     def movie_file(self) -> str:
         return "/".join(filter(None, (self.shot, self.version_folder, "review.mp4")))
 
@@ -215,6 +220,9 @@ class Model:
         self.versions: Counter[str] = Counter()
         """The number of version folders of each shot."""
         self._claims: dict[str, list[Job]] = {}
+        self._ranks: dict[Job, int] = {}
+        """The order of the requests. A resubmission is no new request, unless the names were given back."""
+        self._mask_writers: dict[str, set[Job]] = {}
 
     @property
     def live(self) -> list[Job]:
@@ -259,6 +267,8 @@ class Model:
 
     def _give_back(self, job: Job) -> None:
         """A job that has ended without writing anything owns no file."""
+        if not job.has_written:
+            self._ranks.pop(job, None)
         for path, claims in self._claims.items() if job.output and not job.has_written else ():
             if job in claims and path in map(job.output.path, job.frames):
                 was_owner = claims[-1] is job
@@ -312,6 +322,7 @@ class Model:
 
     def _add(self, request: Request, frames: tuple[int, ...], machine: str, **more: object) -> Job:
         self.jobs.append(Job(len(self.jobs), request, frames, machine, **more))
+        self._ranks[self.jobs[-1]] = len(self.jobs)
         return self.jobs[-1]
 
     def _open(self, job: Job) -> None:
@@ -376,6 +387,7 @@ class Model:
         kept = {name: getattr(old, name) for name in ("version", "plate", "after", "reads_after", "is_stale")}
         new = old.successor = self._add(old.request, old.frames, machine, **kept)
         new.scout, new.max_nodes, new.is_early = old.scout, old.max_nodes, old.is_early
+        self._ranks[new] = min(rank for job, rank in self._ranks.items() if job.newest is new)
         if (before := old.output) is None:
             return new
         is_delivered = before.is_delivered or before.had_command or bool(before.written)
@@ -453,9 +465,7 @@ class Model:
             if file.job and not file.job.newest.deleted:
                 file.was_done = file.job.newest.is_written
         for job in self.live:
-            owners = (
-                {self.owner(job.output.path(frame)) for frame in job.output.written} if job.output else set()
-            )
+            owners = {self.owner(job.output.path(frame)) for frame in job.frames} if job.output else set()
             job.was_changed |= any(
                 one.rendered or one.has_written or one.was_changed for one in owners - {job, None}
             )
@@ -515,7 +525,21 @@ class Model:
             return False
         output.written.add(frame)
         job.has_written = True
+        if job.request.masks and not job.shot:
+            self._write_mask(job, frame)
         return True
+
+    def _write_mask(self, job: Job, frame: int) -> None:
+        """The file is that of the latest request. All other jobs that have the frame count as replaced."""
+        path = path_of(job.request.masks, frame)
+        writers = self._mask_writers.setdefault(path, set())
+        writers.add(job)
+        latest = max(writers, key=lambda one: (self._ranks[one], one.number))
+        if latest is job:
+            self.files[path] = job.rendered[frame]
+        for old in writers - {latest}:
+            old.output.replaced.add(frame)
+            old.was_changed = True
 
     def _replace(self, job: Job, pattern: str, frame: int, informed: set[str]) -> None:
         """Write a file. `informed` are the machines that get to know it."""
@@ -530,7 +554,11 @@ class Model:
             elif frame in output.written and output.machine in informed:
                 if old.done and not output.replaced and not old.successor:
                     for movie in self.live:
-                        movie.is_stale |= movie.shot is old and output.machine in (movie.machine, RACK)
+                        movie.is_stale |= movie.shot is old and output.machine in (
+                            old.machine,
+                            movie.machine,
+                            RACK,
+                        )
                 output.replaced.add(frame)
                 old.was_changed = True
                 for comp in self.live if old.done and path.endswith(PLATE) else ():

@@ -12,7 +12,8 @@ from dataclasses import dataclass, replace
 
 from mesh.api.terms import JobChange
 from mesh.model.frames import format_frames
-from tests.week import routes
+from tests.support.real_nodes import wait_for
+from tests.week import routes, rules
 from tests.week.model import (
     DELIVER,
     DESK,
@@ -161,6 +162,40 @@ def save_job_file_again(
 def submit_on_other_machine(studio: Studio, shot: str = "010", **fields) -> None:
     studio.save_scene(shot, "bg")
     routes.by_python(studio, Request(shot, machine=RACK, **fields))
+
+
+@step(5, shot=shots, frames=FRAMES, movie=RARELY, paused=SOMETIMES)
+def submit_with_masks(studio: Studio, shot: str = "010", **fields) -> None:
+    """The scene is saved under a new name, so only its extra files replace those of other jobs."""
+    scene = f"v{studio.model.take}"
+    studio.save_scene(shot, scene)
+    routes.by_python(studio, Request(shot, scene, existing=OVERWRITE, **fields))
+
+
+def _shots_at_rest(studio: Studio) -> Sequence[str]:
+    model = studio.model
+    is_idle = model.is_rendering and not model.broken and all(job.ended for job in model.live)
+    return model.shots if is_idle and studio.disk == "direct" else ()
+
+
+@step(2, shot=_shots_at_rest)
+def replace_overnight(studio: Studio, shot: str = "010") -> None:
+    """While its submitter is off, a shot with a movie is rendered, and another machine replaces its frames."""
+    model, rack = studio.model, studio.farm.clients[RACK]
+    request = Request(shot, existing=OVERWRITE)
+    routes.by_python(studio, replace(request, movie=True, paused=True))
+    old, movie = model.jobs[-2:]
+    rules.check(studio)
+
+    def at_night() -> None:
+        rack.act(studio.ids[old], "resume")
+        wait_for(rack, lambda _: rack.job(studio.ids[movie]).status.frames_done)
+        submit_on_other_machine(studio, shot, existing=OVERWRITE)
+        wait_for(rack, lambda _: rack.job(studio.ids[model.jobs[-1]]).status.delivery == "delivered")
+
+    studio.farm.restart(DESK, kill=False, meanwhile=at_night)
+    model.stop(DESK)
+    old.paused, movie.is_stale = False, True
 
 
 @step(1, shot=shots, mode=(WAIT, DELIVER))
@@ -316,6 +351,8 @@ def delete(studio: Studio, job: Job) -> None:
 
 
 def _is_collectable(job: Job, model: Model) -> bool:
+    if job.request.masks:  # the model has no copies of extra files
+        return False
     is_followed = any(job in command.to_write for command in model.commands)
     return not is_followed and not job.cancelled and (not job.output or job.output.machine == job.machine)
 

@@ -14,6 +14,7 @@ from mesh.cli.options.spec import OUTPUT_FIELDS, spec_options, typed_spec
 from mesh.cli.shared.common import connect
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.cli.shared.printed import note_if_stale
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
 from mesh.jobs.results.destination import destination_of
@@ -101,6 +102,7 @@ def collect(
             missing = frames_to_write(pattern, chosen, policy)
     mistakes.tell()
     if deliver:
+        note_if_stale(status)
         _deliver(status, destination, is_new_place=output is not None, as_json=as_json)
         return
     present = set(chosen).difference(missing)
@@ -113,6 +115,7 @@ def collect(
                 err=True,
             )
         if not missing:
+            note_if_stale(status)
             nothing_to_write(status, pattern, as_json)
             return
         report = choose_report(as_json, str(pattern), len(missing))

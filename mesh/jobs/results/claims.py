@@ -19,8 +19,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from pathlib import Path
 
+from mesh.config.names import composed
 from mesh.errors import BadFrameSet, MeshError
-from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, format_frames, parse_ranges
 from mesh.system import files, locks
@@ -28,6 +29,7 @@ from mesh.system.changes import fingerprint_of
 
 _FILE = "claim.json"
 _NUMBER = re.compile(r"[1-9][0-9]{0,17}")
+_MARKER = re.compile(r"([0-9a-f]{32})\.(-?[0-9]{1,10})")
 _JOB = re.compile(r"[0-9a-f]{64}")
 _MAX_BYTES = 16 << 20
 _LOCKS = 16
@@ -54,7 +56,7 @@ class NameClaim:
 
     def covers(self, stem: str, ending: str, frames: set[int]) -> set[int]:
         """Return those `frames` of the pattern `stem` whose file with this `ending` is named by the claim."""
-        ours, theirs = os.path.normcase(self.stem), os.path.normcase(stem)
+        ours, theirs = name_key(self.stem), name_key(stem)
         if ending not in self.endings:
             return set()
         if ours == theirs:
@@ -131,7 +133,7 @@ class ClaimRecord:
     @contextmanager
     def locked(self, names: Iterable[str]) -> Iterator[None]:
         """Keep other writers away from these files. Where the disk has no locks, the claims alone decide."""
-        numbers = {zlib.crc32(name.casefold().encode(errors="replace")) % _LOCKS for name in names}
+        numbers = {zlib.crc32(_folded(name)) % _LOCKS for name in names}
         with ExitStack() as stack:
             for path in (self.folder / f"lock-{number}" for number in sorted(numbers)):
                 with suppress(OSError):
@@ -160,8 +162,28 @@ class ClaimRecord:
 
 
 def marker(entry: Path, name: str) -> Path:
-    """The empty file which records that the job of a claim has written the extra file `name`."""
-    return entry / hashlib.sha256(os.path.normcase(name).encode()).hexdigest()[:32]
+    """The empty file which records that the job of a claim has the extra file `name`."""
+    return entry / hashlib.sha256(_folded(name)).hexdigest()[:32]
+
+
+def mark(entry: Path, name: str, frame: int) -> None:
+    """Create the marker of an extra file, and another whose name adds the frame."""
+    for path in (marker(entry, name).with_suffix(f".{frame}"), marker(entry, name)):
+        with suppress(OSError):  # it exists already, or the disk is full, which must not stop the frames
+            path.touch(exist_ok=False)
+
+
+def marked(entry: Path) -> list[tuple[str, int]]:
+    """The extra files of a claim, each as its marker's name and its frame. Raises OSError."""
+    try:
+        return [(found[1], int(found[2])) for found in map(_MARKER.fullmatch, os.listdir(entry)) if found]
+    except FileNotFoundError:  # it has just been withdrawn
+        return []
+
+
+def _folded(name: str) -> bytes:
+    """All systems on a share must find the same lock and the same marker."""
+    return composed(name).casefold().encode(errors="replace")
 
 
 def _open_like(folder: Path, path: Path) -> None:

@@ -121,12 +121,14 @@ class ClientDelivery:
     def taken(self) -> FramesTaken | None:
         """The error for the rendered frames that were not written because another job owns their files."""
         collector = self.collector
-        if not collector.ceded:
-            return None
         with _disk_errors(self._pattern):
             others = self._owners.of(collector.job, self._pattern, collector.ceded, strict=False).others
-        owners = listed(_job_words(self._client, one) for one in others) or "another job"
-        frames = frames_in_words(collector.ceded)
+            extras = self._owners.extras_lost(collector.job, self._pattern.folder)
+        partly = set(collector.frames_written) & set[int]().union(*extras.values())
+        if not (collector.ceded or partly):
+            return None
+        owners = listed(_job_words(self._client, one) for one in others | extras) or "another job"
+        frames = f"{'all files of ' if partly else ''}{frames_in_words(collector.ceded | partly)}"
         return FramesTaken(name=collector.name, frames=frames, owners=owners, pattern=self._pattern)
 
     def _follow_id(self) -> None:

@@ -263,7 +263,7 @@ class Collector:
                 request = self._request(frame, self._picture, payloads, existing)
                 owners, extras = self.owners, extra_files(payloads) if self._picture.files else ()
                 with (
-                    owners.writing(self.job, self.pattern, frame, extras)
+                    owners.writing(self.job, self.pattern, frame, extras, existing)
                     if owners
                     else nullcontext(()) as keep
                 ):

@@ -15,6 +15,7 @@ from dataclasses import field
 from enum import StrEnum
 from pathlib import Path
 
+from mesh.config.names import composed
 from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
@@ -132,11 +133,11 @@ class OutputPattern:
 
     def listed(self, frames: Sequence[int]) -> Sequence[int]:
         """Those that may have a file, by one look at the folder: asking for each of a million takes minutes."""
-        parts = re.split("#+", self.stem)
+        parts = re.split("#+", composed(self.stem))
         if len(parts) == 1:
             return frames
         try:
-            names = os.listdir(self.folder)
+            names = map(composed, os.listdir(self.folder))
         except FileNotFoundError:
             return ()
         except OSError:
@@ -159,6 +160,11 @@ class OutputPattern:
             return f"{self.folder / self.stem}{self.endings[0]}"
         dot = "." * all(ending.startswith(".") for ending in self.endings)  # a view's suffix comes before it
         return f"{self.folder / self.stem}{dot}{{{','.join(ending[len(dot) :] for ending in self.endings)}}}"
+
+
+def name_key(name: str) -> str:
+    """The form in which output names are compared. A Mac takes both Unicode forms for one name, also on another system's share."""
+    return paths.fold_case(composed(name))
 
 
 def parse_output(

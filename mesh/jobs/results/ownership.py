@@ -15,15 +15,16 @@ import os
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
+from dataclasses import field, replace
 from pathlib import Path
 
 from mesh.config.volumes import Volume
+from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
-from mesh.jobs.results.claims import ClaimRecord, NameClaim, marker
+from mesh.jobs.results.claims import ClaimRecord, NameClaim, mark, marked, marker
 from mesh.jobs.results.mounts import is_shared
-from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, frames_in_words
 from mesh.model.ids import short
@@ -66,6 +67,8 @@ class Ownership:
     own: set[int]
     others: dict[str, set[int]]
     """The frames of each other job, by its ID in hex."""
+    lost: dict[str, set[int]] = field(default_factory=dict)
+    """The result of `Owners.lost`, if the caller has added it."""
 
     @property
     def taken(self) -> set[int]:
@@ -97,6 +100,42 @@ class Owners:
             found.own.difference_update(*unclaimed.values())
         found.own.difference_update(found.taken)
         return found
+
+    def lost(
+        self, job: str, pattern: OutputPattern, others: dict[str, set[int]], written: Iterable[int]
+    ) -> dict[str, set[int]]:
+        """The frames that `job` has asked for and of which another job has any file now, by that job. Raises OSError.
+
+        `others` is from `of`. A claim counts like a `written` frame, because other nodes may write it while this one is off.
+        """
+        lost = self.extras_lost(job, pattern.folder)
+        asked, taken = set(written) if others else set(), set[int]().union(*others.values())
+        for record in self._records(pattern.folder) if others else ():
+            for claim in (one for _, one in record.newest_first(strict=False) if one.job == job):
+                asked.update(*(claim.covers(pattern.stem, ending, taken) for ending in pattern.endings))
+        for owner, theirs in others.items():
+            lost.setdefault(owner, set()).update(theirs & asked)
+        return lost
+
+    def extras_lost(self, job: str, folder: Path) -> dict[str, set[int]]:
+        """The frames of `job` with an extra file that a later request has written, by that job. Raises OSError."""
+        claims = [(entry, claim.job) for _, entry, claim in self._records(folder)[0].by_request()]
+        while claims and claims[-1][1] != job:
+            claims.pop()
+        if all(owner == job for _, owner in claims):
+            return {}
+        own = [one for entry, owner in claims if owner == job for one in marked(entry)]
+        holders = {name: owner for entry, owner in reversed(claims) if own for name, _ in marked(entry)}
+        lost: dict[str, set[int]] = {}
+        for name, frame in own:
+            if holders.get(name, job) != job:
+                lost.setdefault(holders[name], set()).add(frame)
+        return lost
+
+    def has_extra_files(self, job: str, folder: Path) -> bool:
+        """Raises OSError."""
+        claims = self._records(folder)[0].newest_first(strict=False)
+        return any(claim.job == job and marked(entry) for entry, claim in claims)
 
     def claims_of(self, job: str, folder: Path) -> Iterator[tuple[OutputPattern, FrameSet]]:
         """The file names that a job has claimed in a folder, even if others have taken them since. Raises OSError."""
@@ -185,7 +224,12 @@ class Owners:
 
     @contextmanager
     def writing(
-        self, job: str, pattern: OutputPattern, frame: int, extras: Sequence[str] = ()
+        self,
+        job: str,
+        pattern: OutputPattern,
+        frame: int,
+        extras: Sequence[str] = (),
+        existing: Existing = Existing.REFUSE,
     ) -> Iterator[tuple[str, ...]]:
         """Write a frame inside this block. A job that takes it over meanwhile writes afterwards.
 
@@ -206,12 +250,14 @@ class Owners:
             if own is None or own.is_symlink():
                 yield ()
                 return
-            yield tuple(name for name in extras if any(marker(entry, name).exists() for entry in later))
+            keep = tuple(name for name in extras if any(marker(entry, name).exists() for entry in later))
+            skipped = {
+                name for name in extras if existing is Existing.SKIP and is_complete(pattern.folder / name)
+            }
+            yield keep
             for name in extras:
-                with suppress(
-                    OSError
-                ):  # it exists already, or the disk is full, which must not stop the frames
-                    marker(own, name).touch(exist_ok=False)
+                if name in keep or name not in skipped:  # a skipped file stays with its earlier job
+                    mark(own, name, frame)
 
     def forget_unused(self, jobs: Collection[str]) -> None:
         """Remove this machine's old records of the folders in which none of `jobs` has a claim."""
@@ -227,7 +273,7 @@ class Owners:
         real, shared = os.path.realpath(folder), folder / SHARED_RECORD
         if self._local is None:
             return [ClaimRecord(shared)]
-        local = self._local / hashlib.sha256(os.fsencode(os.path.normcase(real))).hexdigest()[:32]
+        local = self._local / hashlib.sha256(os.fsencode(name_key(real))).hexdigest()[:32]
         has_both = is_shared(os.path.abspath(folder), real, self._volumes) or os.path.isdir(shared)
         return [ClaimRecord(one) for one in ((shared, local) if has_both else (local,))]
 
@@ -241,4 +287,4 @@ def _rank(record: ClaimRecord, keeps: Callable[[str], bool], continues: Collecti
 
 
 def _same(first: Path, second: Path) -> bool:
-    return os.path.normcase(os.path.realpath(first)) == os.path.normcase(os.path.realpath(second))
+    return name_key(os.path.realpath(first)) == name_key(os.path.realpath(second))

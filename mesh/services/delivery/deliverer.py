@@ -191,8 +191,9 @@ class Deliverer:
             found = owners.of(
                 job, place.pattern, record.wanted(self.frames).union(record.chosen(self.frames))
             )
-            return replace(
-                found, others={one: theirs for one, theirs in found.others.items() if one not in free}
+            others = {one: theirs for one, theirs in found.others.items() if one not in free}
+            return Ownership(
+                found.own, others, owners.lost(job, place.pattern, others, frames_in(record.written))
             )
 
         ownership = await self._in_thread(read)
@@ -209,9 +210,10 @@ class Deliverer:
             self._owners_read = max(self._owners_read, changes)
 
     def _note_replaced(self, ownership: Ownership) -> None:
-        for owner, theirs in ownership.others.items():
+        for owner, theirs in ownership.lost.items():
             taker = JobId(bytes.fromhex(owner))
-            view, lost = self._depot.views.job(taker, shares=False), theirs & self.record.unreplaced()
+            view = self._depot.views.job(taker, shares=False)
+            lost = theirs.difference(frames_in(self.record.replaced))
             if lost and (view is None or view.frames_done or view.delivery.frames):
                 self._set(self.record.with_replaced(lost))
                 # The graph of jobs knows by itself that a successor outdates them.
@@ -223,6 +225,13 @@ class Deliverer:
         """If the claims cannot be read now, the next turn reports that, and nothing is written until they can."""
         with suppress(OSError, MeshError):
             await self.check_owners()
+
+    async def has_extra_files(self) -> bool:
+        """If so, it may share files with any job in its folder."""
+        with suppress(OSError):
+            folder = self.record.place.pattern.folder
+            return await self._in_thread(self._depot.owners.has_extra_files, self.record.job.hex(), folder)
+        return True
 
     def rivals(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
         """Those of the other `deliverers` whose frames have the same file names."""
@@ -309,6 +318,12 @@ class Deliverer:
         if any(frame not in written for frame in frames_in(record.ceded)):
             return DeliveryState.REPLACED
         return DeliveryState.PARTIAL if written else DeliveryState.NONE
+
+    def is_current(self) -> bool:
+        """Whether the job has its check mark."""
+        job, graph = self.record.job, self._depot.views.graph
+        is_stale = graph.outdated(job) or graph.successors(job) or self.record.overwritten()
+        return not is_stale and self.state() is DeliveryState.DELIVERED
 
     def _ready(self) -> bool:
         """Whether any frame is rendered and due."""

@@ -11,7 +11,6 @@ from functools import partial
 import trio
 
 from mesh.jobs.results.destination import LeadsOutside
-from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, short
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.hook import run_hook
@@ -110,7 +109,7 @@ class Dispatcher:
                 self._busy.discard(folder)
                 self._close_writers_at = trio.current_time() + _WRITER_SECONDS
         record = deliverer.record
-        if record.hook_due and record.job not in self._hooks and deliverer.state() is DeliveryState.DELIVERED:
+        if record.hook_due and record.job not in self._hooks and deliverer.is_current():
             self._hooks.add(record.job)
             nursery.start_soon(self._run_hook, deliverer)
         if (

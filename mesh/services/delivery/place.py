@@ -17,6 +17,7 @@ from mesh.jobs.results.outputs import (
     Format,
     OutputPattern,
     frames_to_write,
+    name_key,
     parse_output,
     work_folder,
 )
@@ -56,9 +57,12 @@ class Place:
     def pattern(self) -> OutputPattern:
         return OutputPattern(Path(self.folder), self.stem, self.extensions)
 
+    def shares_folder(self, other: Place) -> bool:
+        return name_key(self.real_folder) == name_key(other.real_folder)
+
     def shares_names(self, other: Place) -> bool:
         """Whether a frame has a file of the same name in both places."""
-        same = (self.real_folder, self.stem) == (other.real_folder, other.stem)
+        same = self.shares_folder(other) and name_key(self.stem) == name_key(other.stem)
         return same and not set(self.extensions).isdisjoint(other.extensions)
 
     def instead_of(self, old: Place) -> Place:

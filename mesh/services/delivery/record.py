@@ -55,7 +55,7 @@ class DeliveryRecord:
     hook_due: bool = False
     """Whether frames were written since the delivery hook last ran."""
     replaced: str = ""
-    """Written frames that are ceded to a job which has rendered frames of its own, so that a cancellation cannot undo it."""
+    """Frames that have lost any file to a job which has rendered frames of its own, so that a cancellation cannot undo it."""
     incomplete: str = ""
     """Frames that have lost an extra file. Only the missing files are written, because the others may have been retouched."""
 
@@ -92,9 +92,10 @@ class DeliveryRecord:
         """The frames that were written, and whose files another job has taken over since."""
         return set(filter(frames_in(self.written).__contains__, frames_in(self.replaced)))
 
-    def unreplaced(self) -> set[int]:
-        """The other frames that were written."""
-        return set(frames_in(self.written)).difference(frames_in(self.replaced))
+    def may_lose(self, frames: Sequence[int]) -> bool:
+        """Whether the job has asked for files that are not replaced yet."""
+        asked = self.chosen(frames) if self.claimed else frames_in(self.written)
+        return not all(map(frames_in(self.replaced).__contains__, asked))
 
     def existing(self, frame: int) -> Existing:
         if frame in frames_in(self.outdated):
@@ -137,7 +138,7 @@ class DeliveryRecord:
         """A ceded frame returns only if the job's own claim is the newest again. A record that has vanished frees nothing."""
         takers = (*self.ceded_to, *(JobId(bytes.fromhex(one)) for one in ownership.others))
         ceded = _minus(_plus(self.ceded, ownership.taken), ownership.own)
-        replaced = _minus(self.replaced, ownership.own)
+        replaced = _minus(self.replaced, ownership.own.difference(*ownership.lost.values()))
         return replace(
             self, ceded=ceded, ceded_to=tuple(dict.fromkeys(takers)) if ceded else (), replaced=replaced
         )
@@ -160,7 +161,8 @@ class DeliveryRecord:
         chosen = new.frames
         if before.deliver and chosen:
             chosen = before.frames and _plus(before.frames, frames_in(chosen))
-        taken_back = set(frames_in(old.ceded)).intersection(self.chosen(frames))
+        lost = {*frames_in(old.ceded), *(old.overwritten() if new.overwrite else ())}
+        taken_back = lost.intersection(self.chosen(frames))
         outdated = {*frames_in(old.outdated), *frames_in(old.begun)}
         if before.deliver and before.overwrite:
             outdated |= old.due(frames).difference(frames_in(old.incomplete))

@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import count
 from pathlib import Path
+from weakref import WeakValueDictionary
 
 import trio
 
@@ -17,7 +18,7 @@ from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, WrittenFram
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import FrameWritten, select_frames
-from mesh.jobs.results.outputs import disk_error
+from mesh.jobs.results.outputs import disk_error, name_key
 from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
 from mesh.model.frames import format_frames
@@ -52,6 +53,8 @@ class Deliveries:
         shelf = Shelf(DeliveryRecord, folder, partial(host.warn, "disk-damaged"), _LOSS)
         self._owners = Owners(folder.with_name("owners"), host.volumes)
         self._deliverers: dict[JobId, Deliverer] = {}
+        self._changing: WeakValueDictionary[tuple[JobId, str], trio.Lock] = WeakValueDictionary()
+        """Requests for one job and folder add up, so they take turns. One for another folder need not wait for a hung disk."""
         self._takeovers = Takeovers(host, self._deliverers)
         self._depot = Depot(
             host.me,
@@ -147,6 +150,12 @@ class Deliveries:
         if view.submitter != self._host.me and job not in self._deliverers:
             raise NotSubmittedHere(name=view.manifest.name, job=short(job))
         record = await self._locate(job, view.manifest, destination)
+        async with self._changing.setdefault((job, name_key(record.place.real_folder)), trio.Lock()):
+            await self._install(await self._prepare(await self._with_progress(record), view.manifest))
+
+    async def _with_progress(self, record: DeliveryRecord) -> DeliveryRecord:
+        """Adds what the job has written to the same place so far."""
+        job, destination = record.job, record.destination
         if (old := self._deliverers.get(job)) is None:
             self._successions.pass_over(job)
         else:
@@ -160,7 +169,7 @@ class Deliveries:
                 missing, lacking = await in_own_thread(partial(place.missing, chosen, beside))
                 record = replace(record, place=place).continuing(old.record, old.frames)
                 record = record.with_outdated(missing).with_incomplete(lacking)
-        await self._install(await self._prepare(record, view.manifest))
+        return record
 
     async def inherit(self, job: JobId, source: JobId) -> None:
         """Gives `job` the destination of `source`, which it succeeds, if this machine has one."""
@@ -197,7 +206,8 @@ class Deliveries:
         ):
             return
         deliverer.change(record.with_report(frames, kept, left))
-        if record.ceded:  # a client also reports the frames that it wrote before they were taken over
+        # A client also reports frames that were taken over since, and those whose extra files it had to leave.
+        if record.ceded or record.replaced or deliverer is copy:
             deliverer.owners_changed()
             with trio.move_on_after(DISK_SECONDS):
                 await deliverer.try_to_check_owners()

@@ -1,4 +1,4 @@
-"""What follows when another job replaces files that a job has already written."""
+"""What follows when another job replaces the files of a job."""
 
 from __future__ import annotations
 
@@ -32,6 +32,11 @@ class Takeovers:
         """`deliverer` has written or released files. A rival that cannot read the claims now does so in its own turn."""
         rivals = self._wake(deliverer.rivals(self._deliverers.values()))
         with trio.move_on_after(DISK_SECONDS):
+            if await deliverer.has_extra_files():
+                place = deliverer.record.place
+                rivals = self._wake(
+                    one for one in self._deliverers.values() if one.record.place.shares_folder(place)
+                )
             for other in rivals:
                 await other.try_to_check_owners()
                 await other.try_to_save()
@@ -55,9 +60,12 @@ class Takeovers:
         """Mark the jobs that come after `job`, its movies and its package."""
         host = self._host
         graph, view = host.views.graph, host.views.job(job, shares=False)
-        if view is None or view.state is not JobState.DONE:  # nothing that comes after it has started
+        if view is None:
             return
-        chain = {job, *graph.predecessors(job)}
+        is_done = view.state is JobState.DONE  # otherwise nothing that comes after it has started
+        if host.steers(view.submitter):  # this reaches the jobs that this node does not know, or may not edit
+            host.feed(ActOnJob(job, EditName.OVERWRITTEN, number=int(is_done)))
+        chain = {job, *graph.predecessors(job)} if is_done else set()
         for dependent in filter(None, map(host.views.job, graph.downstream(job))):
             is_package = kind_of(dependent.manifest) is Kind.PACKAGE
             shot = graph.owner(dependent.job) if is_package else graph.shot(dependent.job)
@@ -66,7 +74,9 @@ class Takeovers:
 
     def _wake(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
         """Returns those that still have something to lose or to gain."""
-        woken = [one for one in deliverers if one.record.wanted(one.frames) or one.record.unreplaced()]
+        woken = [
+            one for one in deliverers if one.record.wanted(one.frames) or one.record.may_lose(one.frames)
+        ]
         for one in woken:
             one.owners_changed()
             self._host.revision.bump()

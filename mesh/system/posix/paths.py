@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 
 HAS_SYMLINKS: bool = True
@@ -16,6 +17,10 @@ def portable(path: str) -> str:
 
 def native(path: str) -> str:
     return path
+
+
+def fold_case(path: str) -> str:
+    return path.lower() if sys.platform == "darwin" else path
 
 
 def max_length() -> int | None:

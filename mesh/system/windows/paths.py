@@ -28,6 +28,10 @@ portable = path_rules.portable
 native = path_rules.native
 
 
+def fold_case(path: str) -> str:
+    return os.path.normcase(path)
+
+
 @cache
 def max_length() -> int | None:
     """Windows reads the setting once for each process."""
