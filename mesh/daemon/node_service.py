@@ -59,6 +59,7 @@ from mesh.services.exports.packages import ShotPackages
 from mesh.services.exports.service import Exports
 from mesh.services.extension import ExtensionBuilds
 from mesh.services.jobs import actions
+from mesh.services.jobs.added_dependencies import check_added_dependencies
 from mesh.services.jobs.finding import find_job, find_member, find_node
 from mesh.services.jobs.history import attempt_list, result_page
 from mesh.services.jobs.opening import Opening
@@ -334,7 +335,8 @@ class NodeService:
         view = self._view(job)
         actions.check_right(self._node, view, "change")
         edits = self._new_steering(reading=False).edits(job, change, view.manifest.frames)
-        actions.edit(self._node, view, edits)
+        await check_added_dependencies(job, edits, self._node.jobs, self.deliveries, self.plan)
+        actions.edit(self._node, self._view(job), edits)
 
     async def saved(self) -> None:
         await self._node.writes.written()

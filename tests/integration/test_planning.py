@@ -9,6 +9,7 @@ import shutil
 import sys
 import wave
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
@@ -20,6 +21,7 @@ from PIL import Image
 from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.api.errors import NoNode, TooLarge
+from mesh.api.terms import JobChange
 from mesh.blocks.errors import DiskFull
 from mesh.cli.following.following import Following
 from mesh.cli.following.interrupting import continues
@@ -509,18 +511,48 @@ def test_a_comp_behind_a_new_version_is_told_that_it_reads_its_own_paths(node, c
     assert "bg writes to a new version folder, but comp reads" in done.stderr + done.stdout
 
 
-def test_a_comp_that_reads_another_version_of_the_job_before_it_gets_a_note(node, client):
+def test_a_comp_that_reads_another_version_of_the_job_before_it_is_refused(node, client):
     for folder in ("plate", "plate/v001", "other"):
         paint(f"{folder}/bg.0001.png", GREEN)
     (bg,) = client.submit_spec(BG_SPEC | {"output": "plate/", "new_version": True, "deliver": True}).jobs
     delivered(client, bg.job)
     comp, note = BG_SPEC | {"files": ["comp.txt"], "after": ["bg"], "detach": True}, "the frames of bg go to"
     for folder, is_stale in {"plate": True, "plate/v001": True, "plate/v002": False, "other": False}.items():
-        submitted = client.submit_spec(comp | {"extra": [f"{folder}/bg.0001.png"], "paused": True})
-        assert (note in str(submitted)) is is_stale, folder
-    words = ("--with", "plate/bg.0001.png", "--after", "bg", "--wait-for-files", "--frames", "1")
-    done = mesh_command(node.home, "submit", "comp.txt", *WORDS, *words)
-    assert note in " ".join((done.stderr + done.stdout).split())
+        with pytest.raises(MeshError, match=note) if is_stale else nullcontext():
+            client.submit_spec(comp | {"extra": [f"{folder}/bg.0001.png"], "paused": True})
+    client.submit_spec(comp | {"extra": ["plate"], "paused": True})  # it has the new version too
+    old = comp | {"extra": ["plate/v001"], "paused": True}
+    assert "has a newer version" in str(client.submit_spec(old | {"after": []}))
+    client.submit_spec(old | {"wait_for_files": True, "frames": "1"})
+    wait_for(client, lambda mesh: any(note in job.waiting for job in mesh.jobs))
+
+
+def test_a_job_file_whose_comp_would_miss_the_new_version_is_refused(node, client):
+    paint("plate/bg.0001.png", GREEN)
+    Path("job.toml").write_text(f"{TOML}{BG}{COMP.replace('true', 'false')}")
+    done = mesh_command(node.home, "submit", "job.toml", "--new-version", "--dry-run")
+    assert "the frames of bg go to" in " ".join(done.stderr.split())
+
+
+def test_a_comp_that_has_the_old_plate_cannot_be_put_after_the_job_that_replaces_it(client):
+    def submit(**keys):
+        return client.submit_spec(BG_SPEC | {"paused": True} | keys).jobs[0].job
+
+    def comp(folder):
+        return submit(files=["comp.txt"], extra=[folder], detach=True)
+
+    for folder in ("plate", "other"):
+        paint(f"{folder}/bg.0001.png", GREEN)
+    old, bg = comp("plate"), submit(output="plate/", overwrite=True, deliver=True)
+    change = JobChange(after=(bg,))
+    client.change(comp("other"), change)
+    with pytest.raises(MeshError, match="would keep"):
+        client.change(old, change)
+    client.act(bg, "resume")
+    delivered(client, bg)
+    with pytest.raises(MeshError, match="would keep"):
+        client.change(old, change)
+    client.change(comp("plate"), change)
 
 
 def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(node, client):
@@ -530,7 +562,8 @@ def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(
     pattern = OutputPattern(Path("plate/v002"), "bg.####", (".png",))
     Owners(None).take(bg.job, pattern, [1], Existing.OVERWRITE)
     comp = {"files": ["comp.txt"], "extra": ["plate/v001"], "after": ["bg"], "detach": True}
-    assert "the frames of bg go to" in str(client.submit_spec(BG_SPEC | comp))
+    with pytest.raises(MeshError, match="the frames of bg go to"):
+        client.submit_spec(BG_SPEC | comp)
 
 
 def test_a_package_is_outdated_when_a_newer_version_replaces_the_frames_of_its_shot(client):

@@ -10,12 +10,13 @@ from pathlib import Path
 
 from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.engines.file_map import STORED_FOLDER, fold
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import BadMovie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.versions import versions_of, without_versions
+from mesh.jobs.results.versions import version_numbers, versions_of, without_versions
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -36,12 +37,26 @@ class ReadsOldFrames(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class ReadsOtherVersion(MeshError):
+    """{name} reads {file}, but the frames of {other} go to {folder}. Change the path in the scene, or submit it without
+    --after to keep that version."""
+
+    kind = "ReadsOtherVersion"
+    exit_code = ExitCode.USAGE
+
+
 def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
     """Add an error to `mistakes` for each kind of clash among the jobs of one request."""
     with mistakes:
         _check_names_differ(jobs)
     with mistakes:
         _check_inputs_are_not_outputs(jobs)
+    for job in jobs:
+        for other in job.after:
+            with mistakes:
+                _check_version(
+                    job.scene, other.name, [(one, other.frames) for one in other.pattern.with_others()]
+                )
     movies = [movie.output for job in jobs for movie in job.movies if movie.deliver]
     if len(set(map(_folded, movies))) < len(movies):
         mistakes.add(BadMovie(file=movies[0], reason="several jobs would write it. Submit them one by one"))
@@ -102,7 +117,7 @@ def check_reads_current(
         JobState.DONE,
         DeliveryState.NONE,
     ):  # its claims are then those of copies
-        for folder in {file.local.parent for file in (scene.prepared.files if scene.prepared else ())}:
+        for folder in _folders(scene):
             with suppress(OSError):
                 outputs += owners.claims_of(job.job, folder)
     for pattern, frames in outputs:
@@ -111,41 +126,80 @@ def check_reads_current(
                 raise ReadsOldFrames(name=scene.name, file=file, other=job.name)
 
 
-def other_version_notes(
+def check_reads_version(
     scene: InspectedScene, job: JobStatus, delivery: DeliveryDetail, owners: Owners
-) -> list[PlanNote]:
-    """Return a note if the scene reads another version of the frames of a job before it. That may be intended."""
-    read = {file.local.parent for file in (scene.prepared.files if scene.prepared else ())}
-    folders, outputs = set(map(_real, read)), list(_outputs(job, delivery))
+) -> None:
+    """Raise ReadsOtherVersion if the scene reads the frames of a job before it only in another version."""
+    read, outputs = _folders(scene), list(_outputs(job, delivery))
     for folder in () if outputs else read:  # another machine may write the job to a shared volume
         with suppress(OSError):
             for version in versions_of(folder):
                 outputs += owners.claims_of(job.job, version)
+    _check_version(scene, job.name, outputs)
+
+
+def _check_version(
+    scene: InspectedScene, other: str, outputs: Iterable[tuple[OutputPattern, Sequence[int]]]
+) -> None:
+    folders = set(map(_real, _folders(scene)))
     for pattern, frames in outputs:
         written = _real(pattern.folder)
         versions = {one for one in folders if without_versions(Path(one)) == without_versions(Path(written))}
-        for file, real in _inputs(scene, versions - {written}):
-            if _writes(pattern, frames, os.path.join(written, os.path.basename(real))):
-                text = (
-                    f"{scene.name} reads {file}, but the frames of {job.name} go to {pattern.folder}. "
-                    "To use those, change the path in the scene and submit it again"
-                )
-                return [PlanNote(NoteKind.SCENE, text, scene.name)]
-    return []
+        read = {
+            os.path.dirname(real): file
+            for file, real in _inputs(scene, versions)
+            if _names(pattern, frames, file.name)
+        }
+        if read and written not in read:
+            raise ReadsOtherVersion(
+                name=scene.name, file=min(read.values()), other=other, folder=pattern.folder
+            )
+
+
+def newer_version_notes(scene: InspectedScene, owners: Owners) -> Iterator[PlanNote]:
+    """Yield a note for each version folder of the scene that a job has superseded. Without `--after`, that may be intended."""
+    read = _folders(scene)
+    for folder in sorted(filter(version_numbers, read)):
+        with suppress(OSError):
+            versions = (one for one in versions_of(folder) if one.is_dir() and owners.jobs_at([one]))
+            newest = max((folder, *versions), key=version_numbers)
+            if newest not in read:
+                text = f"{scene.name} reads {folder}, which has a newer version: {newest}"
+                yield PlanNote(NoteKind.SCENE, text, scene.name)
+
+
+def uploaded_output(names: Iterable[str], delivery: DeliveryDetail, frames: Sequence[int]) -> str:
+    """Return the first of a job's uploaded files that may be a version of a delivery's file. `names` are relative paths."""
+    outputs = [(one, f"{fold(without_versions(one.folder).as_posix())}/") for one in _patterns(delivery)]
+    for name in names:
+        path = Path(
+            name.partition("/")[2].partition("-")[2] if name.startswith(f"{STORED_FOLDER}/") else name
+        )
+        end = fold("/".join(("", *without_versions(path.parent).parts, "")))
+        if any(folder.endswith(end) and _names(pattern, frames, path.name) for pattern, folder in outputs):
+            return str(path)
+    return ""
+
+
+def _folders(scene: InspectedScene) -> set[Path]:
+    return {file.local.parent for file in (scene.prepared.files if scene.prepared else ())}
 
 
 def _outputs(job: JobStatus, delivery: DeliveryDetail) -> Iterator[tuple[OutputPattern, Sequence[int]]]:
-    if delivery.folder:
-        others = delivery.destination.beside if delivery.destination else ()
-        main = OutputPattern(Path(delivery.folder), delivery.stem, delivery.extensions, others)
-        yield from ((one, parse_frames(job.frames)) for one in main.with_others())
+    return ((one, parse_frames(job.frames)) for one in _patterns(delivery))
+
+
+def _patterns(delivery: DeliveryDetail) -> tuple[OutputPattern, ...]:
+    others = delivery.destination.beside if delivery.destination else ()
+    main = OutputPattern(Path(delivery.folder), delivery.stem, delivery.extensions, others)
+    return main.with_others() if delivery.folder else ()
 
 
 def inputs_being_replaced(
     scene: InspectedScene, owners: Owners, jobs: Callable[[], Iterable[JobStatus]]
 ) -> Iterator[ReadsOldFrames]:
     """Yield an error for each of the `jobs` that is still going to write a file of the scene, even without `--after`."""
-    claimants = owners.jobs_at({file.local.parent for file in scene.prepared.files} if scene.prepared else ())
+    claimants = owners.jobs_at(_folders(scene))
     for job in jobs() if claimants else ():
         if job.job in claimants and (job.state not in ENDED or job.delivery in UNDER_WAY):
             try:
@@ -167,22 +221,24 @@ def _inputs(scene: InspectedScene, folders: set[str]) -> Iterator[tuple[Path, st
         if folder not in real_folders:
             real_folders[folder] = _real(folder)
         if real_folders[folder] in folders:
-            yield file.local, os.path.join(real_folders[folder], file.local.name.casefold())
+            yield file.local, os.path.join(real_folders[folder], fold(file.local.name))
 
 
 def _writes(pattern: OutputPattern, frames: Sequence[int], real: str) -> bool:
     folder, name = os.path.split(real)
-    stem = r"(-?\d+)".join(map(re.escape, re.split("#+", pattern.stem.casefold())))
-    match = re.fullmatch(f"{stem}(?:{'|'.join(map(re.escape, pattern.endings))})", name, re.IGNORECASE)
-    return bool(
-        match and all(int(number) in frames for number in match.groups()) and _real(pattern.folder) == folder
-    )
+    return _names(pattern, frames, name) and _real(pattern.folder) == folder
+
+
+def _names(pattern: OutputPattern, frames: Sequence[int], name: str) -> bool:
+    stem = r"(-?\d+)".join(map(re.escape, re.split("#+", fold(pattern.stem))))
+    match = re.fullmatch(f"{stem}(?:{'|'.join(map(re.escape, pattern.endings))})", fold(name), re.IGNORECASE)
+    return bool(match and all(int(number) in frames for number in match.groups()))
 
 
 def _real(path: Path) -> str:
-    return os.path.realpath(path).casefold()
+    return fold(os.path.realpath(path))
 
 
 def _folded(path: Path) -> str:
-    """Case is ignored, as some file systems do."""
-    return os.path.abspath(path).casefold()
+    """Case and Unicode form are ignored, as some file systems do."""
+    return fold(os.path.abspath(path))

@@ -18,7 +18,12 @@ from mesh.engines.contract import Engine
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import check_reads_current, inputs_being_replaced, other_version_notes
+from mesh.jobs.planning.clashes import (
+    check_reads_current,
+    check_reads_version,
+    inputs_being_replaced,
+    newer_version_notes,
+)
 from mesh.jobs.planning.expecting import announce
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
@@ -221,7 +226,7 @@ class Planner:
             owners = Owners(self.caller.paths.owners, self._config.paths)
             if job is not None and job.is_written and scene.spec.destination is None:
                 check_names(client, job.pattern, job.frames, scene.existing)
-            notes: list[PlanNote] = []
+            notes = list(newer_version_notes(scene, owners))
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job
                     earlier = client.job(name).status
@@ -229,7 +234,7 @@ class Planner:
                         earlier = client.job(earlier.successor).status
                     delivery = client.delivery(earlier.job)
                     check_reads_current(scene, earlier, delivery, owners)
-                    notes += other_version_notes(scene, earlier, delivery, owners)
+                    check_reads_version(scene, earlier, delivery, owners)
             with self.caller.working("Waiting for nodes to detect their renderers."):
                 if scene.prepared is not None:
                     find_build(scene.engine, scene.prepared.plan.options, scene.prepared.plan.needs, client)

@@ -52,6 +52,11 @@ def versions_of(folder: Path) -> Iterator[Path]:
             yield parent / version / without_versions(folder.relative_to(parent))
 
 
+def version_numbers(folder: Path) -> list[int]:
+    """Return the numbers of the version folders in a path."""
+    return [int(found[1]) for found in map(_VERSION.fullmatch, folder.parts) if found]
+
+
 def _split(output: str | None) -> tuple[Path, str]:
     path = Path(output or DEFAULT_FOLDER)
     return (path, "") if names_folder(output) else (path.parent, path.name)

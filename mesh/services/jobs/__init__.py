@@ -6,6 +6,7 @@ pending, pending_shelf   jobs that wait for their files, and what is stored of t
 pending_plan             plans such a job once its files exist
 finding, history         finds the job or node that a user names; a job's results and attempts
 steering                 turns terms and changes into the scheduler's policy and edits
+added_dependencies       refuses an edit of `after` that would leave a job with old frames
 actions                  cancels, pauses, resumes, retries and edits a job and its parts
 operations               rerenders and deletes a job and its parts
 resubmitting             replaces a job and its parts by new ones

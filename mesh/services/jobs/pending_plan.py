@@ -23,7 +23,12 @@ from mesh.engines.sandbox.launch import node_environment
 from mesh.errors import MeshError
 from mesh.jobs.files.extra import find_extra
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import check_reads_current, inputs_being_replaced, other_version_notes
+from mesh.jobs.planning.clashes import (
+    check_reads_current,
+    check_reads_version,
+    inputs_being_replaced,
+    newer_version_notes,
+)
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
@@ -71,7 +76,7 @@ def plan_arrived(
 ) -> PlannedJob:
     """Its output was checked when it was submitted. `earlier` are the jobs that it comes after.
 
-    Raises ReadsOldFrames, and every error of the scene or its movie.
+    Raises ReadsOldFrames, ReadsOtherVersion, and every error of the scene or its movie.
     """
     spec = (
         with_terms(JobSpec(detach=True), request.terms)
@@ -100,10 +105,10 @@ def plan_arrived(
         prepared,
     )
     owners = Owners(paths.owners, config.paths)
-    notes = list(scene_notes(scene))
+    notes = [*scene_notes(scene), *newer_version_notes(scene, owners)]
     for status, delivery in earlier:
         check_reads_current(scene, status, delivery, owners)
-        notes += other_version_notes(scene, status, delivery, owners)
+        check_reads_version(scene, status, delivery, owners)
     for error in inputs_being_replaced(scene, owners, partial(_progressing_jobs, paths)):
         raise error
     pattern = parse_output(spec.output, scene.name, (), len(scene.frames), scene.files)
