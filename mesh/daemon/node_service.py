@@ -270,6 +270,7 @@ class NodeService:
         """Some planes of a result, as `plain_pixels` writes them. Raises UnknownPlane, BadPixels, and what `get_blob` does."""
         view = self._understood(job)
         picture = view.manifest.picture
+        await load_module("mesh.render.pixels")
         parts = plain(
             await at_most(picture.payload_bytes, self._payloads.read(root, view, seconds)), picture, planes
         )

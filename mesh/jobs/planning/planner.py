@@ -158,11 +158,11 @@ class Planner:
 
     def _place(self, scene: InspectedScene) -> PlannedJob | None:
         spec, output = scene.spec, scene.spec.output
-        if spec.scene_output:
-            output = scene.prepared.plan.output if scene.prepared else ""
-            if not output:
-                raise NoSceneOutput(file=scene.target.file.name)
         notes = []
+        if spec.scene_output:
+            if not (scene.prepared and (output := scene.prepared.plan.output)):
+                raise NoSceneOutput(file=scene.target.file.name)
+            notes = [PlanNote(NoteKind.OUTPUT, text, scene.name) for text in scene.prepared.plan.output_notes]
         if spec.new_version:
             version = self._version(scene, output)
             output, spec = in_version(output, version), spec_in_version(spec, version)
