@@ -32,7 +32,7 @@ class BadMovieSize(MeshError):
 
 class MixedFrameSizes(MeshError):
     """{name} is {found}, but the movie is {expected}. All frames of a movie must have the same size. Render that frame
-    again, or leave it out with --frames."""
+    again, or leave it out with --frames. If all of a job's frames are {found}, submit it with that --resolution."""
 
 
 class UnreadableFrame(MeshError):
