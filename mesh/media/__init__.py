@@ -11,8 +11,10 @@ is encoded in one piece during the join.
     layers            finds the layer of an image that holds its picture
     image_tags        describes an image
     movie_tags        describes a movie
+    quicktime         reads the tags of MOV, MP4 and ProRes that PyAV does not report
     frames            reads an image file
     truncation        finds an image file that ends early
+    movie_damage      finds a movie that ends early or has holes
     conversion        converts a source's pixels to display colours
     icc, ocio         do that with an ICC profile, and with OpenColorIO
     views             converts linear light to display colours

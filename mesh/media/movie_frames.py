@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from fractions import Fraction
 from itertools import chain
 from pathlib import Path
@@ -19,18 +18,15 @@ from numpy.typing import NDArray
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.conversion import SourceImage, in_full_range
 from mesh.media.description import NO_OVERRIDES, FieldOrder, PictureDescription, SignalRange, SourceOverrides
-from mesh.media.errors import UnusableMovie
-from mesh.media.movie_tags import LUMA_WEIGHTS, coded_aspect, describe_movie, field_order, stores_alpha
-from mesh.media.probing import filtered, open_media, video_frames
+from mesh.media.errors import UnsettledSource, UnusableMovie
+from mesh.media.movie_damage import checked_packets
+from mesh.media.movie_tags import LUMA_WEIGHTS, container_tags, describe_frame, stores_alpha
+from mesh.media.probing import DecodedFrame, filtered, open_media, picture_track, video_frames
+from mesh.media.quicktime import prores_aspect, sample_descriptions
 from mesh.media.settings import ViewTransform
 
 _MAX_DECODED_AHEAD = 48
 """It is faster to decode this many frames than to seek past them."""
-_LENGTH_TOLERANCE = 0.1
-"""The seconds by which a header may overstate the length, because of rounding and the delay of a sound codec."""
-_UNKNOWN_AVI_LENGTH = 1 << 30
-"""FFmpeg states this many frames if it writes to a pipe."""
-_SYNC_BYTE = 0x47
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +38,8 @@ class MovieTimeline:
     """The time of the first frame, in seconds."""
     has_sound: bool
     has_subtitles: bool = False
+    aperture: tuple[int, int] | None = None
+    """The size to which players crop the stored picture, if they do."""
 
 
 def read_timeline(path: Path, overrides: SourceOverrides = NO_OVERRIDES) -> MovieTimeline:
@@ -49,13 +47,17 @@ def read_timeline(path: Path, overrides: SourceOverrides = NO_OVERRIDES) -> Movi
     try:
         with open_media(path) as file:
             _check_decodable(path, file)
-            picture = describe_movie(file, overrides)
+            picture = _describe_first(file, overrides)
         picture.check(path)
         with open_media(path) as file:
-            video, has_sound = file.streams.video[0], bool(file.streams.audio)
+            video, has_sound = picture_track(file), bool(file.streams.audio)
             has_subtitles = bool(file.streams.subtitles)
-            packets = (one for one in _video_packets(path, file) if not one.is_discard)
-            stamps = (one.dts if _has_no_display_times(file) else one.pts for one in packets)
+            clips = list(sample_descriptions(path, video.id)) if file.format.name.startswith("mov") else []
+            stamps, frame_aspects = [], set()
+            for packet in (one for one in checked_packets(path, file) if not one.is_discard):
+                stamps.append(packet.dts if _has_no_display_times(file) else packet.pts)
+                if video.codec_context.name == "prores" and (aspect := prores_aspect(memoryview(packet))):
+                    frame_aspects.add(aspect)
             times = sorted(-(1 << 63) if time is None else time for time in stamps)
             rate, tick = picture.rate, video.time_base
     except (av.FFmpegError, StopIteration) as error:
@@ -71,72 +73,39 @@ def read_timeline(path: Path, overrides: SourceOverrides = NO_OVERRIDES) -> Movi
             reason="its frames are not evenly spaced",
             remedy="Export it again with a constant frame rate",
         )
-    return MovieTimeline(picture, len(times), rate, times[0] * tick, has_sound, has_subtitles)
+    if not overrides.aspect and (len(frame_aspects) > 1 or len({one.aspect for one in clips}) > 1):
+        reason = "its clips have different pixel aspects. Export it again, or give them all one with --source-aspect"
+        raise UnsettledSource(name=path, reason=reason)
+    aperture = next((one.aperture for one in clips if one.aperture not in (None, picture.stored_size)), None)
+    return MovieTimeline(picture, len(times), rate, times[0] * tick, has_sound, has_subtitles, aperture)
 
 
 def _check_decodable(path: Path, file: InputContainer) -> None:
     if not file.streams.video:
         raise UnusableMovie(path=path, reason="it has no video track", remedy="Choose another file")
-    context: VideoCodecContext | None = file.streams.video[0].codec_context  # None without a decoder
+    context: VideoCodecContext | None = picture_track(file).codec_context  # None without a decoder
     if context is None or context.format is None:
         raise UnusableMovie(
             path=path, reason="its codec is not supported", remedy="Export it as ProRes or H.264"
         )
 
 
-def _video_packets(path: Path, file: InputContainer) -> Iterator[av.Packet[Any]]:
-    """Raises UnusableMovie after the last packet if the file is shorter than its header states."""
-    video, kind = file.streams.video[0], file.format.name.split(",")[0]
-    tick, stated, end, is_cut = float(video.time_base or 0), 0.0, 0.0, False
-    if kind in ("mov", "mxf"):
-        stated = ((video.duration or 0) + min(video.start_time or 0, 0)) * tick
-    elif kind == "avi" and video.frames < _UNKNOWN_AVI_LENGTH:
-        stated = video.frames * tick
-    elif (
-        kind == "matroska" and video.duration is None
-    ):  # a track has a length only if FFmpeg has estimated it
-        stated = (file.duration or 0) / av.time_base
-    for packet in file.demux() if kind == "matroska" else file.demux(video):
-        if (time := packet.dts if packet.pts is None else packet.pts) is not None:
-            end = max(end, float((time + (packet.duration or 0)) * (packet.time_base or 0)))
-        if packet.size and packet.stream.index == video.index:
-            # Other decoders report the frames that are damaged, but that of H.265 does not.
-            if is_cut and video.codec_context.name == "hevc":
-                raise UnusableMovie(
-                    path=path, reason=f"data is missing near {end:.2f} s", remedy="Copy or export it again"
-                )
-            is_cut = packet.is_corrupt
-            yield packet
-    is_cut = is_cut or (kind == "mpegts" and not _ends_with_whole_packet(path))
-    if is_cut or stated - end > max(_LENGTH_TOLERANCE, 1.5 / float(video.guessed_rate or 1)):
-        raise UnusableMovie(
-            path=path,
-            reason=f"it is incomplete, and breaks off after {end:.2f} s",
-            remedy="Wait until it is written, or copy or export it again",
-        )
-
-
-def _ends_with_whole_packet(path: Path) -> bool:
-    """A transport stream states no length. Its packets of 188 bytes may have 4 more before them, or 16 after."""
-    with path.open("rb") as file:
-        file.seek(max(0, path.stat().st_size - 2 * 204))
-        tail = file.read(2 * 204).rjust(2 * 204)
-    return any(
-        tail[-last] == tail[-last - size] == _SYNC_BYTE for last, size in ((188, 188), (188, 192), (204, 204))
-    )
+def _describe_first(file: InputContainer, overrides: SourceOverrides) -> PictureDescription:
+    tags, first = container_tags(file), next(video_frames(file))
+    return describe_frame(tags, first, first, overrides)
 
 
 def _has_no_display_times(file: InputContainer) -> bool:
     """AVI records only the order of decoding, which B-frames make differ from the order of display."""
-    return file.format.name == "avi" and bool(file.streams.video[0].codec_context.has_b_frames)
+    return file.format.name == "avi" and bool(picture_track(file).codec_context.has_b_frames)
 
 
 def middle_frame(path: Path, view: ViewTransform) -> SourceImage:
     """Return a keyframe near the middle, without deinterlacing. Raises av.FFmpegError, IndexError and StopIteration."""
     with open_media(path) as file:
-        picture = describe_movie(file, NO_OVERRIDES)
+        picture = _describe_first(file, NO_OVERRIDES)
         file.seek((file.duration or 0) // 2)
-        pixels = _pixels(next(video_frames(file)), picture, VideoReformatter())
+        pixels = _pixels(next(video_frames(file)).frame, picture, VideoReformatter())
     return SourceImage.described(path.name, pixels, picture, view)
 
 
@@ -156,31 +125,26 @@ class MovieReader:
             self._counts_frames = _has_no_display_times(file)
             # An MPEG program stream states the times of only some frames. After a seek, FFmpeg guesses the others wrongly.
             self._can_seek = not self._counts_frames and file.format.name != "mpeg"
-            self._picture = describe_movie(file, overrides)
-        with open_media(path) as file:
-            first = next(video_frames(file))
-        self._first_aspect = coded_aspect(first)
-        # If the codec marks interlaced frames, the others are progressive. Otherwise only the container knows.
-        self._unmarked_fields = FieldOrder.PROGRESSIVE if first.interlaced_frame else self._picture.fields
-        self._overrides = overrides
-        self._by_tags: dict[tuple[object, ...], PictureDescription] = {}
-        self._reformatter = VideoReformatter()
-        self._frames: Iterator[tuple[int, av.VideoFrame]] = iter(())
-        self._next: int | None = None
-        self._recent: dict[int, av.VideoFrame] = {}
+            self._tags = container_tags(file)
+        self._overrides, self._reformatter = overrides, VideoReformatter()
+        frames = self._decoded(0)
+        index, self._first = next(frames)
+        self._frames: Iterator[tuple[int, DecodedFrame]] = chain([(index, self._first)], frames)
+        self._next: int | None = 0
+        self._recent: dict[int, DecodedFrame] = {}
+        self._is_interlaced = self._described(self._first).fields is not FieldOrder.PROGRESSIVE
 
     def read(self, index: int) -> SourceImage:
         """Return the frame at an index from 0. Raises UnusableMovie and UnsettledSource."""
         self._recent = {at: one for at, one in self._recent.items() if abs(at - index) <= 1}
         try:
-            if index and self._picture.fields is not FieldOrder.PROGRESSIVE:
+            if index and self._is_interlaced:
                 self._frame(index - 1)  # reading it later would need another seek
-            if (frame := self._frame(index)) is None:
+            if (decoded := self._frame(index)) is None:
                 raise self._damaged(index)
-            picture = self._described(frame)
+            frame, picture = decoded.frame, self._described(decoded)
             picture.check(f"frame {index + 1}")
-            fields = self._overrides.fields or field_order(frame) or self._unmarked_fields
-            if fields is not FieldOrder.PROGRESSIVE:
+            if (fields := picture.fields) is not FieldOrder.PROGRESSIVE:
                 # At either end, the one neighbour serves as both, so that motion is still detected.
                 before, after = self._neighbour(frame, index - 1), self._neighbour(frame, index + 1)
                 frame = _deinterlaced((before or after or frame, frame, after or before or frame), fields)
@@ -189,20 +153,8 @@ class MovieReader:
             raise self._damaged(index) from error
         return SourceImage.described(f"frame {index + 1}", pixels, picture, self._view)
 
-    def _described(self, frame: av.VideoFrame) -> PictureDescription:
-        """Clips that were joined without encoding keep their own colour tags and pixel aspect."""
-        tags = frame.format.name, frame.color_primaries, frame.color_trc, frame.colorspace, frame.color_range
-        if tags not in self._by_tags:
-            with open_media(self._path) as file:
-                own, first = describe_movie(file, self._overrides, frame), self._picture
-            self._by_tags[tags] = replace(own, orientation=first.orientation)
-        aspect = None if self._overrides.aspect else coded_aspect(frame)
-        if aspect and self._first_aspect not in (
-            None,
-            aspect,
-        ):  # otherwise the container's tag takes precedence
-            return replace(self._by_tags[tags], stored_aspect=aspect)
-        return self._by_tags[tags]
+    def _described(self, decoded: DecodedFrame) -> PictureDescription:
+        return describe_frame(self._tags, self._first, decoded, self._overrides)
 
     def _damaged(self, index: int) -> UnusableMovie:
         return UnusableMovie(
@@ -211,24 +163,25 @@ class MovieReader:
 
     def _neighbour(self, frame: av.VideoFrame, index: int) -> av.VideoFrame | None:
         """Return None beyond the ends of the movie, and for a frame of a joined clip in another format."""
-        other = self._frame(index) if index >= 0 else None
-        formats = {(one.width, one.height, one.format.name) for one in (frame, other or frame)}
-        return other if len(formats) == 1 else None
+        if index < 0 or (other := self._frame(index)) is None:
+            return None
+        formats = {(one.width, one.height, one.format.name) for one in (frame, other.frame)}
+        return other.frame if len(formats) == 1 else None
 
-    def _frame(self, index: int) -> av.VideoFrame | None:
+    def _frame(self, index: int) -> DecodedFrame | None:
         if index in self._recent:
             return self._recent[index]
         ahead = -1 if self._next is None else index - self._next
         if ahead < 0 or (ahead > _MAX_DECODED_AHEAD and self._can_seek):
             self._frames = self._from_before(index) if self._can_seek else self._decoded(0)
         self._next = None
-        found, frame = next((one for one in self._frames if one[0] >= index), (None, None))
-        if frame is None or found != index or frame.is_corrupt:
+        found, decoded = next((one for one in self._frames if one[0] >= index), (None, None))
+        if decoded is None or found != index or decoded.frame.is_corrupt:
             return None
-        self._next, self._recent[index] = index + 1, frame
-        return frame
+        self._next, self._recent[index] = index + 1, decoded
+        return decoded
 
-    def _from_before(self, index: int) -> Iterator[tuple[int, av.VideoFrame]]:
+    def _from_before(self, index: int) -> Iterator[tuple[int, DecodedFrame]]:
         """Start decoding at or before a frame. Some containers seek past their target, so earlier ones are tried too."""
         for target in (index, index - 32, index - 1024):
             if target <= 0:
@@ -236,19 +189,27 @@ class MovieReader:
             frames = self._decoded(target)
             # Some decoders output the frames before a keyframe, without their references. libvpx reports no frame types.
             first = next(
-                ((at, one) for at, one in frames if at > index or one.key_frame or not one.pict_type), None
+                (
+                    (at, one)
+                    for at, one in frames
+                    if at > index or one.frame.key_frame or not one.frame.pict_type
+                ),
+                None,
             )
             if first is not None and first[0] <= index:
                 return chain([first], frames)
         return self._decoded(0)
 
-    def _decoded(self, target: int) -> Iterator[tuple[int, av.VideoFrame]]:
+    def _decoded(self, target: int) -> Iterator[tuple[int, DecodedFrame]]:
         with open_media(self._path) as file:
-            video = file.streams.video[0]
+            video = picture_track(file)
             if target > 0 and video.time_base:
                 file.seek(round((self._start + target / self._rate) / video.time_base), stream=video)
-            for count, frame in enumerate(video_frames(file)):
-                yield count if self._counts_frames else round((frame.time - self._start) * self._rate), frame
+            for count, one in enumerate(video_frames(file)):
+                yield (
+                    count if self._counts_frames else round((one.frame.time - self._start) * self._rate),
+                    one,
+                )
 
 
 def _deinterlaced(frames: Sequence[av.VideoFrame], order: FieldOrder) -> av.VideoFrame:

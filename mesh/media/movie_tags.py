@@ -10,6 +10,7 @@ import av
 from av.container import InputContainer
 from av.video.reformatter import ColorRange
 
+from mesh.lazy.dataclasses import dataclass
 from mesh.media import color_spaces
 from mesh.media.color_spaces import REC601, REC709, REC2020, UNSPECIFIED
 from mesh.media.description import (
@@ -21,7 +22,7 @@ from mesh.media.description import (
     color_problem,
     pixel_aspect,
 )
-from mesh.media.probing import filtered, video_frames
+from mesh.media.probing import DecodedFrame, filtered, picture_track
 from mesh.media.settings import exact_rate
 
 LUMA_WEIGHTS = {
@@ -55,26 +56,50 @@ _ORIENTATIONS = {
 """By the signs of a, b, c and d in the display matrix."""
 
 
-def describe_movie(
-    file: InputContainer, overrides: SourceOverrides, frame: av.VideoFrame | None = None
-) -> PictureDescription:
-    """Without a `frame`, the first is decoded. Raises av.FFmpegError, and StopIteration if there is none."""
-    video = file.streams.video[0]
+@dataclass(frozen=True, slots=True)
+class ContainerTags:
+    color: tuple[int, int, int]
+    """The codes of the primaries, the transfer function and the matrix."""
+    range: int
+    fields: FieldOrder | None
+    aspect: Fraction | None
+    rate: Fraction | None
+
+
+def container_tags(file: InputContainer) -> ContainerTags:
+    """Call this before decoding, which replaces the tags with those of a frame."""
+    video = picture_track(file)
     context = video.codec_context
-    # Decoding replaces the container's tags in the context.
-    outer = context.color_primaries, context.color_trc, context.colorspace
-    outer_range, fields = context.color_range, _FIELD_ORDERS.get(context.field_order)
-    frame = frame or next(video_frames(file))
+    # MPEG streams have no aspect of their own. FFmpeg reports that of the last frame it probed, maybe of another clip.
+    has_aspect = file.format.name not in ("mpeg", "mpegts")
+    return ContainerTags(
+        (context.color_primaries, context.color_trc, context.colorspace),
+        context.color_range,
+        _FIELD_ORDERS.get(context.field_order),
+        video.sample_aspect_ratio if has_aspect else None,
+        exact_rate(video.guessed_rate) if video.guessed_rate else None,
+    )
+
+
+def describe_frame(
+    outer: ContainerTags, first: DecodedFrame, decoded: DecodedFrame, overrides: SourceOverrides
+) -> PictureDescription:
+    """The container describes the first clip. Others that were joined to it without encoding keep their own tags."""
+    frame, aspect = decoded.frame, _aspect(decoded.aspect)
+    if outer.aspect and aspect == _aspect(first.aspect):
+        aspect = _aspect(outer.aspect)
+    # If the codec marks interlaced frames, the others are progressive. Otherwise only the container knows.
+    fields = None if first.frame.interlaced_frame else outer.fields
     inner = frame.color_primaries, frame.color_trc, frame.colorspace
-    primaries, transfer, code = (_stated(*tags) for tags in zip(inner, outer, strict=True))
+    primaries, transfer, code = (_stated(*tags) for tags in zip(inner, outer.color, strict=True))
     color, components = color_spaces.from_codes(primaries, transfer), frame.format.components
-    is_rgb, stated_range = frame.format.is_rgb or frame.format.has_palette, frame.color_range or outer_range
+    is_rgb, stated_range = frame.format.is_rgb or frame.format.has_palette, frame.color_range or outer.range
     matrix = _MATRIX_OF.get(color_spaces.named(overrides.colorspace)) or _MATRICES.get(code)
     is_hd = frame.width >= 1280 or frame.height > 576
     guess = "BT.2020" if color == REC2020 else "BT.709" if is_hd else "BT.601"
     is_grey = not is_rgb and len(components) < 3
     is_full = is_rgb or stated_range == ColorRange.JPEG or (is_grey and not stated_range)
-    orientation = _orientation(frame)
+    orientation = _orientation(first.frame)
     unsettled = color_problem(None if frame.format.name.startswith("xyz") else color, overrides)
     if not (is_rgb or matrix or code == UNSPECIFIED):
         unsettled = "its Y'CbCr matrix is not supported. If the tag is wrong, add --source-colorspace rec709"
@@ -95,20 +120,17 @@ def describe_movie(
         Alpha.STRAIGHT if stores_alpha(frame) else Alpha.NONE,
         SignalRange.FULL if is_full else SignalRange.NARROW,
         "" if is_rgb else matrix or guess,
-        _aspect(file, frame),
+        aspect,
         orientation or 1,
-        field_order(frame) or fields or FieldOrder.PROGRESSIVE,
-        rate=exact_rate(video.guessed_rate) if video.guessed_rate else None,
+        _field_order(frame) or fields or FieldOrder.PROGRESSIVE,
+        rate=outer.rate,
         assumed=frozenset(name for name, is_assumed in assumed.items() if is_assumed),
         unsettled=unsettled,
     ).overridden(overrides)
 
 
-def _aspect(file: InputContainer, frame: av.VideoFrame) -> Fraction:
-    """MPEG streams have no tag of their own. FFmpeg reports that of the last frame it probed, maybe of another clip."""
-    reported = pixel_aspect(float(file.streams.video[0].sample_aspect_ratio or 0))
-    coded = coded_aspect(frame) if file.format.name in ("mpeg", "mpegts") else None
-    return coded if coded and abs(coded - reported) > 0.01 else reported  # `coded` is rounded
+def _aspect(tag: Fraction | None) -> Fraction:
+    return pixel_aspect(float(tag or 0))
 
 
 def _stated(*codes: int) -> int:
@@ -120,24 +142,12 @@ def stores_alpha(frame: av.VideoFrame) -> bool:
     return frame.format.has_palette or any(one.is_alpha for one in frame.format.components)
 
 
-def field_order(frame: av.VideoFrame) -> FieldOrder | None:
+def _field_order(frame: av.VideoFrame) -> FieldOrder | None:
     """PyAV does not report which field comes first, but a filter can select by it."""
     if not frame.interlaced_frame:
         return None
     is_top_first = filtered([frame], "select", "'eq(interlace_type,TOPFIRST)'")
     return FieldOrder.TOP_FIRST if is_top_first else FieldOrder.BOTTOM_FIRST
-
-
-def coded_aspect(frame: av.VideoFrame) -> Fraction | None:
-    """PyAV does not report a frame's pixel aspect, but a filter can scale by it, unless it rejects the colour tags."""
-    steps = 1980  # a multiple of the denominators of television's aspects
-    try:
-        (scaled,) = filtered(
-            [frame], "scale", f"w='round(clip(sar,0.1,9)*{steps})':h=4:eval=frame:flags=neighbor"
-        )
-    except av.FFmpegError:
-        return None
-    return pixel_aspect(Fraction(scaled.width, steps))
 
 
 def _orientation(frame: av.VideoFrame) -> int | None:

@@ -6,11 +6,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from fractions import Fraction
 from pathlib import Path
+from typing import NamedTuple
 
 import av
 import av.filter
 from av.container import InputContainer
+from av.stream import Disposition
 from av.video.codeccontext import VideoCodecContext
+from av.video.stream import VideoStream
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.errors import UnreadableMovie
@@ -31,6 +34,12 @@ class MovieInfo:
     has_sound: bool
 
 
+class DecodedFrame(NamedTuple):
+    frame: av.VideoFrame
+    aspect: Fraction | None
+    """The pixel aspect that the codec states. The container may state another."""
+
+
 def open_media(path: Path) -> InputContainer:
     """Open a sound or movie file for reading. Raises av.FFmpegError."""
     options = {"format_whitelist": _FORMATS, "protocol_whitelist": "file"}
@@ -39,18 +48,33 @@ def open_media(path: Path) -> InputContainer:
     return av.open(str(path.absolute()), container_options=options)
 
 
-def video_frames(file: InputContainer) -> Iterator[av.VideoFrame]:
-    """Decode the first video track from the file's position on. Raises av.FFmpegError."""
-    video = file.streams.video[0]
+def picture_track(file: InputContainer) -> VideoStream:
+    """Return the first enabled video track, as a player does. Cover art comes last. Raises IndexError if there is none."""
+    tracks = [one for one in file.streams.video if not one.disposition & Disposition.attached_pic]
+    enabled = [one for one in tracks if one.disposition & Disposition.default]
+    return (enabled or tracks or file.streams.video)[0]
+
+
+def video_frames(file: InputContainer) -> Iterator[DecodedFrame]:
+    """Decode the picture track from the file's position on. Raises av.FFmpegError."""
+    video = picture_track(file)
     has_alpha = any((key.lower(), value) == ("alpha_mode", "1") for key, value in video.metadata.items())
     name = _ALPHA_DECODERS.get(video.codec_context.name, "") if has_alpha else ""
-    if name not in av.codecs_available:
-        yield from file.decode(video)
-        return
-    decoder = av.CodecContext.create(name, "r")
+    decoder = av.CodecContext.create(name, "r") if name in av.codecs_available else video.codec_context
     assert isinstance(decoder, VideoCodecContext)
+    if decoder.name == "h264" and not decoder.is_open:
+        decoder.thread_count = 1  # with a thread for each slice, it does not mark damaged frames
+    # PyAV reports only the aspect of the latest packet, whose frame may come out later. It changes only at keyframes.
+    pending: dict[int | None, Fraction | None] = {}
+    aspect, is_first = None, True
     for packet in file.demux(video):
-        yield from decoder.decode(packet)
+        frames = decoder.decode(packet)
+        pending[packet.pts] = decoder.sample_aspect_ratio
+        for frame in frames:
+            stated = pending.pop(frame.pts, decoder.sample_aspect_ratio)
+            if is_first or frame.key_frame:
+                aspect, is_first = stated, False
+            yield DecodedFrame(frame, aspect)
 
 
 def filtered(frames: Sequence[av.VideoFrame], name: str, arguments: str) -> list[av.VideoFrame]:

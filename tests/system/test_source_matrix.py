@@ -392,6 +392,16 @@ def test_a_half_copied_movie_is_refused(name, options, tmp_path):
         read_timeline(path)
 
 
+@pytest.mark.parametrize("codec", ["libx265 -pix_fmt yuv422p10le", "libx264 -slices 2 -coder 0"])
+def test_a_recording_that_stops_inside_a_picture_is_refused(codec, tmp_path):
+    noise = np.random.default_rng(0).random((8, *CHART.shape))
+    path = by_ffmpeg(tmp_path / "a.ts", f"-c:v {codec} -crf 5 -g 1", noise)
+    movie_frame(path, 7)
+    path.write_bytes(path.read_bytes()[: -2 * 188])
+    with pytest.raises(UnusableMovie, match=r"incomplete|damaged"):
+        movie_frame(path, 7)
+
+
 def test_a_trimmed_movie_and_one_with_longer_sound_are_complete(tmp_path):
     whole = by_ffmpeg(tmp_path / "a.mp4", "-g 5", np.array([CHART] * 24))
     ffmpeg("-ss", 0.5, "-i", whole, "-c", "copy", tmp_path / "cut.mp4")

@@ -33,7 +33,7 @@ def report_source(source: FrameSource, tracks: Sequence[SoundPlan | SoundSource 
         phrases.append("the scene's view transform")
     phrases += [one.summary for one in tracks if one.summary]
     click.echo(words.harmless(f"Source: {'; '.join(phrases)}."), err=True)
-    for warning in (text for one in tracks for text in one.warnings):
+    for warning in (*source.warnings, *(text for one in tracks for text in one.warnings)):
         click.echo(words.harmless(f"Warning: {warning}."), err=True)
 
 

@@ -16,7 +16,7 @@ from av.stream import Discard, Disposition
 from numpy.typing import NDArray
 
 from mesh.media.errors import UnusableSound
-from mesh.media.probing import open_media
+from mesh.media.probing import open_media, picture_track
 from mesh.media.sound.plans import MAX_CHANNELS
 from mesh.media.sound.tracks import SourceChannel, SourceTrack
 
@@ -126,7 +126,8 @@ def probe_tracks(path: Path, number: int, origin: Fraction | None = None) -> lis
 
 
 def _picture_start(file: InputContainer, default: Fraction) -> Fraction:
-    for video in file.streams.video:
+    if file.streams.video:
+        video = picture_track(file)
         if (
             not video.disposition & Disposition.attached_pic
             and video.start_time is not None

@@ -69,6 +69,7 @@ class FrameSource:
     """See `Playback.size`."""
     pattern: str = ""
     """The names of a folder's images, such as `shot.####.png`."""
+    warnings: tuple[str, ...] = ()
 
     def played(self, playback: Playback) -> FrameSource:
         """Add the frame rate and the shape that a job's scene records."""

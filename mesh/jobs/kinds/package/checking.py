@@ -46,6 +46,10 @@ if TYPE_CHECKING:
     from mesh.media.movie_frames import MovieTimeline
 
 _MAX_REELS = 500
+_APERTURE_IGNORED = (
+    "the movie's clean aperture of {}x{} is ignored, so the package shows edges that some players hide. "
+    "To remove them, export the movie cropped"
+)
 
 
 class NoPackageFrames(MeshError):
@@ -67,7 +71,8 @@ class CheckedPackage:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        return (*(text for one in self.sounds for text in one.warnings), *self.subtitles.warnings)
+        sounds = (text for one in self.sounds for text in one.warnings)
+        return (*self.source.warnings, *sounds, *self.subtitles.warnings)
 
 
 def check_package(
@@ -177,6 +182,7 @@ def _movie_frames(path: Path, frames: str, overrides: SourceOverrides) -> tuple[
     every = range(1, movie.frames + 1)
     chosen = select_frames(path.name, every, frames) if frames else every
     file = LocalFile(MOVIE_FILE, path, path.stat().st_size)
+    warnings = (_APERTURE_IGNORED.format(*movie.aperture),) if movie.aperture else ()
     return FrameSource(
         path.stem,
         chosen,
@@ -185,6 +191,7 @@ def _movie_frames(path: Path, frames: str, overrides: SourceOverrides) -> tuple[
         files=(file,),
         descriptions=(movie.picture,),
         whole=(1, movie.frames),
+        warnings=warnings,
     ), movie
 
 
