@@ -12,6 +12,7 @@ import av
 from av.container import InputContainer
 from av.video.codeccontext import VideoCodecContext
 
+from mesh.media.color_spaces import UNSPECIFIED
 from mesh.media.errors import UnusableMovie
 from mesh.media.probing import picture_track
 
@@ -102,6 +103,8 @@ def _checksums(header: bytes, packets: Sequence[bytes]) -> list[int]:
         with suppress(av.InvalidDataError):  # the first pictures may lack their references
             decoder.decode(_padded(data))
     frames = decoder.decode(_padded(packets[-1])) + decoder.decode(None)
+    for frame in frames:
+        frame.colorspace = UNSPECIFIED  # FFmpeg cannot convert frames with some matrices
     return [zlib.crc32(frame.to_ndarray(format="yuv444p16le").tobytes()) for frame in frames]
 
 

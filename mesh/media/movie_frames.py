@@ -233,6 +233,8 @@ def _pixels(frame: av.VideoFrame, picture: PictureDescription, reformatter: Vide
     widened = reformatter.reformat(
         frame,
         format=f"yuv{'a' * has_alpha}444p{f'{bits}le' * (bits > 8)}",
+        src_colorspace="ITU709",  # it applies no matrix, but rejects frames that are tagged with some
+        dst_colorspace="ITU709",
         src_color_range=unchanged,
         dst_color_range=unchanged,
         interpolation=Interpolation.BICUBIC | Interpolation.ACCURATE_RND,

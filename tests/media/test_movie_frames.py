@@ -139,6 +139,18 @@ def test_h265_with_a_hole_from_a_failed_copy_is_refused(tmp_path):
         read_timeline(path)
 
 
+@pytest.mark.parametrize("name", ["a.mp4", "a.ts"])
+def test_a_wrong_matrix_tag_that_ffmpeg_rejects_can_be_overridden(tmp_path, name):
+    overrides, pictures = SourceOverrides(colorspace="rec709"), []
+    for matrix in ("bt709", "bt2020c"):
+        path = write_movie(tmp_path / name, "libx265", range(3), colorspace=matrix)
+        movie = read_timeline(path, overrides)
+        pictures.append(MovieReader(path, movie.rate, movie.start, overrides).read(1).pixels)
+    assert np.array_equal(*pictures)
+    with pytest.raises(UnsettledSource, match="add --source-colorspace rec709"):
+        read_timeline(path)
+
+
 def box(kind, *numbers):
     return struct.pack(f">I4s{len(numbers)}I", 8 + 4 * len(numbers), kind, *numbers)
 
