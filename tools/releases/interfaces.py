@@ -46,7 +46,7 @@ def interfaces() -> dict[str, Any]:
         "commands": dict(_commands(program, "mesh", None)),
         "exit codes": {code.name: code.value for code in ExitCode},
         "error kinds": sorted(kind or name for _, name, kind in error_classes()),
-        "settings": dict(_settings(NodeConfig)),
+        "settings": dict(_settings(NodeConfig)) | _engine_settings(),
         "tools": _documented_tools(),
         "python": python_names(),
     }
@@ -130,6 +130,17 @@ def _settings(table: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
         else:
             has_default = field.default is not dataclasses.MISSING
             yield prefix + field.name, {"default": literal(field.default)} if has_default else {}
+
+
+def _engine_settings() -> dict[str, Any]:
+    """Each engine reads its own table. Before 0.3.0 they did not list their keys in these places."""
+    if not find_spec("mesh.engines.grants"):
+        return {}
+    tables = {
+        "blender": "mesh.engines.blender.machine_settings:_SETTINGS",
+        "command.NAME": "mesh.engines.command.templates:_KEYS",
+    }
+    return {f"engines.{table}.{key}": {} for table, keys in tables.items() for key in under_any_name(keys)}
 
 
 def _documented_tools() -> list[str]:

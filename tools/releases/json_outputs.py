@@ -65,7 +65,27 @@ _SCENARIO = (
     "web links",
     "web revoke all",
 )
-_DEPENDS_ON_TIMING = ("activities", "eta_seconds", "events", "shares")
+_SINCE_0_3 = (
+    f"{_SUBMIT} --name planned --fps 24 --movie planned.mp4 -o planned --dry-run",
+    f"{_SUBMIT} --frames 1-3 --name controlled --scout 1 --frame-timeout 1h --paused --deliver -o controlled",
+    "edit controlled --max-nodes 1 --start-at 19:00",
+    "collect controlled --deliver",
+    "rerender controlled --frames 1",
+    "cancel controlled",
+    f"{_SUBMIT} --resolution 32x32 --name master --detach",
+    "package master --imf imf --fps 24",
+    "verify imf",
+    "pools invite campus",
+    "pools",
+    "pools revoke campus",
+    "machine install one --blender 4.2.1 --detach",
+    "web sharing on",
+    "web share",
+    "web sharing off",
+    "history",
+    "notify",
+)
+_DEPENDS_ON_TIMING = ("activities", "alerts", "eta_seconds", "events", "machines", "shares")
 """Fields that may be empty or null in a run. The OpenAPI document has their types."""
 _RARE_EVENTS = ("log", "note", "running", "writing")
 """Events that a short job prints only now and then."""
@@ -76,10 +96,12 @@ def running_node(folder: Path) -> Iterator[Run]:
     """Runs a node named `one` with its data in `folder`, which also becomes the working folder and gets a scene."""
     (folder / "triangle.gltf").write_text(json.dumps(_triangle()))
     home = folder / "home"
+    settings = folder / "mesh.toml"  # an order to install Blender must not download anything
+    settings.write_text(f"#[since 0.3] installs.mirror = '{folder}'")
     with chdir(folder), mock.patch.dict(os.environ, MESH_HOME=str(home)), ExitStack() as stack:
         options = ("--found", "--loopback", "--no-discovery", "--port", "0", "--threads", "1")
         start = under_any_name("mesh.cli.demo.nodes:start", "mesh.cli.demo_nodes:start")
-        start(stack, "one", home, *options).connect().close()
+        start(stack, "one", home, *options, "--config", str(settings)).connect().close()
         yield _run
 
 
@@ -93,13 +115,15 @@ def _run(line: str) -> str:
 def json_outputs(run: Run) -> dict[str, Any]:
     """The fields and types of each command's output. Streams are described event by event."""
     found: dict[str, Any] = {}
-    for line in _SCENARIO:
+    for line in _SCENARIO + (_SINCE_0_3 if "pools" in COMMANDS else ()):
         command = line.split()[0]
         if command not in COMMANDS or "--json" not in run(f"{line} --help"):
             continue
         output = run(f"{line} --json")
         if output.startswith('{"event"'):
             events = {event["event"]: event for event in map(json.loads, output.splitlines())}
+            if isinstance(job := events.get("progress", {}).get("job"), dict):
+                job.update(dict.fromkeys(job.keys() & {"latest"}))  # its thumbnail may come later
             found[line] = {name: _shape(events[name]) for name in events if name not in _RARE_EVENTS}
         else:
             found[line] = _shape(json.loads(output))
