@@ -12,6 +12,7 @@ from tests.support.recorded_farms import UpgradedFarm, mesh
 from tools.harness.processes import START_SECONDS, wait_for_members
 from tools.releases import studio
 from tools.releases.farm import NODES, digests
+from tools.releases.folders import recorded_farms
 
 STARTED_AS = "5a" * 32
 
@@ -24,7 +25,7 @@ def add_started_pending_job(farm):
     waiting.with_stem(STARTED_AS).write_text(json.dumps(json.loads(waiting.read_text()) | record))
 
 
-@pytest.fixture(scope="module", params=["b57ee70", "03456bd", "079c3411"])
+@pytest.fixture(scope="module", params=recorded_farms())
 def farm(request, tmp_path_factory):
     """The founder is upgraded last, so the members first have to find each other without it."""
     with ExitStack() as stack:

@@ -13,7 +13,7 @@ from mesh.migration.errors import NewerFormat
 from mesh.migration.formats import PARTS, check_formats, declare_current, migrated_from_format1
 from mesh.migration.upgrade import upgrade_identity, upgrade_jobs
 from tests.support.recorded_farms import contents, mesh
-from tools.releases.folders import NODES, unpack
+from tools.releases.folders import NODES, recorded_farms, unpack
 
 
 def declare(home, formats, **others):
@@ -21,7 +21,7 @@ def declare(home, formats, **others):
 
 
 @pytest.mark.parametrize("node", NODES)
-@pytest.mark.parametrize("release", ["03456bd", "079c3411"])
+@pytest.mark.parametrize("release", [one for one in recorded_farms() if one != "b57ee70"])
 def test_a_folder_of_format_2_keeps_its_bytes_and_every_file_has_a_declared_format(tmp_path, release, node):
     unpack(release, tmp_path)
     paths = Paths(tmp_path / node, tmp_path / node)

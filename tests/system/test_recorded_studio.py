@@ -1,4 +1,4 @@
-"""What 0.2.0 stored beyond plain jobs (`tools/releases/studio.py`) opens in this release, and unfinished work continues."""
+"""What a release stored beyond plain jobs (`tools/releases/studio.py`) opens in this release, and unfinished work continues."""
 
 import json
 import time
@@ -16,15 +16,16 @@ from tests.system.test_blender import same
 from tools.harness.processes import wait_for_members
 from tools.releases.comparison import broken_promises
 from tools.releases.farm import digests
+from tools.releases.folders import recorded_farms
 from tools.releases.studio import FOLDER, NAME, mounted
 
 
-@pytest.fixture(scope="module")
-def farm(blender, tmp_path_factory):
+@pytest.fixture(scope="module", params=recorded_farms("login"))
+def farm(request, blender, tmp_path_factory):
     """Its clocks show an hour after the recording, because logins and history expire."""
-    folder = tmp_path_factory.mktemp("079c3411")
+    folder = tmp_path_factory.mktemp(request.param)
     with ExitStack() as stack:
-        farm = UpgradedFarm("079c3411", folder, stack)
+        farm = UpgradedFarm(request.param, folder, stack)
         stack.enter_context(mounted(folder / NAME))
         late = round(time.time()) - farm.facts["recorded_at"] - 3600
         (folder / "sitecustomize.py").write_text(LATE_CLOCK.format(late=late))

@@ -33,8 +33,9 @@ SITECUSTOMIZE = 'import socket\nsocket.gethostname = lambda: "workstation"\n'
 
 
 def digests(folder: Path) -> dict[str, str]:
-    """The SHA-256 of each file in `folder`, by name."""
-    return {file.name: hashlib.sha256(file.read_bytes()).hexdigest() for file in sorted(folder.iterdir())}
+    """The SHA-256 of each file below `folder`, by relative path."""
+    files = filter(Path.is_file, sorted(folder.rglob("*")))
+    return {str(file.relative_to(folder)): hashlib.sha256(file.read_bytes()).hexdigest() for file in files}
 
 
 @dataclass(frozen=True, slots=True)

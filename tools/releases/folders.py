@@ -1,10 +1,11 @@
 """Records the data folders of a small farm, as a given release writes them, for the migration tests.
 
-    python -m tools.releases.folders 03456bd /path/to/that/release/.venv/bin/python
+    sh tools/apart.sh python -m tools.releases.folders 03456bd /path/to/that/release/.venv/bin/python
 
 The release's own `mesh` program runs three nodes on loopback. The result is `tests/releases/<commit>/farm.tar.xz`, with
 one data folder for each node, and `farm.json`, which lists node ids, jobs, digests of collected files and an open invite.
-From 0.2.0 on, the archive also has a project folder, and the farm does what `studio.py` describes.
+From 0.2.0 on, the archive also has a project folder, and the farm does what `studio.py` describes. From 0.3.0 on, it also
+does what `pipeline.py` describes, and a copy that starts from the new record has to pass `pipeline_checks.py`.
 The keys in the archive belong to this test farm only.
 
 The recorded farm has to outlive the usual limits. Its certificates are valid from ten years ago until thirty years from
@@ -27,8 +28,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from tools.releases import studio
+from tools.harness import system_blender
+from tools.releases import pipeline, studio
 from tools.releases.farm import NODES, PICTURE, SITECUSTOMIZE, Farm, digests, wait
+from tools.releases.pipeline_checks import CHECKS, OpenedFarm
 
 RELEASES = Path(__file__).parents[2] / "tests" / "releases"
 MISSING_SCENE = "/projects/export/late.gltf"
@@ -36,6 +39,12 @@ _SETTINGS = "[jobs]\nkeep_days = 3650\n"
 _LARGE_PICTURE = ("--resolution", "72x24", "--aov", "all")
 """Two buckets with Cryptomatte layers, large enough to be stored in files of their own."""
 _NOT_RECORDED = ("logs", "spool", "kernels", "control", "engines")
+
+
+def recorded_farms(fact: str = "jobs") -> list[str]:
+    """The commits whose `farm.json` has this key."""
+    files = sorted(RELEASES.glob("*/farm.json"))
+    return [file.parent.name for file in files if fact in json.loads(file.read_bytes())]
 
 
 def unpack(commit: str, folder: Path) -> dict[str, Any]:
@@ -49,6 +58,8 @@ def unpack(commit: str, folder: Path) -> dict[str, Any]:
             else:
                 path.write_bytes(content.read())
             path.chmod(member.mode)
+            if member.mtime:
+                os.utime(path, (member.mtime, member.mtime))
     facts: dict[str, Any] = json.loads((RELEASES / commit / "farm.json").read_text("utf-8"))
     return facts
 
@@ -82,10 +93,13 @@ def _play(farm: Farm) -> dict[str, Any]:
     for node in NODES:
         (farm.folder / node).mkdir()
         (farm.folder / node / "mesh.toml").write_text(_SETTINGS)
-    has_studio = not farm.mesh(founder, "--version").strip().endswith(" 0.1.0")
+    version = tuple(map(int, farm.mesh(founder, "--version").split()[-1].split(".")))
+    has_studio, has_pipeline = version >= (0, 2), version >= (0, 3)
     with ExitStack() as nodes:
         if has_studio:
             nodes.enter_context(studio.set_up(farm))
+        if has_pipeline:
+            pipeline.set_up(farm)
         port = _free_port()
         nodes.enter_context(farm.running(founder, port, "--found"))
         invite = farm.ask(founder, "invite", "--uses", "3", "--hours", "87600")["code"]
@@ -110,6 +124,8 @@ def _play(farm: Farm) -> dict[str, Any]:
         farm.mesh(founder, "edit", "edited", "--priority", "4")
         farm.mesh(member2, "cancel", "cancelled")
         more = studio.play(farm) if has_studio else {}
+        if has_pipeline:
+            more["pipeline"] = pipeline.play(farm, port)
         for node in NODES:
             wait(f"{node} to know every job", partial(_is_settled, farm, node))
         return {
@@ -142,13 +158,32 @@ def _pack(farm: Farm, target: Path) -> None:
         for text in private:
             if member.isfile() and text in (farm.folder / member.name).read_bytes():
                 raise RuntimeError(f"{member.name} contains {text!r}")
-        member.uid, member.gid, member.uname, member.gname, member.mtime = 0, 0, "", "", 0
+        member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+        if not member.name.startswith(studio.NAME):  # watched folders and packages record their files' times
+            member.mtime = 0
         return member
 
     with tarfile.open(target, "w:xz") as archive:
         for name in (*NODES, studio.NAME):
             if (farm.folder / name).exists():
                 archive.add(farm.folder / name, name, filter=recorded)
+
+
+def _check(commit: str, farm: Farm) -> None:
+    """Start the release on a copy of its record. Raises if the record lacks something that the checks need."""
+    founder, *members = NODES
+    facts, port = unpack(commit, farm.folder), _free_port()
+    at = ("--at", f"127.0.0.1:{port}")
+    (farm.folder / "sitecustomize.py").write_text(SITECUSTOMIZE)
+    studio.link_blender(farm.folder / founder, system_blender.set_up())
+    with studio.mounted(farm.folder / studio.NAME), ExitStack() as nodes:
+        nodes.enter_context(farm.running(founder, port))
+        for member in members:
+            nodes.enter_context(farm.running(member, 0, *at))
+        opened = OpenedFarm(facts, farm.mesh, lambda code: farm.running("worker", 0, *at, code=code))
+        for check in CHECKS:
+            print(f"Checking that {check.__name__.replace('_', ' ')}.", flush=True)
+            check(opened)
 
 
 def main() -> None:
@@ -164,6 +199,9 @@ def main() -> None:
         facts = _play(farm)
         _pack(farm, target / "farm.tar.xz")
     (target / "farm.json").write_text(json.dumps(facts, indent=1) + "\n", "utf-8")
+    if "pipeline" in facts:
+        with tempfile.TemporaryDirectory() as folder:
+            _check(options.commit, replace(farm, folder=Path(folder)))
 
 
 if __name__ == "__main__":
