@@ -446,3 +446,20 @@ def test_names_that_differ_only_in_their_unicode_form_have_one_owner(desk: Desk,
 def test_an_existing_frame_is_looked_for_in_either_unicode_form(tmp_path: Path) -> None:
     (tmp_path / "cafe\u0301.2.png").touch()
     assert OutputPattern(tmp_path, "caf\u00e9.#", (".png",)).listed((1, 2)) == [2]
+
+
+@pytest.mark.parametrize(("name", "is_outdated"), [("#.png", True), ("other.#.png", False)])
+def test_replacing_the_files_of_a_deleted_job_outdates_its_comp(desk: Desk, name, is_outdated) -> None:
+    plate = desk.submit(1, desk.destination(), "plate")
+    desk.render(b"o")
+    desk.wait()
+    comp = desk.submit(1, None, "comp")
+    desk.bench.tell(ActOnJob(comp, EditName.AFTER, words=(plate.hex(),)))
+    desk.render(b"c")
+    desk.bench.tell(DeleteJob(plate))
+    desk.submit(1, desk.destination(output=str(desk.out / name), overwrite=True), "plate")
+    desk.wait()
+    assert not desk.views.graph.outdated(comp)
+    desk.render(b"n")
+    desk.wait()
+    assert bool(desk.views.graph.outdated(comp)) == is_outdated

@@ -464,7 +464,7 @@ class Model:
         for file in self.job_files.values():
             if file.job and not file.job.newest.deleted:
                 file.was_done = file.job.newest.is_written
-        for job in self.live:
+        for job in self.jobs:
             owners = {self.owner(job.output.path(frame)) for frame in job.frames} if job.output else set()
             job.was_changed |= any(
                 one.rendered or one.has_written or one.was_changed for one in owners - {job, None}
@@ -586,3 +586,4 @@ class Model:
             if not self.is_under_way(last) or not last.shot.done:
                 command.movies.remove(movie)
                 command.succeeds &= last.is_written and not last.deleted
+                command.succeeds &= not (last.shot.output and last.shot.output.replaced)

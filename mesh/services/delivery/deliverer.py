@@ -233,6 +233,20 @@ class Deliverer:
             return await self._in_thread(self._depot.owners.has_extra_files, self.record.job.hex(), folder)
         return True
 
+    async def neighbours(self) -> list[JobId]:
+        """The jobs that have claims in the same folder. Raises OSError."""
+        jobs = await self._in_thread(self._depot.owners.jobs_in, self.record.place.pattern.folder)
+        return [JobId(bytes.fromhex(one)) for one in jobs]
+
+    async def has_taken_from(self, other: JobId) -> bool:
+        """Whether this job owns any file that `other` has asked for. Raises OSError."""
+        owners, pattern, job = self._depot.owners, self.record.place.pattern, other.hex()
+
+        def read() -> dict[str, set[int]]:
+            return owners.lost(job, pattern, owners.of(job, pattern, self.frames, strict=False).others, ())
+
+        return bool((await self._in_thread(read)).get(self.record.job.hex()))
+
     def rivals(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
         """Those of the other `deliverers` whose frames have the same file names."""
         job, place = self.record.job, self.record.place

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 
 import trio
 
@@ -40,6 +41,23 @@ class Takeovers:
             for other in rivals:
                 await other.try_to_check_owners()
                 await other.try_to_save()
+            with suppress(OSError):
+                await self._review_forgotten(deliverer)
+
+    async def _review_forgotten(self, deliverer: Deliverer) -> None:
+        """A deleted or expired job has no deliverer to notice a takeover, but other jobs may have been made from its files."""
+        host, record = self._host, deliverer.record
+        view = host.views.job(record.job, shares=False)
+        if view is None or not view.frames_done:
+            return
+        for job in await deliverer.neighbours():
+            if host.views.manifest(job) is not None or job in record.family:
+                continue
+            current = [one for one in host.views.graph.downstream(job) if not host.views.graph.outdated(one)]
+            if current and record.job not in current and await deliverer.has_taken_from(job):
+                for dependent in filter(None, map(host.views.job, current)):
+                    if host.steers(dependent.submitter):
+                        host.feed(ActOnJob(dependent.job, EditName.OUTDATED, words=(view.manifest.name,)))
 
     def review_shares(self, now: float) -> float:
         """If another machine has written frames, they may have replaced files on a shared volume.
