@@ -17,7 +17,7 @@ from mesh.wire.jobs import EditName
 
 
 class KeepsOldFrames(MeshError):
-    """{name} is unchanged, because it would keep the {file} that was uploaded with it instead of reading the frames of {other}.
+    """{name} is unchanged, because it would keep its uploaded {file}, which may be an old frame of {other}.
     Submit its scene again with --after {other}, --wait-for-files and --frames."""
 
     kind = "KeepsOldFrames"
