@@ -29,3 +29,5 @@ class MovieExport:
     """Set if the scene's output is a movie. It starts the renderer, which writes into the given folder."""
     manual_note: str = ""
     """The plan's note on encoding the frames by hand. It is not shown if the farm makes the movie."""
+    note_for: Callable[[str], str] | None = None
+    """Returns that note for frames that are named `NAME.####`, given the name."""

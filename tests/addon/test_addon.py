@@ -110,6 +110,10 @@ def test_the_mesh_is_told_in_a_line() -> None:
         ({"waiting": "no node has the tag gpu"}, "no node has the tag gpu"),
         ({"state": JobState.PAUSED, "waiting": "go on with: mesh resume 7f3a"}, "paused"),
         (
+            {"waiting": "it starts at 19:00; start it now with: mesh edit 7f3a --start-at now"},
+            "it starts at 19:00; to start now, clear “Start At” and render it again",
+        ),
+        (
             {"scouting": ScoutStatus((1,), 1, 0, True, summary="an estimate")},
             "paused for review: an estimate",
         ),
@@ -207,7 +211,8 @@ def test_a_line_ends_within_a_word_only_where_that_is_longer(text: str, lines: l
         ("/film/{:02d}_a.exr", "/film/##_a"),
         ("/film/shot.v2_{:06d}.jpg", "/film/shot.v2_######"),
         ("/film/shot.v2_{:04d}", "/film/shot.v2_####"),
-        ("/film/cut_0001-0250.mkv", "/film/"),
+        ("/film/cut_0001-0250.mkv", "/film/cut_0001-0250.mkv.####"),
+        ("/film/take #2.mp4", "/film/take_2.mp4.####"),
     ],
 )
 def test_frames_go_where_blender_writes_them(path: str, pattern: str) -> None:

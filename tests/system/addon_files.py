@@ -20,7 +20,7 @@ from blender_compositor import compositor, write_files
 bpy.ops.wm.read_factory_settings()
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
-from render_mesh import missing_files, session, window  # noqa: E402  # it is there only now
+from render_mesh import missing_files, operators, session, window  # noqa: E402  # it is there only now
 
 BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
 
@@ -111,13 +111,18 @@ def movie() -> dict[str, Any]:
     scene.render.use_overwrite = False
     BLEND.with_name("my film").mkdir()
     (BLEND.parent / "my film/clip.mp4").write_text("an older take")
+    (BLEND.parent / "my film/Küche_1.0001.png").write_text("a final frame")
+    scene.render_mesh.nodes = "ada, grace, "
     scene.render.filepath, scene.render.image_settings.file_format = "//my film/clip.mp4", "FFMPEG"
     scene.render.ffmpeg.format = "MPEG4"
     tree, passes, _ = compositor(scene)
     write_files(tree, "//passes/", {"colour": passes["Image"]})
     sending = sent_by(bpy.ops.render_mesh.animation)
     assert not sending.trouble, sending.trouble
-    return {"frames": sending.folder, "others": sending.other_folders, "notes": sending.notes}
+    facts = {"frames": sending.folder, "others": sending.other_folders, "notes": sending.notes}
+    for scene.render.use_border in (False, True):
+        facts.setdefault("frame notes", []).append(list(operators.frame_notes(scene)))
+    return facts
 
 
 def single_layer() -> dict[str, Any]:

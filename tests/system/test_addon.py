@@ -210,14 +210,16 @@ def test_a_movie_is_written_beside_its_frames(tmp_path: Path, blender: Path, ada
     assert len(Decoded(movie).pictures) == 2
     assert said["others"] == [str(frames / "passes")]
     assert len(list((frames / "passes").glob("*.exr"))) == 2
+    assert (frames / "Küche_1.0001.png").read_bytes() == b"a final frame"
+    assert ["File Output" in str(notes) for notes in said["frame notes"]] == [False, True]
 
 
 def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:
     assert with_files("two_movies", tmp_path, blender, ada)["files"] == [
-        "Küche_1-Night.0001.png",
-        "Küche_1-Scene.0001.png",
+        "day0001-0001.mkv.0001.png",
+        "night0001-0001.mkv.0001.png",
     ]
 
 

@@ -9,7 +9,7 @@ import bpy
 
 from . import addons, edits, encoder, joining, session, system, widgets
 from .frames import frame_set, output_pattern
-from .window import LOOK, hand_back
+from .window import LOOK, hand_back, skips_file_outputs
 from .words import unsaved_words
 
 _FROM_THE_MESH = "This frame was rendered on the farm. Use Render > Render Image to render it locally"
@@ -69,6 +69,14 @@ def name_notes(scene, output):
         yield "all frames are named after the current camera, although markers switch cameras"
     if not render.frame_path(frame=1).endswith(render.file_extension):
         yield f"the frames get the usual file extension: {os.path.basename(output)}{render.file_extension}"
+
+
+def frame_notes(scene):
+    """Yield the ways in which the farm's frame differs from F12."""
+    if scene.frame_subframe:
+        yield f"the farm renders no subframes, so this is frame {scene.frame_current}"
+    if skips_file_outputs(scene):
+        yield "File Output nodes write no files for this frame. Use Render Animation or F12 to get them"
 
 
 class Sender:
@@ -151,8 +159,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
         words += scene.render_mesh.progressive_words()
         words += scene.render_mesh.control_words("frame_timeout", "max_nodes")
         sending = session.session.send_frame(file_name(), [*words, *layer_words(scene)], scene, **start)
-        if scene.frame_subframe:
-            sending.notes.append(f"the farm renders no subframes, so this is frame {scene.frame_current}")
+        sending.notes.extend(frame_notes(scene))
         return sending
 
 
@@ -235,11 +242,11 @@ class RENDER_MESH_OT_f12(Finder, bpy.types.Operator):
         if bpy.app.is_job_running("RENDER") or getattr(context.space_data, "use_local_camera", False):
             return {"PASS_THROUGH"}
         with session.session.telling():
-            is_whole = not context.scene.frame_subframe
-            if is_whole and session.session.show_arrived(context.scene):
+            is_same = not any(frame_notes(context.scene))
+            if is_same and session.session.show_arrived(context.scene):
                 self.report({"INFO"}, _FROM_THE_MESH)
                 return {"FINISHED"}
-            if is_whole and (finding := session.session.find_earlier(file_name(), context.scene)):
+            if is_same and (finding := session.session.find_earlier(file_name(), context.scene)):
                 return self.wait_for(context, finding)
             hand_back()
         return {"PASS_THROUGH"}

@@ -174,7 +174,8 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         words = ["--priority", str(self.priority)]
         device = "" if self.device == "scene" else self.device
         for option, text in (("--on", self.nodes), ("--tags", self.tags), ("--device", device)):
-            words += [option, text] if text else []
+            names = [name.strip() for name in text.split(",") if name.strip()]
+            words += [option, ",".join(names)] if names else []
         return words + [option for option in SETTINGS if getattr(*checkbox(self.id_data, option))]
 
 

@@ -106,6 +106,12 @@ def holds_passes(scene):
     )
 
 
+def skips_file_outputs(scene):
+    """Whether F12 writes files that the farm's frame lacks, because the compositor does not run here for a finished image."""
+    has_outputs = any(node.type == "OUTPUT_FILE" and not node.mute for node in _compositing(scene))
+    return has_outputs and scene.render.use_compositing and not holds_passes(scene)
+
+
 def _strips(scene):
     editor = scene.sequence_editor
     return editor and getattr(editor, "strips" if hasattr(editor, "strips") else "sequences")

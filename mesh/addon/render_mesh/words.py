@@ -19,6 +19,7 @@ _BUTTONS = {
     ),
     "run `mesh join --create`": "press “Start a New Farm”",
 }
+_START_NOW = "to start now, clear “Start At” and render it again"
 ENDED = ("done", "failed", "cancelled")
 UNDER_WAY = ("pending", "held")
 """The states of a delivery in which a node still has frames to write."""
@@ -134,7 +135,7 @@ def at_words(job):
     if job.get("missing") and job["state"] != "paused":
         return "waiting for a file, see the Render Mesh panel"
     if job["waiting"] and job["state"] != "paused":  # that sentence names a command, and here is a button
-        return job["waiting"]
+        return re.sub("start it now with: .*", _START_NOW, job["waiting"])
     if job.get("preparing"):  # nodes of 0.1.0 do not report it
         return job["preparing"]
     if job["state"] != "running":

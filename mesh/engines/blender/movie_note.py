@@ -18,7 +18,7 @@ def movie_note(job: str, numbers: Sequence[int], facts: Any) -> str:
     """Explain how to encode the images of a file that asks for a movie. `numbers` ends with the lowest and highest frame."""
     rate, aspect = facts["movie"], facts["pixel_aspect"]
     view, *other_views = (os.path.splitext(file)[0].removeprefix("*") for file in facts["pictures"])
-    name = commands.quote(f"{job}{view}.mp4")
+    name = commands.quote(f"{job.removesuffix('.mp4')}{view}.mp4")
     # Other shots may be in that folder too. Odd characters are replaced in the names of frames.
     frames = _pattern(job) + f".*{_pattern(view)}.png"
     if not commands.HAS_UNIX_TOOLS:  # its ffmpeg has no patterns either

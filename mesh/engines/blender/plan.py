@@ -142,6 +142,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         movie=MovieExport(
             partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(IS_MOVIE)), ""),
+            partial(movie_note, numbers=(min(frames), max(frames)), facts=facts),
         ),
     )
     if options.sampling:

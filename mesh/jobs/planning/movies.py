@@ -11,6 +11,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.errors import NodeGone, NoNode
 from mesh.engines.movie_options import ENGINE
 from mesh.engines.registry import engine
+from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
 from mesh.jobs.files.outside import inside_test
 from mesh.jobs.kinds.movie.looks import check_colorspace
@@ -84,14 +85,26 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
             raise
         except MeshError as error:
             job = _noted(job, f"{error} Only the frames are rendered.")
+    export = prepared.plan.movie if prepared else None
     if not job.movies:
         if spec.movie is None and not spec.has_package and overrides_of(spec) != NO_OVERRIDES:
             raise BadSpec(reason="The options that start with --source- need --movie, --dcp or --imf.")
-        return job
-    export = prepared.plan.movie if prepared else None
+        return _with_frame_names(job, export) if export else job
     notes = tuple(note for note in job.notes if export is None or note.text != export.manual_note)
     movies = tuple(replace(movie, within=str(caller.writable or "")) for movie in job.movies)
     return replace(job, movies=movies, notes=notes)
+
+
+def _with_frame_names(job: PlannedJob, export: MovieExport) -> PlannedJob:
+    """Make the proposed ffmpeg command read this job's frames. The engine does not know their names."""
+    name, _, padding = job.pattern.stem.rpartition(".")
+    if export.note_for is None or not name or padding != "####":
+        return job
+    notes = (
+        replace(note, text=export.note_for(name)) if note.text == export.manual_note else note
+        for note in job.notes
+    )
+    return replace(job, notes=tuple(notes))
 
 
 def planned_source(job: PlannedJob, prepared: Prepared) -> FrameSource:
