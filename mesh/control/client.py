@@ -117,7 +117,7 @@ class Client(ApiClient):
         """Write the job's frames as they finish, as `mesh collect -o OUTPUT` does, and return the files in frame order.
 
         Raises OutputExists or DestinationBusy unless `overwrite` is set, JobIncomplete if the job fails or is cancelled, and
-        FramesTaken if another job takes the files over meanwhile.
+        FramesTaken if another job takes the files over meanwhile. Logs a warning if the job is outdated.
         """
         from mesh.engines.output.writer_client import WriterClient
         from mesh.engines.protocol import Existing
@@ -150,4 +150,6 @@ class Client(ApiClient):
                 total=status.frames_total,
                 job=status.short,
             )
+        if status.outdated:
+            logger.warning("%s is outdated: %s", status.name, status.outdated)
         return [Path(path) for frame in sorted(written) for path, _ in written[frame]]

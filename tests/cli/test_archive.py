@@ -66,7 +66,8 @@ def test_an_archive_holds_scene_settings_logs_and_frames(members):
 @pytest.mark.usefixtures("members")
 def test_an_archive_is_submitted_as_the_same_job(mesh, node):
     Path("triangle.gltf").unlink()
-    outcome = mesh("submit", "a.zip", "--frames", "2", "--priority", "4", "--format", "png")
+    outcome = mesh("submit", "a.zip", "--frames", "2-5", "--priority", "4", "--format", "png")
+    assert "Note: a.zip does not have frames 3-5" in outcome.err
     assert "Note: a.zip sets --samples 3" in outcome.err
     first, again = node.requests
     assert again == replace(first, frames=(2,), terms=replace(first.terms, priority=4))

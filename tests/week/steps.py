@@ -366,6 +366,8 @@ def _collect(studio: Studio, job: Job, folder: str, existing: str, *more: str) -
     pattern = _pattern_in(job, folder)
     words = (studio.ids[job], "-o", studio.folder / pattern, *([f"--{existing}"] if existing else ()), *more)
     refusal = routes.refusal_of(studio.start(job.machine, "collect", *words))
+    if existing == SKIP and "were written before a rerender" in refusal:
+        refusal = ""  # the missing frames are written all the same
     return pattern if routes.agree(studio.model.allows(pattern, job.frames, existing, job), refusal) else ""
 
 

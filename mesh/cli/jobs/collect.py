@@ -14,11 +14,13 @@ from mesh.cli.options.spec import OUTPUT_FIELDS, spec_options, typed_spec
 from mesh.cli.shared.common import connect
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand, slips
-from mesh.cli.shared.printed import note_if_stale
+from mesh.cli.shared.printed import collect_command, note_if_stale
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
+from mesh.errors import ExitCode
 from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, parse_output
+from mesh.jobs.results.shortfall import ObsoleteFiles, absence_notes
 from mesh.jobs.spec.parts import check_look, existing_of, look_of
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
@@ -75,7 +77,7 @@ def collect(
     from mesh.cli.following.follow import follow
     from mesh.cli.following.following import Following
     from mesh.cli.following.reports import choose_report
-    from mesh.jobs.results.client_delivery import report_present
+    from mesh.jobs.results.client_delivery import is_destination, own_obsolete, report_present
     from mesh.jobs.results.collection import select_frames
 
     mistakes = slips()
@@ -90,6 +92,8 @@ def collect(
         chosen: Sequence[int] = parse_frames(status.frames)
         if frames is not None:
             chosen = select_frames(status.name, chosen, frames)
+            for note in absence_notes(status.name, parse_frames(frames), chosen):
+                click.echo(f"Note: {note}", err=True)
         destination = destination_of(
             output, formats, look, policy, "" if frames is None else format_frames(chosen)
         )
@@ -101,13 +105,28 @@ def collect(
                 _name_destination(status, pattern, destination.frames)
             missing = frames_to_write(pattern, chosen, policy)
     mistakes.tell()
+
+    def check_kept(pattern: OutputPattern) -> None:
+        with connect() as client:
+            old = own_obsolete(client, status.job, pattern, chosen)
+        if old:
+            command = collect_command(status.short, output, formats, look, Existing.OVERWRITE)
+            command += f" --frames {format_frames(old)}"
+            raise ObsoleteFiles(frames=frames_in_words(old), pattern=pattern, command=command)
+
     if deliver:
+        if policy is Existing.SKIP and (output or not status.destination):
+            pattern = parse_output(output, status.name, formats, len(chosen), status.files)
+            if not is_destination(status, pattern):  # there the node replaces its own files
+                check_kept(pattern)
         note_if_stale(status)
         _deliver(status, destination, is_new_place=output is not None, as_json=as_json)
         return
     present = set(chosen).difference(missing)
     # Keep a temporary node running for as long as this command needs it.
     with using(Paths.locate().home), connect() as client:
+        if present:
+            present -= own_obsolete(client, status.job, pattern, present)
         if foreign := report_present(client, status.job, pattern, destination, present):
             click.echo(
                 f"Note: the existing files of {frames_in_words(foreign)} belong to another job, and are kept. "
@@ -115,6 +134,7 @@ def collect(
                 err=True,
             )
         if not missing:
+            check_kept(pattern)
             note_if_stale(status)
             nothing_to_write(status, pattern, as_json)
             return
@@ -130,6 +150,8 @@ def collect(
                 encodes=not status.files,
             )
         )
+        if code is ExitCode.DONE and policy is Existing.SKIP:
+            check_kept(pattern)
     sys.exit(code)
 
 

@@ -9,11 +9,11 @@ from mesh.cli.options.spec import name_list
 from mesh.cli.shared.common import connect, job_to_change, json_option, print_json
 from mesh.cli.shared.completers import complete_jobs, complete_nodes, list_of
 from mesh.cli.shared.misuse import MeshCommand
-from mesh.cli.shared.printed import collect_command
+from mesh.cli.shared.printed import collect_command, note_if_stale
 from mesh.engines.protocol import Existing
 from mesh.errors import Mistakes
 from mesh.jobs.submission import submitter
-from mesh.model.frames import frames_in_words, parse_ranges
+from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
@@ -104,8 +104,15 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
       mesh rerender 7f3a-91c2 --frames all --exclude render2
     """
     with connect() as client:
-        receipt = client.rerender(job_to_change(client, job), frames, exclude)
-    status = receipt.status
+        before = client.job(job, changing=True).status
+        receipt = client.rerender(before.job, frames, exclude)
+    status, chosen = receipt.status, set(parse_frames(receipt.frames))
+    note_if_stale(status)
+    if taken := chosen.intersection(parse_frames(before.overwritten) if before.overwritten else ()):
+        click.echo(
+            f"Note: another job has taken over the files of {frames_in_words(taken)}, so they are not replaced.",
+            err=True,
+        )
     for note in receipt.notes:
         click.echo(f"Note: {note}", err=True)
     if as_json:
@@ -114,9 +121,9 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
     _note_waiting(status)
     command = collect_command(status.short, None, (), Look(), Existing.OVERWRITE)
     command += f" --frames {receipt.frames}"
-    frames = frames_in_words(frame for part in parse_ranges(receipt.frames) for frame in part)
-    doing = "Encoding" if status.movie else f"Rendering {frames} of"
-    click.echo(f"{doing} {status.name} ({status.short}) again. {where_frames_go(status, command)}")
+    where = "" if taken == chosen else f" {where_frames_go(status, command)}"
+    doing = "Encoding" if status.movie else f"Rendering {frames_in_words(chosen)} of"
+    click.echo(f"{doing} {status.name} ({status.short}) again.{where}")
 
 
 @click.command(cls=MeshCommand)

@@ -16,6 +16,7 @@ from mesh.jobs.files.restrictions import allows_scripts, runs_template
 from mesh.jobs.inputs.archives.reading import UnusableArchive, open_archive
 from mesh.jobs.planning.plan import InspectedScene
 from mesh.jobs.results.collection import select_frames
+from mesh.jobs.results.shortfall import absence_notes
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import engine_options
 from mesh.jobs.submission import JobWish, Prepared, job_name
@@ -81,8 +82,10 @@ def prepare_archived(scene: InspectedScene, folder: Path) -> Prepared:
     if job.max_nodes and not terms.max_nodes:
         terms = replace(terms, max_nodes=job.max_nodes)
         flags += "--max-nodes", str(job.max_nodes)
-    words = harmless(commands.join(flags))
-    return Prepared(name, renderer, plan, files, (f"{file.name} sets {words}",) if words else (), terms)
+    notes = absence_notes(file.name, scene.chosen_frames or (), frames)
+    if words := harmless(commands.join(flags)):
+        notes.append(f"{file.name} sets {words}")
+    return Prepared(name, renderer, plan, files, tuple(notes), terms)
 
 
 def _check_options(file: Path, renderer: Engine[Any], archived: Any, typed: Any, spec: JobSpec) -> None:

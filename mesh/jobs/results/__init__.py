@@ -6,6 +6,7 @@ reader           tracks which of a job's results are current
 ownership        which job owns an output file, and who may take it over
 claims           the numbered record of claims on the names in one folder
 mounts           whether an output folder is on a shared volume
+shortfall        requested frames that a job lacks, or whose files are obsolete
 outputs          `-o` patterns, and the files that exist already
 destination      the destination that a node gets for a job
 versions         the next free version folder of an output

@@ -21,6 +21,7 @@ from mesh.jobs.results.collection import Collector, Looked, Update
 from mesh.jobs.results.outputs import OutputPattern, disk_error
 from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.jobs.results.polling import Pause, Poller
+from mesh.jobs.results.shortfall import obsolete_frames
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import short
@@ -60,6 +61,13 @@ def report_present(
         with suppress(RefusedByNode, NodeGone):
             client.report_written(job, WrittenFrames(destination, frames, kept=frames, claimed=True))
     return taken
+
+
+def own_obsolete(client: ApiClient, job: str, pattern: OutputPattern, frames: Iterable[int]) -> set[int]:
+    """The frames whose files are older than a rerender, unless they are another job's."""
+    old = obsolete_frames(pattern, frames, client.results(job, 0).rerenders)
+    with _disk_errors(pattern):
+        return old - _owners(client).of(job, pattern, old, strict=False).taken
 
 
 class ClientDelivery:

@@ -1,0 +1,36 @@
+"""Finds the requested frames that a user does not get: those that the job lacks, and those whose files are obsolete."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.model.frames import frames_in_words
+from mesh.model.rerenders import Rerender, Rerenders
+
+
+class ObsoleteFiles(MeshError):
+    """The files of {frames} in {pattern} were written before a rerender, and --skip-existing keeps them. Replace them
+    with `{command}`."""
+
+    kind = "ObsoleteFiles"
+    exit_code = ExitCode.FRAMES_FAILED
+
+
+def absence_notes(name: str, asked: Iterable[int], chosen: Iterable[int]) -> list[str]:
+    """A note if --frames names more frames than could be `chosen`."""
+    absent = set(asked).difference(chosen)
+    return [f"{name} does not have {frames_in_words(absent)}, which --frames names"] if absent else []
+
+
+def obsolete_frames(pattern: OutputPattern, frames: Iterable[int], requests: Iterable[Rerender]) -> set[int]:
+    """The frames with a file that is older than their last rerender. Only its time shows that, because no node tracks a copy."""
+    rerenders, patterns, obsolete = Rerenders(requests), pattern.with_others(), set()
+    for frame in filter(rerenders.epoch, frames):
+        for file in (file for one in patterns for file in one.files(frame)):
+            with suppress(OSError):
+                if file.stat().st_mtime * 1000 < rerenders.epoch(frame):
+                    obsolete.add(frame)
+    return obsolete

@@ -1,0 +1,100 @@
+"""A request that gets fewer or older frames than it asks for reports that."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from mesh.api.bodies.jobs import RerenderReceipt
+from mesh.control.client import Client
+from mesh.engines.protocol import Existing
+from mesh.errors import ExitCode
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.ownership import Owners
+from mesh.model.delivery import DeliveryState
+from mesh.model.rerenders import Rerender
+from tests.support.joining_writer import JoiningWriter
+
+pytest_plugins = ("tests.support.cli_fixtures",)
+
+RESUME = ("collect", "triangle", "-o", "out/#.png", "--skip-existing")
+
+
+@pytest.fixture
+def rerendered(mesh, node, monkeypatch) -> None:
+    """Frames 2 and 3 were rendered again, and only frame 3 has been written since."""
+    mesh("submit", "triangle.gltf", "--frames", "1-4", "-o", "out/#.png")
+    for file in (Path("out/1.png"), Path("out/2.png")):
+        os.utime(file, (1e9, 1e9))
+    results, requests = node.results, (Rerender("2-3", 1_000_000_001_000),)
+    monkeypatch.setattr(node, "results", lambda *given: replace(results(*given), rerenders=requests))
+    for job, entries in node.entries.items():
+        node.entries[job] = [replace(one, epoch=requests[0].epoch * (one.frame in (2, 3))) for one in entries]
+
+
+@pytest.mark.parametrize("is_complete", [True, False])
+def test_a_kept_file_from_before_a_rerender_is_no_success(mesh, node, rerendered, is_complete) -> None:
+    if not is_complete:
+        Path("out/4.png").unlink()
+
+    outcome = mesh(*RESUME)
+
+    assert outcome.code == ExitCode.FRAMES_FAILED
+    assert "files of frame 2 in" in outcome.err
+    assert "Every frame" not in outcome.out
+    assert node.deliveries.reports[-1].frames == "1,3-4"
+    assert Path("out/2.png").stat().st_mtime == 1e9
+
+    assert mesh(*shlex.split(outcome.err.split("`")[1])[1:]).code == ExitCode.DONE
+    assert mesh(*RESUME).code == ExitCode.DONE
+
+
+def test_the_node_is_not_asked_to_keep_such_a_file(mesh, rerendered) -> None:
+    Path("out").rename("copy")
+    outcome = mesh("collect", "triangle", "-o", "copy/#.png", "--skip-existing", "--deliver")
+    assert outcome.code == ExitCode.FRAMES_FAILED
+    assert "files of frame 2 in" in outcome.err
+
+
+def test_the_file_of_another_job_is_not_called_obsolete(mesh, home, rerendered) -> None:
+    Owners(home.owners).take("ab" * 32, OutputPattern(Path("out"), "#", (".png",)), (2,), Existing.OVERWRITE)
+    outcome = mesh(*RESUME)
+    assert outcome.code == ExitCode.DONE
+    assert "frame 2 belong to another job" in outcome.err
+
+
+def test_collecting_names_the_frames_that_the_job_lacks(mesh, node) -> None:
+    mesh("submit", "triangle.gltf", "--frames", "1-2", "--detach")
+    assert "triangle does not have frames 3-5" in mesh("collect", "triangle", "--frames", "2-5").err
+    assert "does not have" not in mesh("collect", "triangle", "--frames", "1").err
+
+
+def test_a_script_is_warned_of_an_outdated_job(mesh, node, home, monkeypatch, caplog) -> None:
+    monkeypatch.setattr("mesh.engines.output.writer_client.WriterClient", JoiningWriter)
+    mesh("submit", "triangle.gltf", "--detach")
+    ((job, detail),) = node.details.items()
+    node.details[job] = replace(detail, status=replace(detail.status, outdated="plate was rendered again"))
+
+    with Client.connect(home) as client:
+        client.collect("triangle", "out")
+
+    assert "triangle is outdated: plate was rendered again" in caplog.text
+
+
+def test_a_rerender_does_not_promise_the_files_of_another_job(mesh, node, monkeypatch) -> None:
+    mesh("submit", "triangle.gltf", "--frames", "1-3", "--detach")
+    ((job, detail),) = node.details.items()
+    node.details[job] = replace(detail, status=replace(detail.status, overwritten="2-3"))
+    pending = replace(detail.status, destination="out/#.png", delivery=DeliveryState.PENDING)
+    monkeypatch.setattr(
+        Client, "rerender", lambda _, _job, frames, _exclude: RerenderReceipt(pending, frames)
+    )
+
+    taken = mesh("rerender", "triangle", "--frames", "2")
+    assert "taken over the files of frame 2," in taken.err
+    assert "node writes" not in taken.out
+    assert "node writes" in mesh("rerender", "triangle", "--frames", "1-2").out
