@@ -12,7 +12,7 @@ import av
 import numpy as np
 from av.container import InputContainer
 from av.video.codeccontext import VideoCodecContext
-from av.video.reformatter import ColorRange, Interpolation, VideoReformatter
+from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
 from numpy.typing import NDArray
 
 from mesh.lazy.dataclasses import dataclass
@@ -233,8 +233,8 @@ def _pixels(frame: av.VideoFrame, picture: PictureDescription, reformatter: Vide
     widened = reformatter.reformat(
         frame,
         format=f"yuv{'a' * has_alpha}444p{f'{bits}le' * (bits > 8)}",
-        src_colorspace="ITU709",  # it applies no matrix, but rejects frames that are tagged with some
-        dst_colorspace="ITU709",
+        src_colorspace=Colorspace.ITU709,  # no matrix is applied, but FFmpeg rejects some matrix tags
+        dst_colorspace=Colorspace.ITU709,
         src_color_range=unchanged,
         dst_color_range=unchanged,
         interpolation=Interpolation.BICUBIC | Interpolation.ACCURATE_RND,
