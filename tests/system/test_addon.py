@@ -218,8 +218,8 @@ def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:
     assert with_files("two_movies", tmp_path, blender, ada)["files"] == [
-        "day0001-0001.mkv.0001.png",
-        "night0001-0001.mkv.0001.png",
+        "Küche_1-Night.0001.png",
+        "Küche_1-Scene.0001.png",
     ]
 
 

@@ -94,7 +94,7 @@ class Animation(Sending):
         return ""
 
     def _has_pending_part(self, job):
-        """Whether a movie or a package of this job is still to be written."""
+        """Whether a movie or a package of this job is still to be written. Movies in one folder share their frames' names."""
         others = self._farm.node.get("/v1/status")["jobs"]
         return any(one.get("part_of") == job and one["delivery"] in UNDER_WAY for one in others)
 

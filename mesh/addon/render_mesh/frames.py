@@ -14,12 +14,11 @@ def frame_set(first, last, step):
 
 def output_pattern(path_of):
     """Where Blender writes an animation, as `mesh submit --output` wants it: hashes stand for the frame's number, and the ending
-    is left to the mesh. `path_of` gives the path of one frame. A movie's frames are named after the movie, including its
-    extension. Blender does not write them, so they must not replace an image sequence of the artist's."""
+    is left to the mesh. `path_of` gives the path of one frame; of a movie it is always the same, and its images get their
+    usual names in its folder: those are what the command looks for that makes them a movie."""
     one, two = path_of(1), path_of(2)
     if one == two:
-        folder, movie = os.path.split(one)
-        return os.path.join(folder, re.sub(r"[^\w.+-]+", "_", movie) + ".####")
+        return os.path.join(os.path.dirname(one), "")
     end = 1 + max(
         place for place, letters in enumerate(zip(one, two, strict=False)) if letters[0] != letters[1]
     )

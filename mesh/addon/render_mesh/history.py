@@ -10,6 +10,7 @@ import tempfile
 from contextlib import suppress
 
 from .arrived import still_hold
+from .movie_frames import MovieFrames
 from .program import error_in
 
 
@@ -29,6 +30,10 @@ class History:
                 before, jobs = self._newest()
                 with open(f"{self._file}.json", "w", encoding="ascii") as file:
                     json.dump([stamps, [job, *jobs] if before == stamps else [job]], file)
+
+    def movie_frames(self, folder: str) -> MovieFrames:
+        key = hashlib.sha256(os.fsencode(os.path.normpath(folder))).hexdigest()[:16]
+        return MovieFrames(f"{self._file}-{key}.movie")
 
     def new_log(self):
         """Create a file for the messages of a submission that may outlast Blender. Returns an empty string if that fails."""

@@ -97,6 +97,13 @@ class Session:
         """Have the farm render all frames. This machine's node writes them to `output`, in place of any older job."""
         self.word = self.refusal = ""
         is_movie = scene.render.is_movie_format  # Blender then hides Overwrite, and always replaces the movie
+        movie_frames, renamed = _history(scene).movie_frames(os.path.dirname(output)), ""
+        if is_movie:
+            is_rendering = any(one.is_animation and not one.is_over for one in self.sent)
+            renamed = movie_frames.other_names(scene.render.frame_path(), name, scene.name, is_rendering)
+            output = renamed or output
+        else:
+            movie_frames.forget()
         words = [
             *words,
             *(("--scene-output",) if is_windows_path(scene.render.filepath) else ("--output", output)),
@@ -105,6 +112,10 @@ class Session:
         sending = Animation(
             self.farm, name, words, is_movie=is_movie, history=_history(scene), earlier=self.sent[:], **start
         ).begin()
+        if renamed:
+            sending.notes.append(
+                f"existing images are kept, so the frames are named {os.path.basename(renamed)}"
+            )
         self._remember(sending, scene)
         if scene.render_mesh.wait:
             self._wait_for_images(sending)
