@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import shlex
+import time
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -13,6 +15,7 @@ from mesh.api.bodies.jobs import RerenderReceipt
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode
+from mesh.jobs.results import shortfall
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Owners
 from mesh.model.delivery import DeliveryState
@@ -51,6 +54,17 @@ def test_a_kept_file_from_before_a_rerender_is_no_success(mesh, node, rerendered
 
     assert mesh(*shlex.split(outcome.err.split("`")[1])[1:]).code == ExitCode.DONE
     assert mesh(*RESUME).code == ExitCode.DONE
+
+
+@pytest.mark.parametrize("lag", [-7200, 7200])
+def test_the_clock_of_a_file_server_does_not_decide_which_files_are_obsolete(tmp_path, monkeypatch, lag):
+    monkeypatch.setattr(shortfall, "time", SimpleNamespace(time=lambda: time.time() + lag))
+    for frame, written in ((1, 1e9 - 600), (2, 1e9 + 600)):
+        (tmp_path / f"{frame}.png").touch()
+        os.utime(tmp_path / f"{frame}.png", (written - lag,) * 2)
+
+    pattern = OutputPattern(tmp_path, "#", (".png",))
+    assert shortfall.obsolete_frames(pattern, (1, 2), [Rerender("1-2", 10**12)]) == {1}
 
 
 def test_the_node_is_not_asked_to_keep_such_a_file(mesh, rerendered) -> None:

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
+import time
 from collections.abc import Iterable
 from contextlib import suppress
+from pathlib import Path
 
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.outputs import OutputPattern
@@ -28,9 +32,18 @@ def absence_notes(name: str, asked: Iterable[int], chosen: Iterable[int]) -> lis
 def obsolete_frames(pattern: OutputPattern, frames: Iterable[int], requests: Iterable[Rerender]) -> set[int]:
     """The frames with a file that is older than their last rerender. Only its time shows that, because no node tracks a copy."""
     rerenders, patterns, obsolete = Rerenders(requests), pattern.with_others(), set()
-    for frame in filter(rerenders.epoch, frames):
+    again = list(filter(rerenders.epoch, frames))
+    lag = _clock_lag(pattern.folder) if again else 0.0
+    for frame in again:
         for file in (file for one in patterns for file in one.files(frame)):
             with suppress(OSError):
-                if file.stat().st_mtime * 1000 < rerenders.epoch(frame):
+                if (file.stat().st_mtime + lag) * 1000 < rerenders.epoch(frame):
                     obsolete.add(frame)
     return obsolete
+
+
+def _clock_lag(folder: Path) -> float:
+    """The seconds by which new files in a folder seem too old. A file server stamps them with its own clock."""
+    with suppress(OSError), tempfile.TemporaryFile(prefix=".mesh-", dir=folder) as probe:
+        return time.time() - os.fstat(probe.fileno()).st_mtime
+    return 0.0
