@@ -336,7 +336,7 @@ class NodeService:
         view = self._view(job)
         actions.check_right(self._node, view, "change")
         edits = self._new_steering(reading=False).edits(job, change, view.manifest.frames)
-        await check_added_dependencies(job, edits, self._node.jobs, self.deliveries, self.plan)
+        await check_added_dependencies(job, edits, self._node, self.deliveries, self.plan)
         actions.edit(self._node, self._view(job), edits)
 
     async def saved(self) -> None:

@@ -28,6 +28,8 @@ from mesh.cli.following.interrupting import continues
 from mesh.cli.following.line_report import LineReport
 from mesh.cli.rendering.package import package as package_command
 from mesh.config.watch import WatchConfig
+from mesh.engines.command import Command
+from mesh.engines.file_map import FileMap
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.package.staging import staging
@@ -553,6 +555,22 @@ def test_a_comp_that_has_the_old_plate_cannot_be_put_after_the_job_that_replaces
     with pytest.raises(MeshError, match="would keep"):
         client.change(old, change)
     client.change(comp("plate"), change)
+
+
+def test_the_plate_of_another_project_does_not_keep_a_comp_from_waiting(client, monkeypatch):
+    def submit(**keys):
+        return client.submit_spec(BG_SPEC | {"paused": True} | keys).jobs[0].job
+
+    paint("plate/bg.0001.png", GREEN)
+    own, other = (submit(output=one, overwrite=True, deliver=True) for one in ("plate/", "other/plate/"))
+    plan, here = Command.plan, str(Path.cwd())
+    file_map = FileMap(here, f"{here}/comp.txt", here)  # as Blender's jobs have
+    monkeypatch.setattr(Command, "plan", lambda *given: replace(plan(*given), file_map=file_map))
+    comp = submit(files=["comp.txt"], extra=["plate"], detach=True)
+
+    client.change(comp, JobChange(after=(other,)))
+    with pytest.raises(MeshError, match=f"would keep its uploaded {here}"):
+        client.change(comp, JobChange(after=(own,)))
 
 
 def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(node, client):

@@ -169,16 +169,23 @@ def newer_version_notes(scene: InspectedScene, owners: Owners) -> Iterator[PlanN
 
 
 def uploaded_output(names: Iterable[str], delivery: DeliveryDetail, frames: Sequence[int]) -> str:
-    """Return the first of a job's uploaded files that may be a version of a delivery's file. `names` are relative paths."""
-    outputs = [(one, f"{fold(without_versions(one.folder).as_posix())}/") for one in _patterns(delivery)]
+    """Return the first of a job's uploaded files that may be a version of a delivery's file."""
+    patterns = _patterns(delivery)
     for name in names:
         path = Path(
             name.partition("/")[2].partition("-")[2] if name.startswith(f"{STORED_FOLDER}/") else name
         )
-        end = fold("/".join(("", *without_versions(path.parent).parts, "")))
-        if any(folder.endswith(end) and _names(pattern, frames, path.name) for pattern, folder in outputs):
+        if any(_names(one, frames, path.name) and _may_be(path.parent, one.folder) for one in patterns):
             return str(path)
     return ""
+
+
+def _may_be(read: Path, written: Path) -> bool:
+    """Whether two folders may differ only in their version. Of a relative path, only the end is known."""
+    read, written = without_versions(read), without_versions(written)
+    if read.is_absolute():
+        return _real(read) == _real(written)
+    return fold(f"{written.as_posix()}/").endswith(fold("/".join(("", *read.parts, ""))))
 
 
 def _folders(scene: InspectedScene) -> set[Path]:

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
 
 import trio
 
 from mesh.api.bodies.core import JobPlan
+from mesh.blocks.errors import BlockAbsent, BlockCorrupt
+from mesh.engines.file_map import BadFileMap
 from mesh.errors import ExitCode, MeshError
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId
+from mesh.node.runtime import Node
 from mesh.sched.events import ActOnJob
-from mesh.sched.views import Views
 from mesh.services.delivery.interface import DeliveryControl
+from mesh.services.missing.trees import read_tree
+from mesh.system import paths
 from mesh.wire.jobs import EditName
 
 
@@ -27,11 +32,12 @@ class KeepsOldFrames(MeshError):
 async def check_added_dependencies(
     job: JobId,
     edits: Iterable[ActOnJob],
-    views: Views,
+    node: Node,
     deliveries: DeliveryControl,
     plan: Callable[[JobId], Awaitable[JobPlan]],
 ) -> None:
     """Only the destinations on this machine are known. Raises KeepsOldFrames, BlobUnavailable."""
+    views = node.jobs
     named = (
         JobId(bytes.fromhex(word)) for edit in edits if edit.name is EditName.AFTER for word in edit.words
     )
@@ -44,6 +50,16 @@ async def check_added_dependencies(
             from mesh.jobs.planning.clashes import uploaded_output
 
             scene = await plan(job)
-            names = (file.path for file in scene.files)
+            names = await _uploaded(node, scene)
             if file := await trio.to_thread.run_sync(uploaded_output, names, delivery, other.manifest.frames):
                 raise KeepsOldFrames(name=scene.name, file=file, other=other.manifest.name)
+
+
+async def _uploaded(node: Node, scene: JobPlan) -> list[str]:
+    """The absolute paths of a job's files if they are known to be this machine's, and otherwise their names in the job."""
+    view = node.jobs.job(scene.job, shares=False)
+    if view and view.submitter == node.me:
+        with suppress(BadFileMap, BlockAbsent, BlockCorrupt):
+            tree = await read_tree(node.disk, scene.manifest.scene_root)
+            return sorted(map(paths.native, tree.paths()))
+    return [file.path for file in scene.files]
