@@ -12,6 +12,7 @@ is encoded in one piece during the join.
     image_tags        describes an image
     movie_tags        describes a movie
     quicktime         reads the tags of MOV, MP4 and ProRes that PyAV does not report
+    matroska          finds the elements of a Matroska header, and reads its crop
     frames            reads an image file
     truncation        finds an image file that ends early
     movie_damage      finds a movie that ends early or has holes

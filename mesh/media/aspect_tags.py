@@ -7,23 +7,22 @@ from __future__ import annotations
 
 import struct
 import zlib
-from collections.abc import Iterator
 from fractions import Fraction
 from pathlib import Path
 
 from mesh.media.codecs import Container
 from mesh.media.errors import EncodingFailed
+from mesh.media.matroska import TRACK, VIDEO, child, children, element, track_list
 
 PLACEHOLDER = "pixel aspect".ljust(67, ".")
 """With its terminating zero, it is as long as AVI's video properties."""
 _HEADER_BYTES = 1 << 20
 
-_SEGMENT, _TRACKS, _TRACK, _NAME, _VIDEO = 0x18538067, 0x1654AE6B, 0xAE, 0x536E, 0xE0
+_NAME = 0x536E
 _DISPLAY_WIDTH, _DISPLAY_HEIGHT, _DISPLAY_UNIT, _VOID, _CRC = 0x54B0, 0x54BA, 0x54B2, 0xEC, 0xBF
 """The IDs of Matroska's elements (RFC 9559)."""
 _PIXELS, _RATIO = 0, 3
 """Display units. WebM allows only pixels."""
-_SIZE_BYTES = 2
 
 
 def needs_placeholder(container: Container, aspect: Fraction) -> bool:
@@ -63,43 +62,22 @@ def _tag_avi(header: bytearray, size: tuple[int, int], shape: Fraction, rate: in
 
 
 def _tag_matroska(header: bytearray, width: int, height: int, unit: int) -> None:
-    tracks = _child(header, _child(header, slice(0, len(header)), _SEGMENT), _TRACKS)
-    track = _child(header, tracks, _TRACK)
+    tracks = track_list(header)
+    track = child(header, tracks, TRACK)
     display = {_DISPLAY_WIDTH: width, _DISPLAY_HEIGHT: height, _DISPLAY_UNIT: unit}
     video = b"".join(
         header[whole]
-        for kind, whole, _ in _children(header, _child(header, track, _VIDEO))
+        for kind, whole, _ in children(header, child(header, track, VIDEO))
         if kind not in display
     )
-    video += b"".join(_element(kind, value.to_bytes(4)) for kind, value in display.items())
+    video += b"".join(element(kind, value.to_bytes(4)) for kind, value in display.items())
     entry = b"".join(
-        _element(kind, video) if kind == _VIDEO else header[whole]
-        for kind, whole, _ in _children(header, track)
+        element(kind, video) if kind == VIDEO else header[whole]
+        for kind, whole, _ in children(header, track)
         if kind != _NAME
     )
-    padding = track.stop - track.start - len(entry) - len(_element(_VOID, b""))
-    header[track] = entry + _element(_VOID, bytes(padding))
-    kind, _, checksum = next(_children(header, tracks))
+    padding = track.stop - track.start - len(entry) - len(element(_VOID, b""))
+    header[track] = entry + element(_VOID, bytes(padding))
+    kind, _, checksum = next(children(header, tracks))
     if kind == _CRC:
         header[checksum] = zlib.crc32(header[checksum.stop : tracks.stop]).to_bytes(4, "little")
-
-
-def _child(data: bytearray, parent: slice, wanted: int) -> slice:
-    return next(content for kind, _, content in _children(data, parent) if kind == wanted)
-
-
-def _children(data: bytearray, parent: slice) -> Iterator[tuple[int, slice, slice]]:
-    """Yield each element's ID, its place, and that of its content. An ID's or a size's first set bit gives its length."""
-    start = parent.start
-    while start < parent.stop:
-        size_start = start + 9 - data[start].bit_length()
-        length = 9 - data[size_start].bit_length()
-        content = size_start + length
-        end = content + (int.from_bytes(data[size_start:content]) ^ 1 << 7 * length)
-        yield int.from_bytes(data[start:size_start]), slice(start, end), slice(content, end)
-        start = end
-
-
-def _element(kind: int, content: bytes) -> bytes:
-    size = len(content) | 1 << 7 * _SIZE_BYTES
-    return kind.to_bytes((kind.bit_length() + 7) // 8) + size.to_bytes(_SIZE_BYTES) + content

@@ -19,6 +19,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.media.conversion import SourceImage, in_full_range
 from mesh.media.description import NO_OVERRIDES, FieldOrder, PictureDescription, SignalRange, SourceOverrides
 from mesh.media.errors import UnsettledSource, UnusableMovie
+from mesh.media.matroska import cropped_size
 from mesh.media.movie_damage import checked_packets
 from mesh.media.movie_tags import LUMA_WEIGHTS, container_tags, describe_frame, stores_alpha
 from mesh.media.probing import DecodedFrame, filtered, open_media, picture_track, video_frames
@@ -53,6 +54,9 @@ def read_timeline(path: Path, overrides: SourceOverrides = NO_OVERRIDES) -> Movi
             video, has_sound = picture_track(file), bool(file.streams.audio)
             has_subtitles = bool(file.streams.subtitles)
             clips = list(sample_descriptions(path, video.id)) if file.format.name.startswith("mov") else []
+            crop = (
+                cropped_size(path, picture.stored_size) if file.format.name.startswith("matroska") else None
+            )
             stamps, frame_aspects = [], set()
             for packet in (one for one in checked_packets(path, file) if not one.is_discard):
                 stamps.append(packet.dts if _has_no_display_times(file) else packet.pts)
@@ -76,7 +80,7 @@ def read_timeline(path: Path, overrides: SourceOverrides = NO_OVERRIDES) -> Movi
     if not overrides.aspect and (len(frame_aspects) > 1 or len({one.aspect for one in clips}) > 1):
         reason = "its clips have different pixel aspects. Export it again, or give them all one with --source-aspect"
         raise UnsettledSource(name=path, reason=reason)
-    aperture = next((one.aperture for one in clips if one.aperture not in (None, picture.stored_size)), None)
+    aperture = next((one.aperture for one in clips if one.aperture not in (None, picture.stored_size)), crop)
     return MovieTimeline(picture, len(times), rate, times[0] * tick, has_sound, has_subtitles, aperture)
 
 

@@ -207,6 +207,18 @@ def test_a_clean_aperture_is_reported(tmp_path, capsys, height):
     assert (f"clean aperture of 64x{height} is ignored" in capsys.readouterr().err) == (height < 64)
 
 
+@pytest.mark.parametrize(
+    ("crop", "size"), [(b"\xaa\x81\x08", (64, 56)), (b"\xcc\x81\x02", (62, 64)), (b"\xbb\x81\x00", None)]
+)
+def test_the_crop_of_a_matroska_file_counts_as_its_aperture(tmp_path, crop, size):
+    path = write_movie(tmp_path / "a.mkv", "ffv1", range(2))
+    assert read_timeline(path).aperture is None
+
+    unknown_display_unit = b"\x54\xb2\x81\x04"
+    path.write_bytes(path.read_bytes().replace(unknown_display_unit, b"\x54" + crop, 1))
+    assert read_timeline(path).aperture == size
+
+
 def test_the_enabled_video_track_is_read(tmp_path):
     with av.open(str(tmp_path / "a.mov"), "w") as movie:
         tracks = [movie.add_stream("png", 25, width=size, height=size, pix_fmt="rgb24") for size in (16, 64)]
