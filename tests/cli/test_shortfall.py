@@ -81,6 +81,21 @@ def test_the_file_of_another_job_is_not_called_obsolete(mesh, home, rerendered) 
     assert "frame 2 belong to another job" in outcome.err
 
 
+@pytest.mark.parametrize("frames", ["1-4", "1-5"])
+def test_submitting_names_the_stale_files_that_it_keeps(mesh, node, rerendered, frames) -> None:
+    again = ("submit", "triangle.gltf", "-o", "out/#.png", "--skip-existing", "--frames")
+    ((job, detail),) = node.details.items()
+    assert "outdated" not in mesh(*again, "1,3").err
+    assert "outdated files of triangle (frame 2): they were written before" in mesh(*again, frames).err
+
+    node.details[job] = replace(detail, status=replace(detail.status, outdated="plate was rendered again"))
+    assert "outdated files of triangle (frames 1-4): plate was rendered again" in mesh(*again, frames).err
+
+    del node.details[job]
+    outcome = mesh(*again, frames)
+    assert (outcome.code, "outdated" in outcome.err) == (ExitCode.DONE, False)
+
+
 def test_collecting_names_the_frames_that_the_job_lacks(mesh, node) -> None:
     mesh("submit", "triangle.gltf", "--frames", "1-2", "--detach")
     assert "triangle does not have frames 3-5" in mesh("collect", "triangle", "--frames", "2-5").err

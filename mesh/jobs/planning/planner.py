@@ -25,6 +25,7 @@ from mesh.jobs.planning.clashes import (
     newer_version_notes,
 )
 from mesh.jobs.planning.expecting import announce
+from mesh.jobs.planning.kept_frames import kept_frame_notes
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
@@ -227,6 +228,7 @@ class Planner:
             if job is not None and job.is_written and scene.spec.destination is None:
                 check_names(client, job.pattern, job.frames, scene.existing)
             notes = list(newer_version_notes(scene, owners))
+            notes += kept_frame_notes(job, client, owners) if job else ()
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job
                     earlier = client.job(name).status
