@@ -11,6 +11,7 @@ from PIL import Image
 from mesh.engines.blender import Blender
 from mesh.engines.blender.addons.loading import archive_name
 from mesh.engines.blender.program import BlenderFailed
+from mesh.engines.blender.session import FrameFailed
 from mesh.engines.blender.settings import Options
 from mesh.model.live_view import DeltaKind, SceneDelta
 from mesh.model.units import Unit
@@ -222,6 +223,20 @@ def test_an_addon_that_creates_the_simulation_changes_the_file_once(blender, fol
     assert same(last_frame(blender, file, plan, tmp_path_factory), folder / "draped3.png")
     assert "an add-on sets up the simulation of Cube" in str(plan.notes)
     assert plan.output_notes == ("the frames get the usual file extension, .png",)
+
+
+@pytest.mark.parametrize("handlers", ["frame_change_pre", "render_pre"])
+def test_a_simulation_that_is_created_during_the_render_is_refused(blender, folder, tmp_path, handlers):
+    file = tmp_path / "plain.blend"
+    file.write_bytes((folder / file.name).read_bytes())
+    (tmp_path / "drape.py").write_text(DRAPE.replace("load_post", handlers))
+    plan = with_drape(blender, file)
+    (tmp_path / "work").mkdir()
+
+    with closing(opened(blender, file, plan, tmp_path / "work")) as session:
+        assert session.render(Unit(1, 0, plan.picture.positions), Watcher()).files
+        with pytest.raises(FrameFailed, match="simulation of Cube during the render"):
+            session.render(Unit(3, 0, plan.picture.positions), Watcher())
 
 
 def test_a_simulation_that_a_script_creates_is_refused_unless_one_node_bakes_it(
