@@ -27,6 +27,8 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Any, NoReturn, TextIO
 
+from .startup import loading_quickly
+
 END_OF_LOG = "<end of the request's log>"
 STARTED = "<Blender has started>"
 ABORTED = "The render was ended before its output, as intended."
@@ -71,7 +73,8 @@ def serve(requests: str, answers: str, module: str) -> NoReturn:
     try:
         sys.stdout = os.fdopen(1, "w", buffering=1, encoding="utf-8", errors="replace", closefd=False)
         _answers = os.fdopen(_descriptor(answers), "w", encoding="utf-8")
-        functions = import_module(f"inside.{module}")
+        with loading_quickly():
+            functions = import_module(f"inside.{module}")
         _mark_log(STARTED)
         threading.Thread(target=_read, args=(_descriptor(requests),), daemon=True).start()
         while True:
