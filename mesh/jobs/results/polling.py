@@ -15,6 +15,8 @@ MIN_PAUSE = 0.1
 """The minimum number of seconds between two polls."""
 MAX_PAUSE = 1.0
 """How long to wait for a change at most, so that ages and estimates stay fresh."""
+_PAUSE_PER_JOB = 0.01
+"""A status describes every job of the farm, so its cost grows with their number."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +44,7 @@ class Poller:
         if seconds:
             self.snapshot = self._client.wait_status(self.snapshot.revision, seconds)
             # Each poll takes time from a machine that renders, and after a long wait half a second does not matter.
-            pause = min(MIN_PAUSE + (self._polled - self._began) / 25, MAX_PAUSE / 2)
+            shortest = max(MIN_PAUSE, _PAUSE_PER_JOB * len(self.snapshot.jobs))
+            pause = min(shortest + (self._polled - self._began) / 25, MAX_PAUSE / 2)
             time.sleep(max(0.0, pause - (time.monotonic() - self._polled)))
         self._polled = time.monotonic()
