@@ -75,11 +75,16 @@ class WheelCache:
         return requirement
 
     def _cached(self, requirement: Requirement, target: WheelTarget) -> Path | None:
-        suitable = []
+        suitable, name = [], canonicalize_name(requirement.name)
         for wheel in self._folder.glob("*.whl"):
-            name, version, _, tags = parse_wheel_filename(wheel.name)
-            is_wanted = name == canonicalize_name(requirement.name) and version in requirement.specifier
-            if is_wanted and tags & target.supported_tags and zipfile.is_zipfile(wheel):
+            if canonicalize_name(wheel.name.partition("-")[0]) != name:
+                continue
+            _, version, _, tags = parse_wheel_filename(wheel.name)
+            if (
+                version in requirement.specifier
+                and tags & target.supported_tags
+                and zipfile.is_zipfile(wheel)
+            ):
                 suitable.append((version, wheel))
         return max(suitable)[1] if suitable else None
 
