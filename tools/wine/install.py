@@ -33,7 +33,8 @@ _PYTHON_OF_USUAL = "3.11"
 WINE_SETTINGS = {
     "WINEDEBUG": "-all",
     # No installers, menu entries or debugger windows. numpy aborts with Wine's own C runtime.
-    "WINEDLLOVERRIDES": "mscoree=;mshtml=;winemenubuilder.exe=d;winedbg.exe=d;ucrtbase=n,b",
+    # Wine would ask its mount manager in every `stat`, which takes most of a command's time. `st_dev` is 0 without it.
+    "WINEDLLOVERRIDES": "mscoree=;mshtml=;winemenubuilder.exe=d;winedbg.exe=d;ucrtbase=n,b;mountmgr.sys=d",
 }
 
 _REVISION = 1
@@ -148,7 +149,7 @@ def _create_environment(folder: Path, version: str, requirements: Iterable[str])
         shutil.copy(base / "Lib/venv/scripts/nt" / name, folder / "Scripts")
     (folder / "pyvenv.cfg").write_text(f"home = {on_drive_t(base)}\ninclude-system-site-packages = false\n")
     target = ("--platform", "win_amd64", "--python-version", version, "--only-binary", ":all:")
-    pip = (sys.executable, "-m", "pip", "install", "--quiet", "--no-warn-conflicts")
+    pip = (sys.executable, "-m", "pip", "install", "--quiet", "--no-warn-conflicts", "--no-compile")
     subprocess.run((*pip, "--target", site, *target, *requirements), check=True)
     return site
 
