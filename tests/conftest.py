@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import gc
 import os
+import sys
 from collections.abc import Generator
 
 import pytest
@@ -16,6 +17,7 @@ from xdist.scheduler import LoadFileScheduling
 from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
+from mesh.system import locks
 from tests.support.soak import examples, scaled
 from tools.harness import dataclass_cache, fork_server
 from tools.sim.host import dealt_out
@@ -66,6 +68,20 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> ByFile | 
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, object]:
-    with dealt_out(session.config.getoption("sites")):
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, object, object]:
+    """Workers import each file in turn, so that only the first has to rewrite its assertions."""
+    if sys.platform != "linux" or not isinstance(collector, pytest.Module):
         return (yield)
+    with collector.path.open("rb") as file:
+        locks.acquire(file.fileno())
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, object]:
+    gc.freeze()  # the modules and the tests stay until the end
+    try:
+        with dealt_out(session.config.getoption("sites")):
+            return (yield)
+    finally:
+        gc.unfreeze()  # or OpenImageIO reports leaks

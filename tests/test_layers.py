@@ -60,6 +60,7 @@ def may_import(importer: str, imported: str, rooms: Rooms = ROOMS) -> bool:
     return other_floor > floor or (other_floor, other_room) == (floor, room)
 
 
+@cache
 def module_name(path: Path) -> str:
     parts = path.relative_to(ROOT).with_suffix("").parts
     return ".".join(parts[:-1] if parts[-1] == "__init__" else parts)
@@ -113,16 +114,16 @@ def test_the_list_of_rooms_is_understood() -> None:
     assert may_import("model", "errors"), "a comma joins packages into one room"
 
 
-@pytest.mark.parametrize("path", MODULES, ids=module_name)
-def test_imports_point_only_downward(path: Path) -> None:
-    here = module_name(path).split(".")
-    if len(here) == 1:
-        return  # mesh/__init__.py, which everybody imports, is checked below
-    for line, name in imports(path):
-        there = name.split(".")
-        if there[0] == "mesh" and len(there) > 1 and there[1] in ROOMS:
-            assert here[1] in ROOMS, f"{path}: {here[1]} has no layer in ARCHITECTURE.md"
-            assert may_import(here[1], there[1]), f"{path}:{line}: {here[1]} may not import {there[1]}"
+def test_imports_point_only_downward() -> None:
+    for path in MODULES:
+        here = module_name(path).split(".")
+        if len(here) == 1:
+            continue  # mesh/__init__.py, which everybody imports, is checked below
+        for line, name in imports(path):
+            there = name.split(".")
+            if there[0] == "mesh" and len(there) > 1 and there[1] in ROOMS:
+                assert here[1] in ROOMS, f"{path}: {here[1]} has no layer in ARCHITECTURE.md"
+                assert may_import(here[1], there[1]), f"{path}:{line}: {here[1]} may not import {there[1]}"
 
 
 def test_nobody_knows_an_engine_but_itself() -> None:

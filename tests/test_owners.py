@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator
+from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
@@ -119,6 +120,7 @@ def written(tree: ast.AST, changing: set[str]) -> Iterator[tuple[int, list[str]]
                 yield node.lineno, spelt_out(found, names)
 
 
+@cache
 def verbs() -> set[str]:
     """Methods of the scheduler's data that change what they belong to."""
     return {

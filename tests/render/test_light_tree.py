@@ -22,6 +22,7 @@ from mesh.render.lights import (
 )
 from mesh.render.vec3 import Vec3, cross, dot, vec3_at
 from mesh.scenes.description import F32
+from tests.support.soak import scaled
 
 f32 = np.float32
 HERE = Vec3(f32(0.2), f32(0.1), f32(-0.3))
@@ -220,14 +221,14 @@ def test_the_tree_leaves_out_no_light_and_its_estimate_is_the_sum_over_all_lamps
     """One lamp in the place of many, divided by its chance, is in the mean what all of them give."""
     lights = all_kinds(30, kinds, 3)
     rng = np.random.default_rng(4)
-    points = rng.uniform(-4.0, 4.0, (400, 6)).astype(np.float32)
+    points = rng.uniform(-4.0, 4.0, (scaled(80, 400), 6)).astype(np.float32)
     points[:, 3:] /= np.linalg.norm(points[:, 3:], axis=1, keepdims=True)
     found = np.zeros((len(points), 3))
 
     _compare(lights, points, both_sides, 1 << 14, found)
 
     every, left_out, estimate = found.T
-    assert np.count_nonzero(every > 0.0) > 200
+    assert np.count_nonzero(every > 0.0) > len(points) / 2
     assert np.all(left_out <= 1e-6 * every)
     # Even numbers make the mean exact but for the ends of each lamp's interval.
     assert estimate == pytest.approx(every, rel=0.02, abs=1e-4)

@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from tests.support.soak import few
-from tools.mutants.mutant import Mutant
 from tools.mutants.run import MUTANTS, ROOT, Fate, run
 
 CLASSICS = (
@@ -29,14 +28,14 @@ def test_no_two_are_of_one_name() -> None:
     assert len({mutant.name for mutant in MUTANTS}) == len(MUTANTS)
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
-def test_a_mutant_still_fits_the_code(mutant: Mutant, tmp_path: Path) -> None:
-    copy = tmp_path / mutant.file
-    copy.parent.mkdir(parents=True)
-    shutil.copy(ROOT / mutant.file, copy)
-    mutant.apply(tmp_path)
-    assert copy.read_text() != (ROOT / mutant.file).read_text()
-    compile(copy.read_text(), mutant.file, "exec")
+def test_every_mutant_still_fits_the_code(tmp_path: Path) -> None:
+    for mutant in MUTANTS:
+        copy = tmp_path / mutant.file
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / mutant.file, copy)
+        mutant.apply(tmp_path)
+        assert copy.read_text() != (ROOT / mutant.file).read_text(), mutant.name
+        compile(copy.read_text(), mutant.name, "exec")
 
 
 @pytest.mark.parametrize("name", few(CLASSICS))

@@ -6,6 +6,7 @@ environment. The hook acts only if MESH_TEST_BYTECODE is set, so benchmarks meas
 """
 
 import dataclasses
+import gc
 import marshal
 import os
 import sys
@@ -36,6 +37,7 @@ def _use(cache: dict[str, bytes]) -> None:
 
 
 def load() -> None:
+    gc.set_threshold(50_000)  # most of these processes do little more than import
     with open(_FILE, "rb") as file:
         _use(marshal.loads(file.read()))
 
