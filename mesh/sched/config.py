@@ -40,7 +40,7 @@ class SchedConfig:
     late_seconds: float = 5.0
     """A timer so late tells that this process stood still, and others may have taken over what it claimed."""
     rescue_seconds: float = 0.25
-    """Missing work that nobody claims is adopted after this times (1 + rank among the keepers)."""
+    """What a dead node has claimed is adopted after this times (1 + rank among the keepers)."""
     settle_seconds: float = 1.0
     """What others say may be on its way for so long: only after that is anything concluded from what is missing, such as that
     nobody claims some work."""
@@ -124,3 +124,8 @@ class SchedConfig:
     def grain_seconds(self, cost: float) -> float:
         """How long the smallest piece takes that is cut for a steal of `cost` seconds."""
         return min(self.grain_factor * cost, max(self.far_grain_factor * cost, self.far_grain_seconds))
+
+    @property
+    def patrol_seconds(self) -> float:
+        """How often a keeper looks for work that nobody claims."""
+        return self.settle_seconds / 2

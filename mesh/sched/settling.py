@@ -68,7 +68,7 @@ class Settling:
         self._components.scenes.make_durable(job)
         self._components.part_copies.spread(job)
         if core.keeps(job):
-            core.wake((Alarm.PATROL, job.id), core.now + core.config.settle_seconds / 2)
+            core.wake((Alarm.PATROL, job.id), core.now + core.config.patrol_seconds)
 
     def _settle_still(self, job: Job, facts: SumFacts) -> None:
         """Nodes that render a progressive still or hold its sums follow its ledger, to learn which sums they can free."""

@@ -112,6 +112,10 @@ def test_scenario(name: str, nodes: int, seed: int) -> None:
     play(f"progressive-{name}", seed, nodes, check_every=scaled(100, 10))
 
 
+def test_only_one_keeper_adopts_the_samples_of_a_continued_still() -> None:
+    play("progressive-limits", seed=2, nodes=3, check_every=100, sites=3)
+
+
 def test_a_damaged_sum_fails_the_still_by_name_and_a_rerender_without_its_node_succeeds() -> None:
     made = still_farm(1, 2, check_every=100)
     made.world.lies = lambda host, _unit: host == 1

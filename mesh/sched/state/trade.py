@@ -8,6 +8,9 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import NodeId
 from mesh.sched.ledger.intervals import IntervalSet
 
+_ROUNDING = 1e-6
+"""A wait of two patrols must end with the second, although their times may add up to slightly less."""
+
 
 @dataclass(slots=True)
 class Debounced:
@@ -23,7 +26,7 @@ class Debounced:
 
     def ripe(self, now: float, wait: float) -> IntervalSet:
         """What has been there for at least `wait`; it is then forgotten."""
-        if not self.spans or now - self.since < wait:
+        if not self.spans or now - self.since < wait - _ROUNDING:
             return IntervalSet()
         ripe, self.spans = self.spans, IntervalSet()
         return ripe

@@ -74,7 +74,8 @@ class Rescue:
         unclaimed.remove_all(job.work.claimed())
         unclaimed.remove_all(job.layout.loose_last_steps(unclaimed))
         job.trade.orphans.see(unclaimed, core.now)
-        wait = config.settle_seconds + config.rescue_seconds * self._rank(job, core.me)
+        # Turns are a whole patrol apart, because an edit that reopens a job starts all keepers' patrols at once.
+        wait = config.settle_seconds + config.patrol_seconds * self._rank(job, core.me)
         ripe = job.trade.orphans.ripe(core.now, wait)
         if ripe:
             self._adoption.adopt_from(job, None, ripe)
