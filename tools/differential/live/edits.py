@@ -38,11 +38,18 @@ def properties(file: str) -> dict[str, dict[str, bool]]:
         name: {
             one.identifier: one.is_animatable and _has_path(part, one.identifier)
             for one in part.bl_rna.properties
-            if one.type in ("BOOLEAN", "INT", "FLOAT", "ENUM") and not (one.is_readonly or one.is_enum_flag)
+            if one.type in ("BOOLEAN", "INT", "FLOAT", "ENUM")
+            and not (one.is_readonly or one.is_enum_flag)
+            and not _is_derived(part, one.identifier)
         }
         | {f"@{custom}": True for custom in _custom_names(part)}
         for name, part in parts().items()
     }
+
+
+def _is_derived(part: Any, name: str) -> bool:
+    """A node decides which of its sockets are enabled. The interface has no switch for that, and opening a file resets it."""
+    return isinstance(part, bpy.types.NodeSocket) and name == "enabled"
 
 
 def _has_path(part: Any, name: str) -> bool:
