@@ -9,8 +9,8 @@ from collections.abc import Callable
 from mesh.control.client import Client
 from mesh.model.status import JobState, JobStatus, MeshStatus
 
-PATIENCE = float(os.environ.get("MESH_TEST_PATIENCE", "300"))
-"""Seconds after which a wait fails. It covers compiling the renderer on a slow, busy machine. Lower it while debugging."""
+PATIENCE = float(os.environ.get("MESH_TEST_PATIENCE", "150"))
+"""Seconds after which a wait fails. It is long enough for any machine; lower it to see a failure sooner while debugging."""
 
 
 def wait_for(client: Client, wanted: Callable[[MeshStatus], bool], seconds: float = PATIENCE) -> MeshStatus:

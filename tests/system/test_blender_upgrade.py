@@ -14,7 +14,7 @@ import pytest
 import mesh
 from mesh.engines.builtin.self_check import SCENE
 from mesh.model.status import JobState, JobStatus, MeshStatus, NodeState
-from tests.support.real_nodes import job_in, wait_for
+from tests.support.real_nodes import PATIENCE, job_in, wait_for
 from tests.system.test_addon import addon, channels, press
 from tests.system.test_blender import same
 from tests.system.test_lowest_versions import run
@@ -70,7 +70,7 @@ class Farm:
         """Wait until every worker has a status that is as wanted."""
         for name in WORKERS:
             with self.nodes[name].connect() as client:
-                wait_for(client, wanted)
+                wait_for(client, wanted, 2 * PATIENCE)  # the old release may have to compile its renderer
 
     def wait_for_job(self, job: str, wanted: Callable[[JobStatus], bool]) -> None:
         self.wait(lambda status: (found := job_in(status, job)) is not None and wanted(found))
