@@ -1,8 +1,8 @@
 """Runs a scenario in virtual time: `python -m tools.simulate SCENARIO --seed N [--nodes N] [--log]`.
 
 The log goes to standard output and is the same, byte for byte, for the same seed. The last line holds the
-figures. `--seeds A-B` tries many seeds, with `--jobs N` in several processes. Each failure is printed with the
-command that replays it.
+figures. `--seeds A-B` tries many seeds, with `--jobs N` in several processes, and stops at the first that
+fails, telling how to replay it.
 """
 
 from __future__ import annotations
@@ -58,7 +58,6 @@ def main() -> int:
     names = list(SCENARIOS) if arguments.scenario == "all" else [arguments.scenario]
     stories = list(product(names, range(int(first), int(last or first) + 1)))
     run = partial(_run, arguments=arguments)
-    failures = 0
     with ExitStack() as stack:
         outcomes: Iterator[tuple[bool, str]] = map(run, stories)
         if arguments.jobs > 1 and not arguments.log:
@@ -67,10 +66,9 @@ def main() -> int:
             outcomes = pool.map(run, stories)
         for held, text in outcomes:
             print(text, flush=True)
-            failures += not held
-    if failures and len(stories) > 1:
-        print(f"{failures} of {len(stories)} simulations failed", file=sys.stderr)
-    return 1 if failures else 0
+            if not held:
+                return 1
+    return 0
 
 
 if __name__ == "__main__":

@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from tests.support.soak import soak_repeats
-from tools import simulate
 from tools.sim import scenarios
 from tools.sim.log import Log
 from tools.sim.scenarios import Scenario, play
@@ -83,13 +82,3 @@ def test_a_failing_seed_tells_how_to_replay_it(monkeypatch: pytest.MonkeyPatch) 
     with pytest.raises(AssertionError) as caught:
         play("failing", 42)
     assert caught.value.__notes__ == ["replay: python -m tools.simulate failing --seed 42 --nodes 5 --log"]
-
-
-def test_a_range_of_seeds_goes_on_after_a_failure(monkeypatch, capsys) -> None:
-    monkeypatch.setitem(
-        scenarios.SCENARIOS, "odd", Scenario("odd", 1, lambda seed, *_: {"x": 1 / (seed % 2)})
-    )
-    monkeypatch.setattr(sys, "argv", ["simulate", "odd", "--seeds", "1-5"])
-
-    assert simulate.main() == 1
-    assert capsys.readouterr().err == "2 of 5 simulations failed\n"
