@@ -96,6 +96,13 @@ def test_submitting_names_the_stale_files_that_it_keeps(mesh, node, rerendered, 
     assert (outcome.code, "outdated" in outcome.err) == (ExitCode.DONE, False)
 
 
+def test_submitting_with_overwrite_replaces_a_stale_file(mesh, rerendered) -> None:
+    again = ("submit", "triangle.gltf", "-o", "out/#.png", "--frames", "2")
+    assert "Use --overwrite instead" in mesh(*again, "--skip-existing").err
+    assert mesh(*again, "--overwrite").code == ExitCode.DONE
+    assert Path("out/2.png").stat().st_mtime > 1e9
+
+
 def test_collecting_names_the_frames_that_the_job_lacks(mesh, node) -> None:
     mesh("submit", "triangle.gltf", "--frames", "1-2", "--detach")
     assert "triangle does not have frames 3-5" in mesh("collect", "triangle", "--frames", "2-5").err

@@ -29,6 +29,6 @@ def kept_frame_notes(job: PlannedJob, client: ApiClient, owners: Owners) -> Iter
             reason = status.outdated or "they were written before a rerender"
             text = (
                 f"--skip-existing keeps outdated files of {status.name} ({frames_in_words(stale)}): {reason}. "
-                "Use --overwrite to replace them"
+                "Use --overwrite instead to replace them"
             )
             yield PlanNote(NoteKind.OUTPUT, text, job.name)
