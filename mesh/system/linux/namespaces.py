@@ -22,7 +22,8 @@ _OPTIONS = b"mode=0700,size=1g,nr_inodes=16k"
 def can_isolate() -> bool:
     """Return whether `isolate` works here. Containers and some distributions forbid it.
 
-    A child process tries it, because a process cannot leave a namespace in which a later step has failed.
+    A forked child tries it, because a process cannot leave a namespace in which a later step has failed. The caller must
+    have a single thread.
     """
     child = os.fork()
     if not child:

@@ -14,6 +14,7 @@ import json
 import os
 import platform
 import struct
+import subprocess
 import sys
 from collections.abc import Iterable, Sequence
 from contextlib import closing
@@ -94,7 +95,9 @@ def wrapping(*writable: Path, network: bool = False) -> tuple[str, ...]:
 
 
 def has_private_shared_memory() -> bool:
-    return confinement().whole and namespaces.can_isolate()
+    """Ask a new process, because this one may have threads, which make a fork unsafe."""
+    trial = (sys.executable, "-P", "-c", f"from {namespaces.__name__} import isolate; isolate()")
+    return confinement().whole and subprocess.run(trial, capture_output=True, check=False).returncode == 0
 
 
 def graphics_drivers() -> tuple[str, ...]:
