@@ -111,12 +111,29 @@ def test_a_scene_that_is_saved_after_its_scan_is_refused(mesh, node, monkeypatch
     assert (outcome.code, node.requests) == (ExitCode.REFUSED, [])
 
 
-def test_a_clash_of_names_that_the_scenes_choose_is_not_blamed_on_the_output_folder(mesh, node, monkeypatch):
+@pytest.fixture
+def file_output(monkeypatch):
     def with_file_output(job):
         prepared = submission.prepare(job)
         return replace(prepared, plan=replace(prepared.plan, beside=("masks/####.png",)))
 
     monkeypatch.setattr(planner, "prepare", with_file_output)
+
+
+@pytest.mark.parametrize(
+    ("output", "frames", "is_noted"), [("out/", "1-4", True), ("out/", "3", False), ("./", "1-4", False)]
+)
+def test_old_files_that_the_renderer_alone_would_replace_are_named(
+    mesh, node, file_output, output, frames, is_noted
+):
+    Path("masks").mkdir()
+    Path("masks/0002.png").write_text("a local render")
+    notes = plan(mesh, "triangle.gltf", "-o", output, "--frames", frames, "--overwrite")["notes"]
+    expected = "the old files masks/####.png are not replaced. The new ones go to out/masks"
+    assert [note["text"] for note in notes] == [expected] * is_noted
+
+
+def test_a_clash_of_names_that_the_scenes_choose_is_not_blamed_on_the_output_folder(mesh, node, file_output):
     Path("other.gltf").write_bytes(Path("triangle.gltf").read_bytes())
     refusal = mesh("submit", "triangle.gltf", "other.gltf", "-o", "out/").err
     assert "would both write out/masks/####.png. The scenes themselves choose that name" in refusal

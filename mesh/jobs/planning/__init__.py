@@ -10,7 +10,7 @@ archived       plans a job from an archive
 movies         the movie that the spec or the scene asks for
 packages       the DCP or IMF package that the spec asks for
 clashes        jobs that write the same files, or read what another is about to write
-kept_frames    stale files that --skip-existing keeps
+kept_frames    stale files that a job leaves in place
 job_files      plans the entries of job files, in the order of their dependencies
 submitting     uploads and submits a plan, whole or not at all
 whole          plans and submits in one call

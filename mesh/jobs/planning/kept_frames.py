@@ -1,9 +1,11 @@
-"""Finds the stale files among those that --skip-existing keeps."""
+"""Finds stale files that a job leaves in place, and that could be taken for its results."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from contextlib import suppress
+from dataclasses import replace
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
@@ -31,4 +33,16 @@ def kept_frame_notes(job: PlannedJob, client: ApiClient, owners: Owners) -> Iter
                 f"--skip-existing keeps outdated files of {status.name} ({frames_in_words(stale)}): {reason}. "
                 "Use --overwrite instead to replace them"
             )
+            yield PlanNote(NoteKind.OUTPUT, text, job.name)
+
+
+def bypassed_file_notes(job: PlannedJob) -> Iterator[PlanNote]:
+    """Yield a note for each extra output that has files beside the scene, where the renderer alone would replace them."""
+    local = replace(job.pattern, folder=job.scene.target.file.parent)
+    for name in job.pattern.others if job.is_written else ():
+        old, new = local.beside(name), job.pattern.beside(name)
+        if any(map(old.exists, old.listed(job.frames))) and not (
+            os.path.isdir(new.folder) and old.folder.samefile(new.folder)
+        ):
+            text = f"the old files {old} are not replaced. The new ones go to {new.folder}"
             yield PlanNote(NoteKind.OUTPUT, text, job.name)

@@ -25,7 +25,7 @@ from mesh.jobs.planning.clashes import (
     newer_version_notes,
 )
 from mesh.jobs.planning.expecting import announce
-from mesh.jobs.planning.kept_frames import kept_frame_notes
+from mesh.jobs.planning.kept_frames import bypassed_file_notes, kept_frame_notes
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
@@ -194,7 +194,8 @@ class Planner:
                 deliver=spec.deliver,
                 within=str(self.caller.writable or ""),
             )
-        job = PlannedJob(scene, pattern, frames, output, destination, notes=(*notes, *scene_notes(scene)))
+        job = PlannedJob(scene, pattern, frames, output, destination)
+        job = replace(job, notes=(*notes, *bypassed_file_notes(job), *scene_notes(scene)))
         job = with_package(plan_movie(job, self.caller, self._scratch_folder), self.caller)
         return checked_package(job)
 
