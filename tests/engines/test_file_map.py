@@ -47,7 +47,9 @@ class Warnings(list):
     warn = list.append
 
 
-def monitored(tmp_path: Path, file_map: FileMap | None = FILM, **options) -> tuple[FileMonitor, SceneView]:
+def monitored(
+    tmp_path: Path, file_map: FileMap | None = FILM, *, is_loading=True, **options
+) -> tuple[FileMonitor, SceneView]:
     """A monitor whose Blender has begun to open a scene with one texture."""
     folder, work = tmp_path / "scene", tmp_path / "work"
     (folder / "tex").mkdir(parents=True)
@@ -60,7 +62,8 @@ def monitored(tmp_path: Path, file_map: FileMap | None = FILM, **options) -> tup
     view = monitor.open(
         Scene(folder, "a.blend", (1,), Picture(1, 1), Options(**options), Build(""), 1, work, work)
     )
-    monitor.accessed(view.place(view.map.scene), named="/", opens=True)
+    if is_loading:
+        monitor.accessed(view.place(view.map.scene), named="/", opens=True)
     return monitor, view
 
 
@@ -175,11 +178,12 @@ def run_watched(monitor: FileMonitor, code: str, *before: str) -> str:
 
 
 def test_a_real_program_is_served_uploaded_files_and_nothing_else(tmp_path: Path) -> None:
-    monitor, view = monitored(tmp_path)
+    monitor, view = monitored(tmp_path, is_loading=False)  # Python misses files of its own while it starts
     (tmp_path / "private").write_text("secret")
     os.symlink(tmp_path / "private", view.place("/film/planted"))
-    code = """if True:
+    code = f"""if True:
         import os
+        open({view.place(view.map.scene)!r})
         wood = "/film/shot/tex/wood.png"
         print(open(wood).read(), os.path.getsize(wood), os.access(wood, os.R_OK), os.listdir("/film/shot/tex"))
         print(os.path.exists("/film/planted"), os.path.exists("/film/track.csv"))
