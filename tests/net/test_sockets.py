@@ -34,6 +34,7 @@ def test_only_a_long_line_gets_another_congestion_control(
     if not allowed.exists() or "bbr" not in allowed.read_text():
         pytest.skip("this system lets no ordinary user choose BBR")
     monkeypatch.setattr(tuning, "LONG_LINE", long_line)
+    monkeypatch.delattr(socket, "TCP_NOTSENT_LOWAT", raising=False)  # as in portable builds of Python
     with (
         socket.create_server(("127.0.0.1", 0)) as server,
         socket.create_connection(server.getsockname()) as end,

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 LOOPBACK_INTERFACE = "lo"
 
+_TCP_NOTSENT_LOWAT = 25
+"""Portable builds of Python, such as conda-forge's, lack this constant."""
 _ROUND_TRIP = struct.Struct("68xI")
 """`tcpi_rtt` in `struct tcp_info`, in microseconds."""
 _DELIVERY_RATE = struct.Struct("160xQ")
@@ -41,7 +43,7 @@ def delivery_rate(connection: socket.socket) -> int:
 
 def tune_for_throughput(stream: trio.SocketStream, unsent: int, bbr_from: float) -> None:
     with suppress(OSError, AttributeError):
-        stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, unsent)
+        stream.setsockopt(socket.IPPROTO_TCP, _TCP_NOTSENT_LOWAT, unsent)
         (round_trip,) = _ROUND_TRIP.unpack(
             stream.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _ROUND_TRIP.size)
         )
