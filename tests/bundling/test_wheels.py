@@ -21,7 +21,7 @@ WINDOWS, MACOS, LINUX = AddonPlatform
 
 def wheel(folder, name, *requirements, files=None):
     release = "-".join(name.split("-")[:2])
-    about = "".join(f"Requires-Dist: {one}\n" for one in requirements).encode()
+    about = "\nRequires-Dist: ".join(("Metadata-Version: 2.1", *requirements)).encode()
     write_zip(folder / f"{name}.whl", {f"{release}.dist-info/METADATA": about, **(files or {})})
     return folder / f"{name}.whl"
 

@@ -74,7 +74,7 @@ class LegacyEntry(ZipInfo):
         self.create_system, self.code_page = 0, code_page
 
     def _encodeFilenameFlags(self):  # noqa: N802
-        return self.filename.encode(self.code_page), self.flag_bits
+        return self.filename.encode(self.code_page), self.flag_bits & ~0x800  # the flag for UTF-8
 
 
 SCENES = {

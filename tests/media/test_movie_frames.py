@@ -24,8 +24,9 @@ BLOCKS = np.random.default_rng(0).integers(0, 255, (16, 16, 3), np.uint8).repeat
 def write_movie(path, codec, frames, **options):
     with av.open(str(path), "w") as movie:
         stream = movie.add_stream(codec, 25, {"g": "12", **options})
-        stream.width = stream.height = 64
-        stream.pix_fmt = stream.codec.video_formats[0].name
+        encoder = stream.codec_context
+        encoder.width = encoder.height = 64
+        encoder.pix_fmt = encoder.codec.video_formats[0].name
         for index in frames:
             frame = av.VideoFrame.from_ndarray(np.roll(BLOCKS, index, 1), "rgb24")
             frame.pts = index

@@ -112,7 +112,7 @@ def _read_movie(path: Path) -> tuple[dict[str, object], list[Any]]:
             return {
                 "state": "readable",
                 "codec": video.codec_context.name,
-                "size": f"{video.width}x{video.height}",
+                "size": f"{video.codec_context.width}x{video.codec_context.height}",
                 "pixel aspect": video.sample_aspect_ratio or 1,
                 "frame rate": round(float(video.guessed_rate or 0), 2),
                 "number of frames": len(frames),
